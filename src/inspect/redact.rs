@@ -60,7 +60,7 @@ pub fn redact_log(source: &Source, target: &Path, progress: &Progress<'_>) -> Re
     let commit = source.newest_commit();
     let mut redaction = Redaction { target, rebuild: None, segment: None, left_out: LeftOut::default() };
     let mut damage = Vec::new();
-    for item in watch(source.walk()?, progress) {
+    for item in watch(source.walk()?.without_kept(), progress) {
         match item {
             Item::Segment(segment) => redaction.segment = Some(segment.header),
             Item::Record { header, payload, .. } => {

@@ -92,7 +92,8 @@ fn reads_as_it_is(home: &Home, bundle: &Path) {
     assert!(logs.as_array().is_some_and(|logs| logs.iter().all(|log| log["whole"] == json!(true))), "{logs}");
     let diff = json_of(&home.ok(&["log", "diff", text(bundle), "-o", "json"]));
     assert_eq!((&diff["verdict"], diff["logs"].as_array().map(Vec::len)), (&json!("agree"), Some(3)));
-    // All these commands agree with the original directory.
+    // All these commands agree with the original directory, without the older logs that it keeps for users.
+    std::fs::remove_dir_all(home.file("demo/nodes/n2/data/kept")).expect("the log was compacted");
     for command in [&["log", "stat"][..], &["log", "state"], &["recover", "scan"], &["log", "export"], &["log", "show"]]
     {
         let of = |place: &str| {

@@ -774,6 +774,7 @@ const WITH_A_CLUSTER: &[(&str, &str)] = &[
     ("doctor", ""),
     ("lock", "job -- true"),
     ("snapshot save", "a.snap"),
+    ("restore", "--prefix a --at 1"),
     ("config view", ""),
     ("config history", ""),
     ("config set", "limits.history_changes=7"),

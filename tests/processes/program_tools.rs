@@ -81,6 +81,7 @@ fn a_compacted_log_begins_with_the_state_in_its_snapshot() {
     let few = [
         "storage.snapshot_every=10",
         "storage.retain_entries=5",
+        "storage.keep_logs=0B",
         "storage.segment_size=136KiB",
         "limits.max_value_size=8KiB",
     ];

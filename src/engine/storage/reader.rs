@@ -344,6 +344,17 @@ impl Walk {
         self
     }
 
+    /// Leaves out the older segments that the node only keeps for users (`kept_logs`).
+    #[must_use]
+    pub fn without_kept(mut self) -> Walk {
+        let Some(log_dir) = &self.log_dir else { return self };
+        while self.segments.front().is_some_and(|planned| planned.item.file.parent() != Some(log_dir)) {
+            self.segments.pop_front();
+            self.expected = None;
+        }
+        self
+    }
+
     /// Reads a little further; puts what it finds into `found`.
     fn advance(&mut self) -> io::Result<()> {
         let planned = self.segments.front().expect("there is a segment to read").clone();

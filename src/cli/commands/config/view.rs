@@ -172,7 +172,12 @@ fn of_file_and_node(context: &Context, arguments: &Args) -> Result<Vec<Setting>,
     let mut settings = Vec::new();
     if let Some(name) = name {
         let given = NodeFlags::default();
-        let found = node_settings::of_node_in(context, &given, spec.as_ref(), Some(name), remembered.as_ref())?;
+        let mut found = node_settings::of_node_in(context, &given, spec.as_ref(), Some(name), remembered.as_ref())?;
+        // The node remembers this setting in a file of its own.
+        if let Some(dir) = arguments.data_dir.as_ref().filter(|_| !found.origins.contains_key("storage.keep_logs")) {
+            found.keep_logs_bytes = layout::keep_logs_bytes(dir).map_err(|error| unreadable(dir, &error))?;
+            found.origins.insert("storage.keep_logs", Origin::ClusterRecord);
+        }
         if let Some(known) = &remembered {
             let line = |name: &str, value: &str| Setting::new(name, Some(value.to_owned()), "remembered");
             settings.extend([line("node.cluster", &known.cluster), line("node.name", &known.name)]);
