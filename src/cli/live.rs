@@ -273,13 +273,18 @@ impl ProcessState {
     }
 }
 
+/// Unlike `RunFile::is_alive`, this asks the system anew each time.
+fn has_exited(pid: u32) -> bool {
+    crate::system::process::kinship_of(pid).is_none_or(|process| process.state == 'Z')
+}
+
 fn process_state(directory: &Path) -> ProcessState {
     // A process that ends cleanly removes this file at last. So if the file names a dead process, that one was killed.
     match (layout::node_process(directory), RunFile::read(directory)) {
         (Some(run), _) if process::is_paused(run.pid) => ProcessState::Paused,
         (Some(_), _) => ProcessState::Running,
         // The process works in another directory, and this one is a copy.
-        (None, Ok(run)) if run.is_alive().unwrap_or(false) => ProcessState::Stopped,
+        (None, Ok(run)) if run.is_alive().unwrap_or(false) && !has_exited(run.pid) => ProcessState::Stopped,
         (None, Ok(_)) => ProcessState::Killed,
         (None, Err(_)) => ProcessState::Stopped,
     }

@@ -13,8 +13,9 @@ use std::sync::OnceLock;
 use rustix::fs::{FileType, fstat};
 use rustix::process::{Signal, getpid, getppid, kill_process};
 
+use crate::clock::since_boot;
 use crate::process::exited;
-use crate::{is_linux, linux};
+use crate::{is_linux, linux, process_table};
 
 /// Interval between two checks of the background shell, in seconds.
 const CHECK_INTERVAL: &str = "0.5";
@@ -94,11 +95,32 @@ fn check_parent(parent: u32) -> io::Result<()> {
     if now == parent { Ok(()) } else { Err(exited(parent)) }
 }
 
-/// Makes this process the parent of all processes below it whose own parents exit. Other systems than Linux give them to
-/// the first process of the machine.
+/// Keeps track of the processes that a command starts, also when their parents exit.
 ///
-/// # Errors
-/// The system refused.
-pub fn adopt_orphans() -> io::Result<()> {
-    if is_linux() { linux::adopt_orphans() } else { Ok(()) }
+/// Linux makes them children of this process. Other systems give them to the first process of the machine, so there they
+/// are known by an environment variable that they inherit.
+#[derive(Debug)]
+pub struct Orphans {
+    variable: Option<String>,
+}
+
+impl Orphans {
+    /// To be called before the command starts.
+    ///
+    /// # Errors
+    /// The system refused.
+    pub fn of(command: &mut Command) -> io::Result<Orphans> {
+        if is_linux() {
+            return linux::adopt_orphans().map(|()| Orphans { variable: None });
+        }
+        // With a name of its own, it stays when the command runs another raftctl.
+        let variable = format!("STARTED_BY_RAFTCTL_{}_{}", std::process::id(), since_boot().as_micros());
+        command.env(&variable, "1");
+        Ok(Orphans { variable: Some(variable) })
+    }
+
+    /// Ids of processes of the command that may no longer be descendants of this one.
+    pub fn elsewhere(&self) -> Vec<u32> {
+        self.variable.as_deref().map_or(Vec::new(), process_table::with_variable)
+    }
 }

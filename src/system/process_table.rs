@@ -16,7 +16,7 @@ const PS: &str = "/bin/ps";
 /// The lines that `ps` prints for these columns, without a heading. Empty if there is no such process.
 fn lines(columns: &[&str], selection: &[&str]) -> io::Result<Vec<String>> {
     let mut command = Command::new(PS);
-    command.env("LC_ALL", "C").env("TZ", "UTC0").arg("-ww").args(selection);
+    command.env("LC_ALL", "C").env("TZ", "UTC0").args(selection).arg("-ww");
     for column in columns {
         command.arg("-o").arg(format!("{column}="));
     }
@@ -57,6 +57,14 @@ pub(crate) fn commands(selection: &[&str]) -> Vec<OwnedCommand> {
         Some(OwnedCommand { owner: owner.parse().ok()?, words })
     };
     lines(&["uid", "args"], selection).unwrap_or_default().into_iter().filter_map(one).collect()
+}
+
+/// The processes that were started with this environment variable.
+pub(crate) fn with_variable(name: &str) -> Vec<u32> {
+    // Without a dash, `e` adds the environment to the command on Linux and on macOS.
+    let (lines, word) = (lines(&["pid", "command"], &["axe"]).unwrap_or_default(), format!(" {name}="));
+    let pid = |line: &String| line.split_ascii_whitespace().next()?.parse().ok();
+    lines.iter().filter(|line| line.contains(&word)).filter_map(pid).collect()
 }
 
 /// Whether this process ignores a signal.

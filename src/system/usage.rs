@@ -1,5 +1,8 @@
 //! CPU time and resident memory that processes of this machine have used.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{LazyLock, Mutex, PoisonError};
+
 use crate::{is_linux, proc_files, process_table};
 
 /// One process at one time.
@@ -10,9 +13,25 @@ pub struct Usage {
     pub resident_bytes: u64,
 }
 
-/// None if this system reports it only to other processes. A node must not wait for them.
+/// Other systems than Linux report this only through `ps`, for which a node must not wait again and again. So there each
+/// call but the first gets what the call before it has asked for.
 pub fn of_this_process() -> Option<Usage> {
-    if is_linux() { of(std::process::id()) } else { None }
+    static LAST: LazyLock<Mutex<Option<Usage>>> = LazyLock::new(|| Mutex::new(of(std::process::id())));
+    static IS_ASKING: AtomicBool = AtomicBool::new(false);
+    if is_linux() {
+        return of(std::process::id());
+    }
+    let last = || LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = *last();
+    let ask = move || {
+        let usage = of(std::process::id());
+        *last() = usage;
+        IS_ASKING.store(false, Ordering::Relaxed);
+    };
+    if !IS_ASKING.swap(true, Ordering::Relaxed) && std::thread::Builder::new().spawn(ask).is_err() {
+        IS_ASKING.store(false, Ordering::Relaxed);
+    }
+    known
 }
 
 /// None when there is no such process.

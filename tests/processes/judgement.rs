@@ -136,6 +136,9 @@ fn a_full_disk_is_said_to_take_deletions_and_no_other_writes() {
 #[test]
 fn a_node_with_little_memory_takes_deletions_alone_until_it_may_have_more() {
     const SPARE: u64 = 12 << 20;
+    if std::env::var_os("PORTABLE_RAFTCTL").is_some() {
+        return eprintln!("skipped: only Linux tells a node how much memory is left");
+    }
     let home = Home::alone(&[]);
     let pid = status(&home)["members"][0]["pid"].as_i64().expect("it runs");
     let told = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");

@@ -42,7 +42,14 @@ fn nodes_and_commands_end_with_the_process_that_has_started_them() {
     assert_eq!(output.read_to_string(&mut line).expect("the output ends with the command"), 0);
     holder.wait().expect("it has ended");
 
+    let status: serde_json::Value = serde_json::from_str(&ok(&home, &["status", "-o", "json"])).expect("JSON");
     ok(&home, &["cluster", "pause", "n1"]);
+    // The system lets a suspended process continue when its parent ends, but only once all its threads have stopped.
+    wait_until("the node is suspended", || {
+        let threads = std::fs::read_dir(format!("/proc/{}/task", status["members"][0]["pid"])).expect("it is there");
+        let is_stopped = |stat: String| stat.contains(") T ");
+        threads.flatten().all(|thread| std::fs::read_to_string(thread.path().join("stat")).is_ok_and(is_stopped))
+    });
     supervisor.kill().expect("it is ours");
     supervisor.wait().expect("it has ended");
     wait_until("a suspended node ends, too", || running(&home) == Some(0));

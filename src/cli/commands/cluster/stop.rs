@@ -23,7 +23,7 @@ pub struct Args {
     pub nodes: NodesArgs,
 }
 
-/// Time to wait until a process that has exited disappears from `/proc`.
+/// Time to wait until a process that has exited disappears from the list of processes.
 const REAP_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {

@@ -1,6 +1,6 @@
 //! Runs a command under a lock. When the lock is lost, this process ends the command and all that it has started, also
-//! those processes whose parents have exited: Linux gives them to this process. When this process dies, the command gets
-//! SIGTERM, but not the processes that the command has started.
+//! those processes whose parents have exited. When this process dies, the command gets SIGTERM, but not the processes
+//! that the command has started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -19,7 +19,7 @@ use crate::client::{Lock, LockError};
 use crate::failure::{Exit, Failure};
 use crate::locks::failure;
 use crate::signals::Signals;
-use crate::system::parent::adopt_orphans;
+use crate::system::parent::Orphans;
 use crate::system::process::{self, Kinship, ProcessHandle};
 use crate::system::terminal::is_in_foreground;
 
@@ -39,10 +39,9 @@ pub(super) async fn run(
     arguments: &[OsString],
     signals: &mut Signals,
 ) -> Result<Exit, Failure> {
-    // A shell that has become this program may have started others before.
-    let strangers = Strangers::now();
-    adopt_orphans().map_err(|error| cannot_run(&arguments[0], &error))?;
-    let mut child = spawn(context, lock, arguments)?;
+    let mut command = command_for(context, lock, arguments);
+    let started = Family::of(&mut command).and_then(|family| Ok((family, command.spawn()?)));
+    let (family, mut child) = started.map_err(|error| cannot_run(&arguments[0], &error))?;
     let mut reaping = pin!(reap_orphans(child.id()));
     let lost = loop {
         tokio::select! {
@@ -62,7 +61,7 @@ pub(super) async fn run(
         LockError::NotRenewed { .. } => lock.time_to_stop().min(GRACE),
         _ => GRACE,
     };
-    let running = end(&strangers, grace).await;
+    let running = end(&family, grace).await;
     // Its exit code does not matter.
     let _ = child.try_wait();
     let lost = failure("holding the lock", lost);
@@ -81,7 +80,7 @@ pub(super) async fn run(
     .fix(format!("end it before another client takes the lock: kill -KILL {running}")))
 }
 
-fn spawn(context: &Context, lock: &Lock, arguments: &[OsString]) -> Result<Child, Failure> {
+fn command_for(context: &Context, lock: &Lock, arguments: &[OsString]) -> Command {
     let mut command = Command::from(child_step(arguments, "lock", &["-"]));
     command.env("RAFTCTL_LOCK_TOKEN", lock.token().to_string());
     // An environment variable cannot contain a zero byte.
@@ -101,7 +100,7 @@ fn spawn(context: &Context, lock: &Lock, arguments: &[OsString]) -> Result<Child
         // An identity in the environment may belong to another cluster.
         None => command.env_remove("RAFTCTL_IDENTITY"),
     };
-    command.spawn().map_err(|error| cannot_run(&arguments[0], &error))
+    command
 }
 
 fn forward(child: &Child, signal: Signal) {
@@ -117,24 +116,24 @@ fn forward(child: &Child, signal: Signal) {
 
 /// Ends the command and all processes that it has started: first with a polite signal, after `grace` by force. Returns
 /// the ids of processes that continue nevertheless, such as those of another user.
-async fn end(strangers: &Strangers, grace: Duration) -> Vec<String> {
+async fn end(family: &Family, grace: Duration) -> Vec<String> {
     // A stopped process handles the signal only when it continues.
     for (signals, time_max) in [(&[Signal::TERM, Signal::CONT][..], grace), (&[Signal::KILL], GRACE)] {
         let until = Instant::now() + time_max;
         // A process may start another one just before it gets the signal, so this looks again.
         while Instant::now() < until {
-            let family = descendants(strangers);
-            if family.is_empty() {
+            let running = family.running();
+            if running.is_empty() {
                 return Vec::new();
             }
-            for (one, signal) in family.iter().flat_map(|one| signals.iter().map(move |signal| (one, *signal))) {
+            for (one, signal) in running.iter().flat_map(|one| signals.iter().map(move |signal| (one, *signal))) {
                 // The next look finds processes that have not ended.
                 let _ = one.signal(signal);
             }
-            wait_for_end(&family, until).await;
+            wait_for_end(&running, until).await;
         }
     }
-    descendants(strangers).iter().map(|one| one.pid().to_string()).collect()
+    family.running().iter().map(|one| one.pid().to_string()).collect()
 }
 
 async fn wait_for_end(family: &[ProcessHandle], until: Instant) {
@@ -143,18 +142,26 @@ async fn wait_for_end(family: &[ProcessHandle], until: Instant) {
     }
 }
 
-/// Processes below this one that the command has not started.
-struct Strangers(BTreeSet<u32>);
-
-impl Strangers {
-    fn now() -> Strangers {
-        Strangers(below(std::process::id(), &BTreeSet::new()).into_iter().collect())
-    }
+/// The command and the processes that it starts.
+struct Family {
+    /// Processes below this one that the command has not started: a shell that has become this program may have started
+    /// others before.
+    strangers: BTreeSet<u32>,
+    orphans: Orphans,
 }
 
-/// The running processes that the command has started, and the command itself.
-fn descendants(strangers: &Strangers) -> Vec<ProcessHandle> {
-    below(std::process::id(), &strangers.0).into_iter().filter_map(|id| ProcessHandle::open(id).ok()).collect()
+impl Family {
+    /// To be called before the command starts.
+    fn of(command: &mut Command) -> std::io::Result<Family> {
+        let strangers = below(std::process::id(), &BTreeSet::new()).into_iter().collect();
+        Ok(Family { strangers, orphans: Orphans::of(command.as_std_mut())? })
+    }
+
+    fn running(&self) -> Vec<ProcessHandle> {
+        let ids: BTreeSet<u32> =
+            below(std::process::id(), &self.strangers).into_iter().chain(self.orphans.elsewhere()).collect();
+        ids.into_iter().filter_map(|id| ProcessHandle::open(id).ok()).collect()
+    }
 }
 
 /// The ids of all descendants of a process, without these and theirs.
