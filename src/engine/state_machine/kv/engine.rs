@@ -1,14 +1,17 @@
 //! Carries out commands and transactions. Requests use three operations of this module, too: `store`, `delete`, and
 //! `all_or_nothing`, which undoes several changes if one of them is refused.
 
+use core::ops::RangeBounds;
+
 use super::super::command::{CommandRef, Current, ExpectRef, OperationRef, Outcome, Rejection};
 use super::super::history::Change;
-use super::super::requests::LeaseId;
+use super::super::requests::{KeyRange, LeaseId};
 use super::super::transaction::{
     Branch, Condition, Step, StepOutcome, TRANSACTION_RESULT_BYTES_MAX, Test, Transaction, TransactionOutcome,
     TransactionRejection,
 };
-use super::{Entry, Key, KeyValueMap};
+use super::range::places_of;
+use super::{Entry, Key, KeyValueMap, Slot};
 
 /// The new value of a key.
 #[derive(Clone, Copy, Debug)]
@@ -119,14 +122,42 @@ impl KeyValueMap {
     /// Deletes a key, removes it from its lease, and returns its last entry.
     pub(super) fn delete(&mut self, revision: u64, key: &[u8]) -> Option<Entry> {
         let old = self.entries.remove(&Key::new(key))?;
-        self.sum = self.sum.wrapping_sub(old.hash);
-        let old = old.entry;
-        self.bytes -= old.content_bytes();
-        self.history.push(Change { revision, current: None, previous: Some(old.clone()) });
-        if !self.leases.is_empty() {
-            self.leases.detach(old.lease(), key);
+        let entry = old.entry.clone();
+        self.note_deleted(revision, old);
+        Some(entry)
+    }
+
+    /// Deletes all keys of a range, in their order, and returns their number. Every replica waits for this, also if
+    /// they are millions. So the entries move to the history unread, and if most keys go, the others get a new tree.
+    pub(super) fn delete_range(&mut self, revision: u64, keys: &KeyRange) -> usize {
+        let Some(bounds) = places_of(keys) else { return 0 };
+        let count = self.entries.range(bounds.clone()).count();
+        if count > self.len() / 2 {
+            for (place, slot) in core::mem::take(&mut self.entries) {
+                if bounds.contains(&place) {
+                    self.note_deleted(revision, slot);
+                } else {
+                    self.entries.insert(place, slot);
+                }
+            }
+        } else {
+            let places: Vec<Key> = self.entries.range(bounds).map(|(place, _)| place.clone()).collect();
+            for place in &places {
+                let slot = self.entries.remove(place).expect("the key was just listed");
+                self.note_deleted(revision, slot);
+            }
         }
-        Some(old)
+        count
+    }
+
+    /// Updates digest, size, leases and history for an entry that has left the tree.
+    fn note_deleted(&mut self, revision: u64, Slot { entry, hash, .. }: Slot) {
+        self.sum = self.sum.wrapping_sub(hash);
+        self.bytes -= entry.content_bytes();
+        if !self.leases.is_empty() {
+            self.leases.detach(entry.lease(), entry.key());
+        }
+        self.history.push(Change { revision, current: None, previous: Some(entry) });
     }
 
     fn run(

@@ -16,6 +16,11 @@ pub(super) struct Found<'a> {
     keys_only: bool,
 }
 
+/// The bounds of a range in the tree; none if no key can be in it.
+pub(super) fn places_of(keys: &KeyRange) -> Option<(Bound<Key>, Bound<Key>)> {
+    keys.bounds().map(|(first, last)| (first.map(Key::new), last.map(Key::new)))
+}
+
 impl KeyValueMap {
     /// The entries that a query asks for.
     ///
@@ -59,9 +64,7 @@ impl KeyValueMap {
 
     /// The entries of a range, in key order.
     pub fn entries_in(&self, keys: &KeyRange) -> impl Iterator<Item = &Entry> {
-        let place = |bound: Bound<&[u8]>| bound.map(Key::new);
-        let bounds = keys.bounds().map(|(first, last)| (place(first), place(last)));
-        bounds.into_iter().flat_map(move |bounds| self.entries.range(bounds)).map(|(_, slot)| &slot.entry)
+        places_of(keys).into_iter().flat_map(move |bounds| self.entries.range(bounds)).map(|(_, slot)| &slot.entry)
     }
 
     pub(super) fn find(&self, query: &RangeQuery) -> Result<Found<'_>, StoreError> {

@@ -137,15 +137,13 @@ impl KeyValueMap {
     }
 
     fn delete_step(&mut self, deletion: &DeleteRange, run: &mut Run) -> Result<StepResponse, StoreError> {
-        let entries: Vec<Entry> = self.entries_in(&deletion.keys).cloned().collect();
+        let mut previous = Vec::new();
         if deletion.wants_previous {
-            run.add_to_response(entries.iter().map(size_of))?;
+            previous.extend(self.entries_in(&deletion.keys).cloned());
+            run.add_to_response(previous.iter().map(size_of))?;
         }
-        for entry in &entries {
-            self.delete(run.revision, entry.key());
-        }
-        let deleted = entries.len() as u64;
-        Ok(StepResponse::DeleteRange { deleted, previous: if deletion.wants_previous { entries } else { Vec::new() } })
+        let deleted = self.delete_range(run.revision, &deletion.keys) as u64;
+        Ok(StepResponse::DeleteRange { deleted, previous })
     }
 }
 
