@@ -5,8 +5,8 @@
 //! - a refusal with a hint is followed at once (R112). Without a hint, or without a leader, the client requests the
 //!   status of the members to learn who leads, and other requests wait: the client sends a write only to a member that
 //!   it believes to lead;
-//! - a leader that owes an answer for longer than `SILENCE_MAX` is suspected: the client requests the status of all
-//!   members, and holds back new requests, since a request that was not sent cannot become unknown. The suspected
+//! - a leader that owes an answer for much longer than its last one took is suspected: the client requests the status
+//!   of all members, and holds back new requests, since a request that was not sent cannot become unknown. The suspected
 //!   leader may only be busy with one long request: its next answer ends the suspicion;
 //! - when a member knows a leader of a later term, the client gives up the silent one: its writes are unknown, its
 //!   reads continue elsewhere;
@@ -36,9 +36,6 @@ use session::Session;
 
 pub use error::{Cause, ClientError};
 pub use pending::{Aim, REQUESTS_OPEN_MAX};
-
-/// Time for which a member may owe an answer before the client requests the status of the others.
-const SILENCE_MAX: Duration = Duration::from_millis(150);
 
 /// Interval between status requests to the members while one is silent or no leader is known. A failover takes as long
 /// as the election, and up to this interval more.
@@ -208,8 +205,7 @@ impl<E: Environment> Router<E> {
         {
             self.members.learn(&Endpoint { id: *id, name: name.clone(), address: address.clone() }, now);
         }
-        let is_member = |id: NodeId| status.members.iter().any(|member| member.id == id);
-        self.members.forget_unless(is_member);
+        self.members.forget_former(status);
         self.leader = self.leader.filter(|leader| self.members.get(*leader).is_some());
     }
 
@@ -260,8 +256,13 @@ impl<E: Environment> Router<E> {
 
     /// When `on_time` next has something to do.
     pub fn next_time(&self, now: Time) -> Option<Time> {
-        let waiting = !self.unsent.is_empty() || self.members.iter().any(|(_, member)| member.open > 0);
-        let poll = waiting.then(|| now + if self.unsent.is_empty() { STATUS_REQUEST_EVERY } else { REST_TIME });
+        let poll = match self.unsent.is_empty() {
+            true => {
+                let silent_at = self.members.iter().filter_map(|(_, member)| member.silent_at()).min();
+                silent_at.map(|at| at.max(now + STATUS_REQUEST_EVERY))
+            }
+            false => Some(now + REST_TIME),
+        };
         let check = self.members.iter().filter_map(|(_, member)| member.check_at()).min();
         [self.deadline_check, poll, check, self.idle_request_at()].into_iter().flatten().min()
     }
@@ -288,7 +289,7 @@ impl<E: Environment> Router<E> {
                 }
             }
             LinkChange::Responses(responses) => {
-                member.heard = now;
+                member.note_heard(now);
                 let owed = responses.iter().filter(|response| !is_long_poll(response.id)).count();
                 member.open = member.open.saturating_sub(owed);
                 member.watches = member.watches.saturating_sub(responses.len() - owed);
@@ -323,7 +324,7 @@ impl<E: Environment> Router<E> {
         for node in self.members.iter().filter_map(unchecked).collect::<Vec<_>>() {
             self.request_status(node, now);
         }
-        let silent = self.members.iter().any(|(_, member)| member.silent_for(now) >= SILENCE_MAX);
+        let silent = self.members.iter().any(|(_, member)| member.is_silent(now));
         let lost = self.is_leader_missing();
         let due = self.statuses_requested.is_none_or(|at| now.since(at) >= STATUS_REQUEST_EVERY);
         if self.pinned.is_none() && due && (silent || lost) {
@@ -447,7 +448,7 @@ impl<E: Environment> Router<E> {
 
     fn is_ready(&self, node: NodeId, now: Time) -> bool {
         self.members.get(node).is_some_and(|member| {
-            member.is_up && !member.is_resting(now) && (self.pinned.is_some() || member.silent_for(now) < SILENCE_MAX)
+            member.is_up && !member.is_resting(now) && (self.pinned.is_some() || !member.is_silent(now))
         })
     }
 
@@ -547,7 +548,7 @@ impl<E: Environment> Router<E> {
     /// connections.
     fn give_up_former_leaders(&mut self, leader: NodeId, now: Time) {
         let is_silent = |node: NodeId, router: &Router<E>| {
-            node != leader && router.members.get(node).is_some_and(|member| member.silent_for(now) >= SILENCE_MAX)
+            node != leader && router.members.get(node).is_some_and(|member| member.is_silent(now))
         };
         let silent: Vec<NodeId> = self.members.ids().into_iter().filter(|node| is_silent(*node, self)).collect();
         for node in silent {
@@ -639,9 +640,10 @@ impl<E: Environment> Router<E> {
             let Hint { id, name, address } = hint.clone();
             self.members.learn(&Endpoint { id, name, address }, now);
         }
-        let is_reachable = self.members.get(hint.id).is_some_and(|member| {
-            member.last_error.is_none() && (self.pinned.is_some() || member.silent_for(now) < SILENCE_MAX)
-        });
+        let is_reachable = self
+            .members
+            .get(hint.id)
+            .is_some_and(|member| member.last_error.is_none() && (self.pinned.is_some() || !member.is_silent(now)));
         if is_reachable {
             self.leader = Some(hint.id);
         }
@@ -1089,6 +1091,23 @@ mod tests {
     }
 
     #[test]
+    fn only_a_leader_makes_a_client_forget_the_newest_member() {
+        let endpoint = |id| Endpoint { id: NodeId(id), name: format!("n{id}"), address: format!("host:{id}") };
+        let known_after = |listed: [u64; 2], leader: u64| {
+            let mut world = World::led_by_n1();
+            world.router.learn(&endpoint(4), world.now);
+            world.router.learn(&endpoint(5), world.now);
+            let members = listed.map(|id| MemberStatus { id: NodeId(id), ..MemberStatus::default() }).to_vec();
+            let status = NodeStatus { id: NodeId(1), leader: Some(NodeId(leader)), members, ..NodeStatus::default() };
+            world.router.learn_members(&status, world.now);
+            [4, 5].map(|id| world.router.members.get(NodeId(id)).is_some())
+        };
+        assert_eq!(known_after([1, 2], 2), [true, true], "a follower may be behind");
+        assert_eq!(known_after([1, 5], 2), [false, true], "n4 was removed");
+        assert_eq!(known_after([1, 2], 1), [false, false]);
+    }
+
+    #[test]
     fn a_query_is_a_read() {
         let mut world = World::with_session();
         let (token, query) = (7, WireAsk::Query(Bytes::from_static(b"query")));
@@ -1135,6 +1154,25 @@ mod tests {
         world.report_leader(1, 2);
         world.write();
         assert_eq!(world.sent_to(), [1]);
+    }
+
+    /// Otherwise a thousand clients of a busy cluster make it busier still, and keep it so.
+    #[test]
+    fn a_leader_that_is_always_slow_causes_no_status_requests() {
+        let mut world = World::led_by_n1();
+        let mut status_requests = Vec::new();
+        for _ in 0..2 {
+            world.write();
+            world.pass(200);
+            status_requests.push(world.status_requests.len());
+            let (node, request) = world.sent.remove(0);
+            world.report_leader(1, 2);
+            world.respond(node, request.id, written(2));
+        }
+        assert_eq!(status_requests, [3, 0]);
+        world.write();
+        world.pass(1_000);
+        assert!(!world.status_requests.is_empty(), "patience has an end");
     }
 
     #[test]

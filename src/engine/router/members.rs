@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::Endpoint;
-use crate::api::DialError;
+use crate::api::{DialError, NodeStatus};
 use crate::raft::{NodeId, Time};
 
 /// First and longest pause before the client connects again to a member that it could not reach.
@@ -20,6 +20,11 @@ const DIAL_TIME_MAX: Duration = Duration::from_secs(8);
 /// Time without a message after which the client checks with a status request whether a member with open watches is
 /// alive.
 const QUIET_MAX: Duration = Duration::from_secs(1);
+
+/// Shortest and longest time for which a member may owe an answer before the client suspects it. In between, it gets
+/// twice as long as its answers have lately taken: the status requests of many clients would only slow a busy cluster.
+const PATIENCE_MIN: Duration = Duration::from_millis(150);
+const PATIENCE_MAX: Duration = Duration::from_secs(1);
 
 /// Maximum number of members that a client remembers: twice the largest cluster.
 const MEMBERS_MAX: usize = 18;
@@ -41,6 +46,8 @@ pub(super) struct Member<L> {
     pub watches: usize,
     /// When the member last answered, or when the client sent the first of the open requests, if that was later.
     pub heard: Time,
+    /// Time for which the member may owe an answer.
+    patience: Duration,
     /// When the client sent its own status request that the member has not answered; none if there is none.
     pub status_requested: Option<Time>,
     /// Time until which the client sends the member no requests, because it could not serve the last one.
@@ -64,6 +71,7 @@ impl<L> Member<L> {
             open: 0,
             watches: 0,
             heard: now,
+            patience: PATIENCE_MIN,
             status_requested: None,
             rest_until: None,
             dialed: now,
@@ -82,9 +90,23 @@ impl<L> Member<L> {
         self.rest_until.is_some_and(|until| until > now)
     }
 
-    /// Time for which the member has owed an answer; zero if it owes none.
-    pub(super) fn silent_for(&self, now: Time) -> Duration {
-        if self.open == 0 { Duration::ZERO } else { now.since(self.heard) }
+    /// Whether the member has owed an answer for so long that it may be gone.
+    pub(super) fn is_silent(&self, now: Time) -> bool {
+        self.silent_at().is_some_and(|at| at <= now)
+    }
+
+    /// When `is_silent` becomes true; none while the member owes no answer.
+    pub(super) fn silent_at(&self) -> Option<Time> {
+        (self.open > 0).then(|| self.heard + self.patience)
+    }
+
+    /// Answers have arrived. One quick answer after slow ones takes only a quarter of the patience away.
+    pub(super) fn note_heard(&mut self, now: Time) {
+        if self.open > 0 {
+            let wanted = (now.since(self.heard) * 2).max(self.patience * 3 / 4);
+            self.patience = wanted.clamp(PATIENCE_MIN, PATIENCE_MAX);
+        }
+        self.heard = now;
     }
 
     /// Whether the client should check that the member is alive: only watches wait there, and no message has come for
@@ -198,9 +220,14 @@ impl<L> Members<L> {
 
     /// Forgets members that have left the cluster, except those with a connection. If all known members have left, the
     /// client keeps them: it knows no others.
-    pub(super) fn forget_unless(&mut self, is_member: impl Fn(NodeId) -> bool) {
+    pub(super) fn forget_former(&mut self, status: &NodeStatus) {
+        let is_member = |id: NodeId| status.members.iter().any(|member| member.id == id);
+        // Ids only grow. A follower that is behind has not heard of newer members yet, and the client may know the only
+        // address at which one of them can be reached.
+        let is_current = status.leader == Some(status.id);
+        let may_be_newer = |id: NodeId| !is_current && status.members.iter().all(|member| member.id < id);
         if self.list.keys().any(|id| is_member(*id)) {
-            self.list.retain(|id, member| is_member(*id) || member.is_up);
+            self.list.retain(|id, member| is_member(*id) || may_be_newer(*id) || member.is_up);
         }
     }
 }

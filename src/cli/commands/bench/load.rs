@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
+use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, LocalSet};
 
 use super::precise_timer::PreciseTimer;
@@ -26,6 +27,10 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Pause of a connection whose answers are all failures: without it, a closed loop would only spin.
 const FAILURE_PAUSE: Duration = Duration::from_millis(1);
+
+/// Number of connections of one thread that wait for their first answer at a time. With a thousand at once, each
+/// handshake would take so long that the client gives it up and begins again.
+const STARTING_MAX: usize = 64;
 
 /// The parameters of a run.
 pub(super) struct Plan {
@@ -147,11 +152,11 @@ fn work(
     let counts = Rc::new(RefCell::new(Counts::new(plan.workload.mix.shares().len(), times)));
     let revisions = Rc::new(RefCell::new(Revisions::of(&plan.workload)));
     LocalSet::new().block_on(&runtime, async {
-        let mut connections = JoinSet::new();
+        let (mut connections, starting) = (JoinSet::new(), Rc::new(Semaphore::new(STARTING_MAX)));
         for number in (position..plan.connections).step_by(plan.threads as usize) {
             let requests = Requests::new(plan.workload.clone(), number, revisions.clone());
             let connection = Connection::new(plan.clone(), times, numbers.clone(), number, requests, counts.clone());
-            connections.spawn_local(connection.drive());
+            connections.spawn_local(connection.drive(starting.clone()));
         }
         // The receiver lives until all threads have ended, so sending never fails.
         let send_counts = || drop(sender.send(counts.borrow_mut().take()));
@@ -245,7 +250,8 @@ impl Connection {
         Connection { plan, times, numbers, requests, counts, schedule, sent, free, calls }
     }
 
-    async fn drive(mut self) -> Result<(), Failure> {
+    async fn drive(mut self, starting: Rc<Semaphore>) -> Result<(), Failure> {
+        let mut turn = Some(starting.acquire().await.expect("nobody closes the semaphore"));
         let no_timer = |error: std::io::Error| Failure::new("E0512", "cannot create a timer").because(&error);
         let mut client = remote::start(self.plan.options.clone())?;
         if self.plan.with_session {
@@ -261,6 +267,9 @@ impl Connection {
                     fired = timer.until(time) => fired.map_err(no_timer)?,
                 },
                 _ => client.completions(&mut done).await,
+            }
+            if !done.is_empty() {
+                drop(turn.take());
             }
             let all_failed = !done.is_empty() && done.iter().all(|completion| completion.result.is_err());
             self.take(&mut done, Instant::now());
