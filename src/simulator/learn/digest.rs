@@ -8,7 +8,7 @@ use crate::raft::event::CampaignCause;
 use crate::story::{Record, What};
 
 /// Beginnings of the names of events that are shown.
-const SHOWN_EVENTS: [&str; 12] = [
+const SHOWN_EVENTS: [&str; 14] = [
     "became-",
     "vote-",
     "commit-advanced",
@@ -21,10 +21,13 @@ const SHOWN_EVENTS: [&str; 12] = [
     "recovery-",
     "entries-lost",
     "stopped",
+    "went-on-alone",
+    "witness-",
 ];
 
 /// Names of events that repeat. For each node, only the latest of each is shown.
-const PROGRESS_EVENTS: [&str; 4] = ["commit-advanced", "snapshot-taken", "config-effective", "vote-refused"];
+const PROGRESS_EVENTS: [&str; 5] =
+    ["commit-advanced", "snapshot-taken", "config-effective", "vote-refused", "witness-owned"];
 
 /// Number of the newest lines to which another node with the same event can still be added.
 const JOINABLE_LINES: usize = 12;

@@ -30,7 +30,8 @@ steps:
   - say: >-
       Read the events from the top. One node had heard no leader for too long: its *election timeout* passed. It became a
       *candidate*, voted for itself, and asked the others for their votes. Two votes of three are a *majority*, more than half, and
-      that is enough. All of this happened in a new *term*: terms are numbered, and each has one leader at most. This is not the first
+      that is enough. All of this happened in a new *term*: terms are numbered, and each has one leader at most. Any two majorities
+      have a node in common, and that node has one vote in a term, so two candidates cannot both win. This is not the first
       term, since these nodes elected a leader before the lesson began.
   - say: Now n1 wakes up. It still believes that it leads the old term, until it hears of the newer one.
     do: cluster resume n1

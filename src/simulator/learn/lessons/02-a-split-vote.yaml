@@ -27,7 +27,7 @@ steps:
   - say: >-
       How long should a node wait? A message and its answer must fit many times into this time. If it is shorter than a message takes, nodes
       ask for votes although their leader is well, and no leader stays. If it is a minute, nobody leads for a minute when a leader has died.
-      Usual are some tenths of a second.
+      Usual are some tenths of a second. Bad times and slow messages can only stop the cluster: they never lose what is committed.
 break:
   rule: R12
   falls: finds nobody

@@ -49,7 +49,7 @@ break:
   then: >-
     n1 counts three copies and tells the client that the write is safe. But the entry is only on the disk of n1. If the power fails
     now, a promise is broken.
-remember: A write is safe when a majority has it on disk. Before that, nobody knows.
+remember: A write is safe when the leader that took it knows that a majority has it on disk. Before that, nobody knows.
 exercises:
   ask: Of five nodes, n2 and n3 have slow disks. Entry 3 is sent to all. Up to which entry has n1 committed?
   script: |

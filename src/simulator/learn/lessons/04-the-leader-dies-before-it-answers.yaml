@@ -28,7 +28,8 @@ steps:
   - do: [cluster kill n1, cluster heal n2 n3]
     expect: [{event: became-leader}, {get: colour, is: violet}]
   - say: >-
-      Could a node without the entry have won? No. A voter compares the end of both logs, and refuses a candidate whose log has less.
+      Could a node without the entry have won? No. A voter compares the end of both logs, and refuses a candidate whose log is older.
+      The log whose last entry has the higher term is the newer one. Only if these terms are equal does the longer log win.
       An entry that is *committed* is in the logs of a majority, and no candidate wins without the vote of one of these nodes.
 break:
   rule: R16-log

@@ -37,7 +37,7 @@ steps:
     expect: {prints: red}
   - ask: The network is repaired. What becomes of red?
     answers:
-      - It is dropped, and blue takes its place: >-
+      - It is dropped, and n1 gets blue instead: >-
           Yes. The log of the leader with the newer term counts.
       - n1 sends it to the others, and it follows blue: >-
           n1 would have to lead for that. But the others have a newer leader, and take entries only from that one.

@@ -28,12 +28,15 @@ steps:
       That is why a leader does not commit an entry of an earlier term by counting its copies. It waits until an entry of its own
       term is on most disks. From then on, no node without that entry can win, and all entries before it are safe, too. That is why every
       leader begins with an *empty entry*: here it is entry 3 of n1, of term 4.
+  - say: >-
+      With this rule, Raft keeps its five promises. A term has one leader at most. A leader only adds to its log. Two logs with the same
+      entry agree up to there. Each later leader has all that is committed. And no two nodes carry out different entries at one place.
 break:
   rule: R47
   falls: I4
   say: What if n1 had counted the copies, and called the entry committed?
   then: >-
-    A client has heard that its write is safe. Now n5 leads without it. No disk has failed, and each node has voted by the rules. The
+    n1 has called the entry safe. Now n5 leads without it. No disk has failed, and each node has voted by the rules. The
     leader has only counted too soon.
 remember: >-
   An entry of an old term must not be committed by counting copies, because a node without it may still win. It is committed together

@@ -29,7 +29,7 @@ steps:
     expect: {exit: 4}
   - say: >-
       Before a node answers a read, it makes sure that there is no newer leader: the leader asks the others, and a follower asks the
-      leader. n1 reaches no other node, so it cannot ask. If you prefer an old answer to none, you can ask for one.
+      leader how far the log is committed, and answers once it has carried out all entries up to there. n1 reaches no other node, so it cannot ask. If you prefer an old answer to none, you can ask for one.
     do: get colour --node n1 --consistency stale
     expect: {prints: green}
   - say: A *stale* read returns what that node knows at the moment. When its links are repaired, n1 gets the newer entries.

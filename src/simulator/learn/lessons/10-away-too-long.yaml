@@ -29,7 +29,8 @@ steps:
   - do: cluster start n3
     expect: [{event: snapshot-installed node=n3}, {run: get visits --node n3, prints: 15}]
   - say: >-
-      A *snapshot* is a file with the result of all entries up to a certain one. A node drops entries only when it has a snapshot of them. The leader
+      A *snapshot* is a file with the result of all entries up to a certain one. It also has the number and the term of that entry, so that
+      the next entry can be checked, and it lists the voters. A node drops entries only when it has a snapshot of them. The leader
       has sent its snapshot to n3, and then the entries after it.
 break:
   rule: R86

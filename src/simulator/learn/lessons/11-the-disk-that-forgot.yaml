@@ -8,7 +8,7 @@ source: src/engine/raft/recovering.rs end_recovering
 story: a_node_that_lost_entries_gives_no_vote
 steps:
   - say: >-
-      A node has entry 3 and confirms it, and the leader counts this copy. That is how an entry is *committed*: it is on the disks of a majority.
+      A node has entry 3 and confirms it, and the leader counts this copy. That is how a leader *commits* an entry of its term: it is on the disks of a majority.
       Now one of these disks loses it.
     watch: 2
   - ask: n3 never had entry 3, and asks n2 for its vote. The log of n2 is no longer than that of n3 now. May n2 say yes?

@@ -24,7 +24,7 @@ steps:
       - 4: >-
           Yes, though every write has arrived twice.
       - 8: >-
-          Yes, if a write had an effect each time that it arrives. Eight have arrived.
+          Eight writes have arrived, that is true. But a write has its effect only the first time.
       - 4 or more, depending on who was quick: >-
           Many systems work like that, and so people are afraid to try again. Here the result does not depend on luck.
     right: 1

@@ -40,7 +40,7 @@ break:
   rule: R99
   falls: finds a lease
   say: >-
-    So a program must not use its clock. Raft itself may, in one place: a leader may answer reads for the time in which the others have promised not to elect another one. Raft allows for
+    So a program must not use its clock. Raft uses clocks for timeouts, where a wrong one only costs time. It relies on them in one place: a leader may answer reads for the time in which the others have promised not to elect another one. Raft allows for
     clocks that run at different speeds. What if it did not?
   then: >-
     n1 still relies on the promise, while the faster clocks of the others say that its time has passed. They may elect a new leader now, and n1 would

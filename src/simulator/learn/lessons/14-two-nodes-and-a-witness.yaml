@@ -21,7 +21,7 @@ steps:
       - Nothing: >-
           Yes. More than half of two nodes is two nodes.
     right: 3
-  - do: [cluster kill n2, submit put colour blue --timeout 2s]
+  - do: [cluster kill n2, get colour --timeout 2s]
     expect: {exit: 4}
   - say: >-
       So two nodes stop when n1 dies, and also when n2 dies. One node alone would stop half as often. Three nodes would go on, but you have two machines.
