@@ -70,7 +70,7 @@ const BY_SWARM: &[(Rule, u64)] = &[
     (Rule::RepairBeforeVote, 100),
     (Rule::ChangeInOwnTerm, 78),
     (Rule::OneChange, 20),
-    (Rule::BothHalvesElect, 75),
+    (Rule::BothHalvesElect, 213),
     (Rule::BothHalvesCommit, 126),
     (Rule::JointCommitted, 10),
     (Rule::ConfigRolledBack, 100),

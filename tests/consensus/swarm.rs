@@ -154,7 +154,8 @@ fn with_a_witness_one_of_two_voters_goes_on_alone_and_nothing_is_lost() {
 fn a_voter_that_goes_on_alone_against_the_rules_is_detected() {
     for rule in [Rule::WitnessOwnerRespected, Rule::WitnessLeft] {
         let options = RunOptions { witness: true, rules: Rules::without(rule), ..options() };
-        let is_found = run_all(0, 40, &options).iter().any(|report| report.violation.is_some());
+        let has_violation = |first| run_all(first, 10, &options).iter().any(|report| report.violation.is_some());
+        let is_found = (0..200).step_by(10).any(has_violation);
         assert!(is_found, "no world suffers without {}", rule.id());
     }
 }

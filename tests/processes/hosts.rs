@@ -241,3 +241,44 @@ fn five_hosts_are_cut_apart_and_their_clients_hear_what_one_copy_would_say() {
         assert_eq!(stop(node), 0);
     }
 }
+
+/// R150. The election timeout is long, so that a busy machine cannot blur the difference.
+#[test]
+#[ignore = "thorough"]
+fn a_dead_machine_is_replaced_before_the_election_timeout_and_a_paused_process_is_not() {
+    const TIMEOUT_MS: u64 = 3_000;
+    let Some(network) = Network::new("s", 3) else { return };
+    let admin_at = |host: usize| Admin { network: &network, endpoint: format!("{}:{PORT}", address(0, host)) };
+    let mut nodes = vec![found(&network)];
+    for host in 2..=3 {
+        admin_at(1).wait_healthy(host as u64 - 1);
+        nodes.push(join(&network, &admin_at(1), host));
+    }
+    admin_at(1).wait_healthy(3);
+    admin_at(1).ok(&["config", "set", &format!("raft.election_timeout={TIMEOUT_MS}ms")]);
+    let leader = |status: &Value| (1..=3).find(|host| status["leader"] == json!(format!("n{host}")));
+    // How long the successor of `old` has waited before its campaign, and its log.
+    let successor = |old: usize| {
+        let status =
+            admin_at(old % 3 + 1).wait("another leader", |status| leader(status).is_some_and(|new| new != old));
+        let log = std::fs::read_to_string(network.log(leader(&status).unwrap())).unwrap();
+        let (_, waited) = log.rsplit_once("its election timeout (").expect("a timeout has begun the campaign");
+        (waited.split(' ').next().unwrap().parse::<u64>().unwrap(), log)
+    };
+
+    let paused = leader(&admin_at(1).wait_healthy(3)).expect("a healthy cluster has a leader");
+    let pid = rustix::process::Pid::from_child(&nodes[paused - 1]);
+    rustix::process::kill_process(pid, rustix::process::Signal::STOP).unwrap();
+    let (waited_ms, log) = successor(paused);
+    assert!(waited_ms >= TIMEOUT_MS && !log.contains("its machine does not answer"), "{log}");
+    rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
+
+    let dead = leader(&admin_at(1).wait_healthy(3)).expect("a healthy cluster has a leader");
+    // A follower watches the machine from the first heartbeat on, which a linearizable read brings.
+    for host in 1..=3 {
+        admin_at(host).ok(&["scan", "k", "--node", &format!("n{host}")]);
+    }
+    network.cut(dead);
+    let (waited_ms, log) = successor(dead);
+    assert!(waited_ms < TIMEOUT_MS && log.contains(&format!("peer n{dead}: its machine does not answer")), "{log}");
+}

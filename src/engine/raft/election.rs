@@ -32,11 +32,13 @@ const CAMPAIGNS_LEFT_OUT_MAX: u32 = 8;
 /// The term in which a cluster is founded. It never has a leader: a candidate begins a new term.
 pub const FOUNDING_TERM: Term = Term(1);
 
-/// A leader whose process has ended, until another one is heard or elected.
+/// A leader whose process has ended or whose machine is silent, until another one is heard or elected.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct EndedLeader {
     /// None in a new cluster, which has not had a leader yet (R147).
     pub(super) id: Option<NodeId>,
+    /// Whether the process is known to have ended. A silent machine may only be cut off (R150).
+    is_certain: bool,
     /// Number of campaigns that this node has started since then.
     campaigns: u32,
 }
@@ -82,7 +84,7 @@ impl Core {
             let reason = match &mut self.ended_leader {
                 Some(ended) => {
                     ended.campaigns += 1;
-                    ended.id.map_or(CampaignCause::ElectionTimeout { after }, |_| CampaignCause::LeaderGone)
+                    if ended.is_certain { CampaignCause::LeaderGone } else { CampaignCause::ElectionTimeout { after } }
                 }
                 None => CampaignCause::ElectionTimeout { after },
             };
@@ -107,9 +109,27 @@ impl Core {
             return;
         }
         self.leader_contact = None;
-        self.ended_leader = Some(EndedLeader { id: Some(peer), campaigns: 0 });
+        self.ended_leader = Some(EndedLeader { id: Some(peer), is_certain: true, campaigns: 0 });
         self.timer_started = now;
         self.timeout = self.draw_wait();
+        self.check();
+    }
+
+    /// The caller has found that the machine of `peer` does not answer, on a network that usually loses nothing.
+    ///
+    /// If `peer` was the leader of this follower, the follower shortens its election timeout, and may vote for other
+    /// candidates at once (R150). Its own link may be what has failed, so it does this only where its campaign cannot
+    /// unseat a leader that the others still hear: with pre-vote and CheckQuorum, and without a witness. With lease
+    /// reads it keeps its promise (R99).
+    pub fn machine_silent(&mut self, now: Time, peer: NodeId) {
+        let is_its_follower = self.leader() == Some(peer) && self.role.is_follower();
+        let others_decide = self.options.pre_vote && self.options.check_quorum && self.config().witness().is_none();
+        if !is_its_follower || !others_decide || self.options.lease_reads || self.ended_leader.is_some() {
+            return;
+        }
+        self.leader_contact = None;
+        self.ended_leader = Some(EndedLeader { id: Some(peer), is_certain: false, campaigns: 0 });
+        self.timeout = self.timeout.min(now.since(self.timer_started) + self.draw_wait());
         self.check();
     }
 
@@ -119,7 +139,7 @@ impl Core {
     pub fn hurry_first_election(&mut self, now: Time) {
         if self.term == FOUNDING_TERM && self.fault().is_none() {
             self.promise_assumed = None;
-            self.ended_leader = Some(EndedLeader { id: None, campaigns: 0 });
+            self.ended_leader = Some(EndedLeader { id: None, is_certain: false, campaigns: 0 });
             self.timer_started = now;
             self.timeout = self.draw_wait();
             self.check();

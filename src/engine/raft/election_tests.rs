@@ -159,3 +159,21 @@ fn a_learner_stands_in_until_a_leader_is_heard() {
     ask(&mut removed, NOW);
     assert_eq!(removed.next_deadline(), None);
 }
+
+/// R150: a follower hurries only where a wrong suspicion can neither unseat the leader nor break a promise.
+#[test]
+fn a_silent_machine_shortens_the_wait_only_where_the_other_voters_decide() {
+    let wait = |options: Options, silent: u64| {
+        let mut core = node(3, &[], HardState { term: Term(2), vote: None }, options);
+        core.role = RoleState::Follower { leader: Some(NodeId(3)) };
+        core.restart_timer(NOW);
+        core.machine_silent(NOW, NodeId(silent));
+        core.next_deadline().expect("it will campaign").since(NOW)
+    };
+    let usual = Options::default;
+    assert!(wait(usual(), 3) < TIMEOUT / TURNS_PER_ELECTION);
+    assert!(wait(usual(), 2) >= TIMEOUT, "n2 does not lead");
+    assert!(wait(Options { pre_vote: false, ..usual() }, 3) >= TIMEOUT);
+    assert!(wait(Options { check_quorum: false, ..usual() }, 3) >= TIMEOUT);
+    assert!(wait(Options { lease_reads: true, ..usual() }, 3) >= TIMEOUT);
+}

@@ -124,6 +124,8 @@ pub enum Input {
     PeerDown(NodeId),
     /// The peer's process is certainly gone. `PeerDown` comes as well.
     PeerGone(NodeId),
+    /// The peer's machine does not answer, although it usually does.
+    MachineSilent(NodeId),
     /// A message to a peer was dropped because its queue was full.
     PeerOverflow(NodeId),
     /// The answer to `Outputs::witness`.

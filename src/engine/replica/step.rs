@@ -228,6 +228,7 @@ impl Replica {
                 self.forget_address(peer);
                 self.core.peer_ended(now, peer);
             }
+            Input::MachineSilent(peer) => self.core.machine_silent(now, peer),
             Input::PeerOverflow(peer) => {
                 self.catch_ups.forget(peer);
                 self.core.append_lost(peer);

@@ -370,18 +370,19 @@ impl EventLoop {
             }
             TransportEvent::PeerOverflow { peer } => self.replica.step(now, wall, Input::PeerOverflow(peer)),
             TransportEvent::PeerDown { peer, because, distrust } => {
-                let name = self.name_of(peer);
                 self.note_distrust(peer, distrust, &because);
-                self.log.problem(Level::Warn, "E0702", &format!("cannot reach peer {name}: {because}"));
-                self.note_here(NodeEvent::PeerLost { peer: name, because });
+                self.report_unreachable(peer, because);
                 self.replica.step(now, wall, Input::PeerDown(peer));
             }
             TransportEvent::PeerGone { peer } if self.cuts.drops_from(peer) => {}
             TransportEvent::PeerGone { peer } => self.replica.step(now, wall, Input::PeerGone(peer)),
+            TransportEvent::MachineSilent { peer } => {
+                self.report_unreachable(peer, "its machine does not answer".to_owned());
+                self.replica.step(now, wall, Input::MachineSilent(peer));
+            }
+            TransportEvent::MachineAnswers { peer, address } => self.report_connected(peer, address),
             TransportEvent::PeerUp { peer, address, advertised, speaks, lineage, client_url, own_start } => {
-                let name = self.name_of(peer);
-                self.log.line(Level::Info, &format!("peer {name} is connected, at {address}"));
-                self.note_here(NodeEvent::PeerConnected { peer: name });
+                self.report_connected(peer, address);
                 self.removed_by.remove(&peer);
                 self.membership.distrusted.remove(&peer);
                 self.update_fault_addresses();
@@ -407,6 +408,18 @@ impl EventLoop {
             }
             TransportEvent::ClientOpened { client, subject, speaks } => self.take_client(client, subject, speaks),
         }
+    }
+
+    fn report_connected(&mut self, peer: NodeId, address: SocketAddr) {
+        let name = self.name_of(peer);
+        self.log.line(Level::Info, &format!("peer {name} is connected, at {address}"));
+        self.note_here(NodeEvent::PeerConnected { peer: name });
+    }
+
+    fn report_unreachable(&mut self, peer: NodeId, because: String) {
+        let name = self.name_of(peer);
+        self.log.problem(Level::Warn, "E0702", &format!("cannot reach peer {name}: {because}"));
+        self.note_here(NodeEvent::PeerLost { peer: name, because });
     }
 
     fn take_client(&mut self, client: ClientId, subject: Subject, speaks: u16) {

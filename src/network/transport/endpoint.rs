@@ -26,6 +26,7 @@ use rustls::{CipherSuite, SupportedProtocolVersion};
 
 use super::BindError;
 use super::identity::{CertificateError, CertificateFacts, Identity, PeerName, authority_hash};
+use super::socket::Socket;
 
 /// Protocol name of peers.
 pub(super) const PEER_ALPN: &[u8] = b"raftctl-peer/1";
@@ -60,7 +61,7 @@ pub(super) const ACKNOWLEDGED_AT_LEAST_EVERY: u32 = 20;
 
 /// Largest datagram that is tried on a path, for loopback and jumbo frames. Two larger ones would fill the first window
 /// of a connection, and then even the reason for its end could not be sent.
-const UDP_PAYLOAD_BYTES_MAX: u16 = 5_888;
+pub(super) const UDP_PAYLOAD_BYTES_MAX: u16 = 5_888;
 
 /// Bytes that a connection may have in flight at first: what RFC 9002 recommends for such datagrams (section 7.2).
 const FIRST_WINDOW_BYTES: u64 = 14_720;
@@ -108,7 +109,7 @@ pub(super) fn node_endpoint(
     let reset_key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, identity.reset_key());
     let mut config = EndpointConfig::new(Arc::new(reset_key));
     config.cid_generator(|| Box::new(RandomConnectionIdGenerator::new(CONNECTION_ID_BYTES)));
-    open(config, Some(server), listen, runtime)
+    open(config, Some((server, runtime)), listen)
 }
 
 /// The configurations with which a node accepts connections and dials its peers.
@@ -134,7 +135,7 @@ pub(super) fn node_configs(
 
 /// An endpoint that only dials, and the configuration for dialling nodes as a client.
 pub(super) fn client_endpoint(identity: &Identity, bind: SocketAddr) -> Result<(Endpoint, ClientConfig), BindError> {
-    let endpoint = open(EndpointConfig::default(), None, bind, Arc::new(TokioRuntime))?;
+    let endpoint = open(EndpointConfig::default(), None, bind)?;
     Ok((endpoint, dialling(Arc::new(client_tls(identity, CLIENT_ALPN)?), IDLE_MIN)))
 }
 
@@ -145,7 +146,7 @@ pub(super) fn joiner_endpoint(
     bind: SocketAddr,
 ) -> Result<(Endpoint, ClientConfig), BindError> {
     let tls = client_builder()?.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth();
-    let endpoint = open(EndpointConfig::default(), None, bind, Arc::new(TokioRuntime))?;
+    let endpoint = open(EndpointConfig::default(), None, bind)?;
     Ok((endpoint, dialling(Arc::new(finish_client(tls, JOIN_ALPN)), IDLE_MIN)))
 }
 
@@ -188,11 +189,11 @@ pub(super) fn node_of(connection: &Connection) -> Result<PeerName, String> {
     }
 }
 
+/// `node`: how a node accepts connections, and its timers. Without it, the endpoint only dials.
 fn open(
     mut config: EndpointConfig,
-    server: Option<ServerConfig>,
+    node: Option<(ServerConfig, Arc<dyn Runtime>)>,
     bind: SocketAddr,
-    runtime: Arc<dyn Runtime>,
 ) -> Result<Endpoint, BindError> {
     let failed = |source: io::Error| match source.kind() {
         io::ErrorKind::AddrInUse => BindError::InUse { address: bind, source },
@@ -203,7 +204,13 @@ fn open(
     // Best effort: a smaller buffer only means more retransmissions under bursts.
     let _ = rustix::net::sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER_BYTES);
     let _ = rustix::net::sockopt::set_socket_send_buffer_size(&socket, SOCKET_BUFFER_BYTES);
-    Endpoint::new(config, server, socket, runtime).map_err(failed)
+    let endpoint = match node {
+        Some((server, runtime)) => Endpoint::new(config, Some(server), socket, runtime),
+        None => Socket::new(socket, Arc::default()).and_then(|socket| {
+            Endpoint::new_with_abstract_socket(config, None, Arc::new(socket), Arc::new(TokioRuntime))
+        }),
+    };
+    endpoint.map_err(failed)
 }
 
 fn transport_config(idle: Duration, keep_alive: Option<Duration>) -> TransportConfig {

@@ -41,7 +41,7 @@ const REVOKED: &str = "the certificate was revoked";
 
 /// A client connection as the event loop uses it.
 pub(super) struct ClientSlot {
-    connection: Connection,
+    pub(super) connection: Connection,
     /// Contents of the client's certificate.
     facts: CertificateFacts,
     /// Which answers it understands, as its hello says.

@@ -37,6 +37,7 @@ mod peer_start;
 mod probe;
 mod roster;
 mod shared;
+mod silence;
 mod socket;
 mod stream;
 mod timers;
@@ -64,7 +65,6 @@ use close::CloseCode;
 use identity::{CertificateFacts, Revocations, Subject};
 use listener::ClientSlot;
 use local::LocalClients;
-use outbox::Outbox;
 use shared::Shared;
 use timers::Timers;
 use traffic::Meter;
@@ -76,8 +76,16 @@ pub use endpoint::{SOCKET_BUFFER_BYTES, tls_of_client, tls_of_server};
 pub use identity::Identity;
 pub use local::{LocalConnection, LocalNode};
 
-/// Longest wait in `close` for last messages to arrive, and again for connections to end.
+/// Longest wait in `close` for last messages to arrive.
 pub const CLOSE_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// Time after which `close` checks whether a process that acknowledges nothing still runs. QUIC may delay an
+/// acknowledgement by 25 ms.
+const ACKNOWLEDGED_WITHIN: Duration = Duration::from_millis(40);
+
+/// Time for the packets that close the connections to leave. If one is lost, the other side notices by itself that this
+/// process has ended.
+const CLOSING_TIME: Duration = Duration::from_millis(10);
 
 /// Settings of a node's transport.
 pub struct TransportSetup {
@@ -200,6 +208,15 @@ pub enum TransportEvent {
     PeerGone {
         peer: NodeId,
     },
+    /// The peer led, but its heartbeats have stopped, and its machine does not answer either. The connection stays.
+    MachineSilent {
+        peer: NodeId,
+    },
+    /// A heartbeat has come after `MachineSilent`.
+    MachineAnswers {
+        peer: NodeId,
+        address: SocketAddr,
+    },
     /// This node turned away a copy of the peer's data directory, because the copy is outdated or another one runs.
     CopyRefused {
         peer: NodeId,
@@ -275,7 +292,6 @@ pub struct Transport {
     shared: Arc<Shared>,
     local_addr: SocketAddr,
     identity: Identity,
-    election_timeout: Duration,
     /// The members that were set last.
     members: Membership,
     /// Clients with answers that the next flush sends.
@@ -310,6 +326,7 @@ impl Transport {
             exit_port: exit_port.clone(),
             client_url: setup.client_url,
             dials_immediately: setup.dials_immediately,
+            election_timeout: Mutex::new(setup.election_timeout),
             max_value_size: AtomicU64::new(setup.max_value_size),
             client_room: Arc::new(Semaphore::new(setup.limits.client_connections_max)),
             joiner_room: Semaphore::new(join::JOINERS_MAX),
@@ -341,7 +358,6 @@ impl Transport {
             shared,
             local_addr,
             identity: setup.identity,
-            election_timeout: setup.election_timeout,
             members: setup.members,
             dirty: Vec::new(),
             to_local: Vec::new(),
@@ -381,7 +397,7 @@ impl Transport {
     /// # Errors
     /// The identity cannot be used for TLS. Nothing has changed.
     pub fn set_identity(&mut self, identity: &Identity) -> Result<(), BindError> {
-        self.configure(identity, self.election_timeout)?;
+        self.configure(identity, self.shared.election_timeout())?;
         self.identity = identity.clone();
         self.shared.trusted.send_replace(endpoint::trusted_hashes(identity));
         Ok(())
@@ -391,9 +407,9 @@ impl Transport {
     /// timeout would turn each stall into a reconnect. QUIC fixes the idle time in the handshake, so existing
     /// connections keep theirs. They are not replaced: that would cost a reconnect now to save at most one later.
     pub fn set_election_timeout(&mut self, election_timeout: Duration) {
-        if election_timeout != self.election_timeout {
+        if election_timeout != self.shared.election_timeout() {
             self.configure(&self.identity, election_timeout).expect("this identity is in use");
-            self.election_timeout = election_timeout;
+            *self.shared.election_timeout.lock().expect("no holder of this lock panics") = election_timeout;
         }
     }
 
@@ -518,18 +534,27 @@ impl Transport {
         unreadable.iter().map(|(code, count)| (*code, *count)).collect()
     }
 
-    /// Sends what is queued, then closes every connection with the reason `because`. Each of the two steps takes at
-    /// most `CLOSE_TIME_MAX`.
+    /// Sends what is queued, then closes every connection with the reason `because`.
     pub async fn close(mut self, because: &str) {
         self.flush();
         let clients: Vec<Arc<ClientSlot>> =
             self.shared.clients.lock().expect("no holder of this lock panics").values().cloned().collect();
-        let lanes: Vec<Arc<Outbox>> = self.shared.roster().slots().flat_map(|slot| slot.outboxes()).collect();
-        let outboxes = || clients.iter().map(|client| &client.outbox).chain(lanes.iter().map(|lane| &**lane));
-        outboxes().for_each(Outbox::finish);
+        let lanes: Vec<_> = self.shared.roster().slots().flat_map(|slot| slot.consensus_outboxes()).collect();
+        let of_clients = clients.iter().map(|client| (&client.connection, &client.outbox));
+        let outboxes: Vec<_> = of_clients.chain(lanes.iter().map(|(connection, lane)| (connection, &**lane))).collect();
+        outboxes.iter().for_each(|(_, outbox)| outbox.finish());
+        let late = Instant::now() + ACKNOWLEDGED_WITHIN;
         let delivered = async {
-            for outbox in outboxes() {
-                outbox.until_ended().await;
+            for (connection, outbox) in outboxes {
+                let is_gone = async {
+                    self.sleep_until(late).await;
+                    probe::until_gone_soon(connection).await;
+                };
+                tokio::select! {
+                    biased;
+                    () = outbox.until_ended() => {}
+                    () = is_gone => {}
+                }
             }
         };
         // Clients and peers that do not read the last messages in time miss them.
@@ -538,7 +563,7 @@ impl Transport {
         self.tasks.shutdown().await;
         let mut peers = self.shared.roster().take_tasks();
         peers.shutdown().await;
-        let _ = timeout(CLOSE_TIME_MAX, self.shared.endpoint.wait_idle()).await;
+        let _ = timeout(CLOSING_TIME, self.shared.endpoint.wait_idle()).await;
     }
 }
 

@@ -191,11 +191,11 @@ impl PeerSlot {
         }
     }
 
-    /// The outboxes of all connections that are up.
-    pub(super) fn outboxes(&self) -> Vec<Arc<Outbox>> {
+    /// The outboxes of the consensus connection, if that is up.
+    pub(super) fn consensus_outboxes(&self) -> Vec<(Connection, Arc<Outbox>)> {
         let lanes = self.lanes.lock().expect("no holder of this lock panics");
-        let consensus = lanes.consensus.iter().flat_map(|lanes| [lanes.control.clone(), lanes.append.clone()]);
-        consensus.chain(lanes.bulk.iter().map(|(_, bulk)| bulk.clone())).collect()
+        let Some(ConsensusLanes { connection, control, append, .. }) = &lanes.consensus else { return Vec::new() };
+        vec![(connection.clone(), control.clone()), (connection.clone(), append.clone())]
     }
 
     /// Whether the consensus connection, if there is one, is with this start of the peer's directory.
@@ -393,7 +393,7 @@ async fn end_of(
                 let (is_gone, is_removed) = (announces_end(&error), says_removed(&error));
                 return End { is_gone, is_removed, ..ended(EndReason(&error).to_string()) };
             }
-            () = probe::until_gone(connection, slot, &shared.timers), if kind == ConnectionKind::Consensus => {
+            () = probe::until_gone(connection, slot, shared), if kind == ConnectionKind::Consensus => {
                 let because = format!("nothing listens at {} any more", connection.remote_address());
                 return End { is_gone: true, ..close_with(CloseCode::Done, because) };
             }

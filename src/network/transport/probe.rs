@@ -27,7 +27,8 @@ use tokio::time::{sleep, timeout};
 use super::endpoint::ACKNOWLEDGED_AT_LEAST_EVERY;
 use super::exit_notice;
 use super::peer::PeerSlot;
-use super::timers::Timers;
+use super::shared::Shared;
+use super::silence;
 
 /// Interval between probes while a connection is being made.
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
@@ -80,8 +81,8 @@ pub(super) async fn until_refused_by_node(address: SocketAddr) {
 
 /// Returns when the machine at the other end answers that nothing listens there any more, and no packet arrives: a
 /// killed process gives up its port and sends no goodbye.
-pub(super) async fn until_gone(connection: &Connection, peer: &PeerSlot, timers: &Timers) {
-    if watch_connection(connection, peer, timers).await.is_err() {
+pub(super) async fn until_gone(connection: &Connection, peer: &PeerSlot, shared: &Shared) {
+    if watch_connection(connection, peer, shared).await.is_err() {
         pending().await
     }
 }
@@ -106,11 +107,11 @@ async fn watch_address(address: SocketAddr) -> io::Result<()> {
 }
 
 /// Watches the other end of a connection in the same way. Also returns an error after too many wrong refusals.
-async fn watch_connection(connection: &Connection, peer: &PeerSlot, timers: &Timers) -> io::Result<()> {
+async fn watch_connection(connection: &Connection, peer: &PeerSlot, shared: &Shared) -> io::Result<()> {
     let socket = socket_to(connection.remote_address()).await?;
     let received = || connection.stats().udp_rx.datagrams;
     let (mut heard, mut leader_probes) = (received(), 0);
-    let mut next = timers.timer(Instant::now() + CHECK_INTERVAL);
+    let mut next = shared.timers.timer(Instant::now() + CHECK_INTERVAL);
     let mut notice = pin!(exit_notice::connect(connection.remote_address().ip(), peer.exit_port()));
     let mut is_noticed = false;
     for _ in 0..WRONG_REFUSALS_MAX {
@@ -118,7 +119,12 @@ async fn watch_connection(connection: &Connection, peer: &PeerSlot, timers: &Tim
             tokio::select! {
                 mut held = notice.as_mut(), if !is_noticed => {
                     // While this connection lasts, no probe is needed.
-                    exit_notice::ended(&mut held).await;
+                    if let Ok(address) = held.peer_addr() {
+                        tokio::select! {
+                            () = exit_notice::ended(&mut held) => {}
+                            () = silence::watch(shared, peer, connection, address) => {}
+                        }
+                    }
                     if is_refused(&socket).await? || !answers(connection).await {
                         return Ok(());
                     }

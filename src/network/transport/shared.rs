@@ -47,6 +47,7 @@ pub(super) struct Shared {
     /// The TCP port at which peers notice the end of this process: see `exit_notice`.
     pub(super) exit_port: Option<ExitPort>,
     pub(super) dials_immediately: bool,
+    pub(super) election_timeout: Mutex<Duration>,
     pub(super) max_value_size: AtomicU64,
     pub(super) limits: Limits,
     pub(super) roster: Mutex<Roster>,
@@ -78,6 +79,10 @@ pub(super) struct Shared {
 }
 
 impl Shared {
+    pub(super) fn election_timeout(&self) -> Duration {
+        *self.election_timeout.lock().expect("no holder of this lock panics")
+    }
+
     /// Delivers an event, and waits while the node is behind: that is the back-pressure. When the node has ended, the
     /// event is dropped.
     pub(super) async fn report(&self, event: TransportEvent) {

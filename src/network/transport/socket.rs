@@ -1,4 +1,4 @@
-//! The UDP socket of a node, for QUIC.
+//! The UDP socket of a node or a client, for QUIC.
 //!
 //! Tokio's socket also waits for room to send. The kernel reports such room after every packet that has left, which
 //! wakes a process that has just fallen asleep. This socket waits for room only when a packet could not be sent.
@@ -15,6 +15,7 @@ use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
+use super::endpoint::UDP_PAYLOAD_BYTES_MAX;
 use super::packet_faults::PacketFaults;
 use crate::system::sockets::drop_short_datagrams;
 
@@ -116,7 +117,9 @@ impl AsyncUdpSocket for Socket {
     }
 
     fn max_receive_segments(&self) -> usize {
-        self.state.gro_segments()
+        // QUIC reserves 32 times this many of the largest datagrams. The kernel joins up to 64 datagrams, but never
+        // more bytes than one could have.
+        self.state.gro_segments().min(usize::from(u16::MAX.div_ceil(UDP_PAYLOAD_BYTES_MAX)))
     }
 }
 

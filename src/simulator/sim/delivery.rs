@@ -139,6 +139,7 @@ impl SimulatedCluster {
         }
         let (TransportReport::ConnectionLost(peer)
         | TransportReport::ProcessEnded(peer)
+        | TransportReport::MachineSilent(peer)
         | TransportReport::MessagesDropped(peer)) = report;
         let id = self.machines[at].id;
         if peer == id {
@@ -147,6 +148,10 @@ impl SimulatedCluster {
         }
         match report {
             TransportReport::MessagesDropped(_) => return self.input(at, Input::PeerOverflow(peer)),
+            TransportReport::MachineSilent(_) => {
+                self.trace.line(self.now, || format!("  {id} finds that the machine of {peer} does not answer"));
+                return self.input(at, Input::MachineSilent(peer));
+            }
             TransportReport::ProcessEnded(_) => {
                 self.trace.line(self.now, || format!("  {id} hears that the process of {peer} has ended"));
                 self.input(at, Input::PeerGone(peer))?;

@@ -226,16 +226,17 @@ impl SimulatedCluster {
         self.queue.push(self.now + pause, SimEvent::Recover(mend));
     }
 
-    /// Reports to a node that a connection was lost or that messages were dropped, whether or not that is true.
+    /// Reports to a node that a connection was lost, that a machine is silent or that messages were dropped, whether or
+    /// not that is true.
     fn strike_report(&mut self, at: usize) {
         let peer = self.machines[self.fault_rng.below(self.machines.len() as u64) as usize].id;
         if peer == self.machines[at].id {
             return;
         }
-        let report = if self.fault_rng.coin() {
-            TransportReport::ConnectionLost(peer)
-        } else {
-            TransportReport::MessagesDropped(peer)
+        let report = match self.fault_rng.below(3) {
+            0 => TransportReport::ConnectionLost(peer),
+            1 => TransportReport::MachineSilent(peer),
+            _ => TransportReport::MessagesDropped(peer),
         };
         self.plan_report(at, report);
     }
@@ -283,7 +284,18 @@ impl SimulatedCluster {
             let torn = self.plan.disk.torn_per_million;
             self.machines[*at].disk.lose_power(&mut self.disk_rng, torn);
             self.report_lost_connections(*at);
+            self.report_silence(*at);
             self.start_after_a_while(*at);
+        }
+    }
+
+    /// Lets the other nodes find that a machine does not answer (R150), each after a time of its own.
+    fn report_silence(&mut self, dead: usize) {
+        let id = self.machines[dead].id;
+        for at in 0..self.machines.len() {
+            if at != dead && self.plan.has(Fault::EndReports) {
+                self.plan_report(at, TransportReport::MachineSilent(id));
+            }
         }
     }
 

@@ -159,6 +159,8 @@ pub(super) enum TransportReport {
     ConnectionLost(NodeId),
     /// The peer's process has ended. Its machine or the process itself has said so.
     ProcessEnded(NodeId),
+    /// The peer's machine does not answer.
+    MachineSilent(NodeId),
     /// The link to the peer was full, so messages to it were dropped.
     MessagesDropped(NodeId),
 }

@@ -111,7 +111,7 @@ impl Network {
         self.folder.path().join(format!("host-{host}"))
     }
 
-    fn log(&self, host: usize) -> PathBuf {
+    pub fn log(&self, host: usize) -> PathBuf {
         self.folder.path().join(format!("host-{host}.log"))
     }
 

@@ -371,3 +371,23 @@ async fn a_full_lane_drops_messages_and_reports_it() {
     one.transport.flush();
     assert_eq!(two.wait_message().await, append(1, 2, 99, false));
 }
+
+#[tokio::test]
+async fn a_transport_that_closes_does_not_wait_for_a_process_that_has_ended() {
+    let authority = authority();
+    let mut node = Node::start(setup(&authority, 1, loopback(0), Vec::new()));
+    let (identity, address) = (client(&authority, "killed"), node.address().to_string());
+    let killed = tokio::task::spawn_blocking(move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        // The runtime ends before it can send the packet that closes the connection.
+        runtime.block_on(async {
+            let dialer = Dialer::new(identity).expect("a port is free");
+            dialer.dial(&address, None, CLUSTER, TIMEOUT).await.expect("let in");
+        });
+    });
+    node.wait("the client", |event| matches!(event, TransportEvent::ClientOpened { .. }).then_some(())).await;
+    killed.await.expect("the client has connected");
+    let began = Instant::now();
+    node.transport.close("n1 is stopping").await;
+    assert!(began.elapsed() < CLOSE_TIME_MAX);
+}

@@ -309,11 +309,12 @@ fn requests(world: &mut ScriptedCluster, command: &str, arguments: &mut Argument
             change::change(world, arguments)?;
         }
         "snapshot" => snapshots::take(world, arguments)?,
-        "unreachable" | "gone" | "restarted" | "append-lost" | "snapshot-lost" => {
+        "unreachable" | "gone" | "silent" | "restarted" | "append-lost" | "snapshot-lost" => {
             let (id, peer) = (arguments.take_node()?, arguments.take_node()?);
             match command {
                 "unreachable" => world.input(id, |core, now| core.unreachable(now, peer))?,
                 "gone" => world.input(id, |core, now| core.peer_ended(now, peer))?,
+                "silent" => world.input(id, |core, now| core.machine_silent(now, peer))?,
                 "restarted" => world.input(id, |core, now| core.peer_restarted(now, peer))?,
                 "append-lost" => world.input(id, |core, _| core.append_lost(peer))?,
                 _ => world.input(id, |core, _| core.snapshot_lost(peer))?,

@@ -1,0 +1,176 @@
+//! Lets a follower notice that its leader's machine has died, sooner than an election timeout would (R150).
+//!
+//! Missing heartbeats prove little: the leader's process may be paused, busy or slow. But its kernel accepts TCP
+//! connections all the same. So when a heartbeat is late, the follower connects to the port of `exit_notice`. If the
+//! machine answers, the follower waits for its election timeout as usual. If it answers none of several attempts, and
+//! nothing else arrives from it, the machine or its link is gone.
+//!
+//! Where the network has recently lost such an attempt, silence means nothing, and only the election timeout counts.
+
+use core::time::Duration;
+use std::io;
+use std::net::SocketAddr;
+use std::time::Instant;
+
+use quinn::Connection;
+use tokio::net::TcpStream;
+use tokio::task::{JoinSet, yield_now};
+use tokio::time::timeout;
+
+use super::TransportEvent;
+use super::peer::PeerSlot;
+use super::shared::Shared;
+
+/// Attempts to connect that must all be unanswered.
+const ATTEMPTS: u32 = 3;
+
+/// Time after an unanswered attempt during which the follower draws no conclusions from silence.
+const DISTRUST_TIME: Duration = Duration::from_secs(60);
+
+/// Round trips that the last attempt may take, in addition to the pause after it.
+const ANSWER_ROUND_TRIPS: u32 = 4;
+
+/// Number of times that the network tasks run before the verdict: after a pause of this process, packets of a live
+/// leader are already in the socket.
+const LAST_YIELDS: usize = 16;
+
+/// What the attempts to connect have shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    /// The machine has answered the first attempt in time.
+    Answers,
+    /// The machine is there, but an attempt was lost or slow.
+    Unsteady,
+    Silent,
+}
+
+/// Reports when the machine of this peer falls silent while the peer leads, and when its heartbeats come again.
+/// `address` is a TCP port at which that machine has answered before. Never returns.
+pub(super) async fn watch(shared: &Shared, peer: &PeerSlot, connection: &Connection, address: SocketAddr) {
+    let (mut distrusted_until, mut is_reported) = (Instant::now(), false);
+    loop {
+        peer.heartbeats.notified().await;
+        if core::mem::take(&mut is_reported) {
+            shared.report(TransportEvent::MachineAnswers { peer: peer.id, address: connection.remote_address() }).await;
+        }
+        let mut heard = Instant::now();
+        let verdict = loop {
+            heard = until_late(shared, peer, heard).await;
+            let verdict = ask_machine(address, connection, shared.election_timeout()).await;
+            // The leader may just have become idle. Then its next heartbeat is still to come.
+            if verdict != Verdict::Answers || heard.elapsed() >= patience(Duration::MAX, shared.election_timeout()) {
+                break verdict;
+            }
+        };
+        if verdict == Verdict::Silent && Instant::now() >= distrusted_until {
+            is_reported = true;
+            shared.report(TransportEvent::MachineSilent { peer: peer.id }).await;
+        }
+        if verdict != Verdict::Answers {
+            distrusted_until = Instant::now() + DISTRUST_TIME;
+        }
+    }
+}
+
+/// Waits until a heartbeat is late, and returns the time of the last one. The one before the call came at `heard`.
+async fn until_late(shared: &Shared, peer: &PeerSlot, mut heard: Instant) -> Instant {
+    // Until two heartbeats have shown their pace, it may be that of an idle leader.
+    let mut late = shared.timers.timer(heard + patience(Duration::MAX, shared.election_timeout()));
+    loop {
+        tokio::select! {
+            biased;
+            () = peer.heartbeats.notified() => {}
+            () = late.done() => return heard,
+        }
+        let before = core::mem::replace(&mut heard, Instant::now());
+        late.move_to(heard + patience(heard - before, shared.election_timeout()));
+    }
+}
+
+/// Time after a heartbeat at which the next one is late, if the last two were `gap` apart. An idle leader leaves at most
+/// half an election timeout between two. The lower bound keeps a leader with short hiccups from being asked often.
+fn patience(gap: Duration, election_timeout: Duration) -> Duration {
+    (gap.min(election_timeout / 2) + pause(election_timeout)).max(election_timeout / 4)
+}
+
+/// Time between two attempts: 25 ms with default settings.
+fn pause(election_timeout: Duration) -> Duration {
+    election_timeout / 20
+}
+
+async fn ask_machine(address: SocketAddr, connection: &Connection, election_timeout: Duration) -> Verdict {
+    let received = || connection.stats().udp_rx.datagrams;
+    let before = received();
+    // The shortest round trip counts: others include the time for which an idle peer delays its acknowledgements.
+    let waits = (pause(election_timeout), connection.min_rtt() * ANSWER_ROUND_TRIPS);
+    match try_to_connect(|| async move { TcpStream::connect(address).await.map(drop) }, waits).await {
+        Verdict::Silent if received() > before => Verdict::Unsteady,
+        verdict => verdict,
+    }
+}
+
+/// Starts one attempt after each `pause`, until one is answered. Each may take `extra` longer.
+async fn try_to_connect<F>(connect: impl Fn() -> F, (pause, extra): (Duration, Duration)) -> Verdict
+where
+    F: Future<Output = io::Result<()>> + Send + 'static,
+{
+    let mut attempts = JoinSet::new();
+    for attempt in 1..=ATTEMPTS {
+        let connecting = connect();
+        attempts.spawn(async move {
+            match connecting.await {
+                // The machine's neighbours have given up on it. Every other error is its refusal, or a problem here.
+                Err(error) if error.kind() == io::ErrorKind::HostUnreachable => core::future::pending().await,
+                _ => attempt,
+            }
+        });
+        let wait = if attempt == ATTEMPTS { pause + extra } else { pause };
+        if let Ok(Some(answered)) = timeout(wait, attempts.join_next()).await {
+            return if matches!(answered, Ok(1)) { Verdict::Answers } else { Verdict::Unsteady };
+        }
+    }
+    for _ in 0..LAST_YIELDS {
+        yield_now().await;
+    }
+    if attempts.try_join_next().is_some() { Verdict::Unsteady } else { Verdict::Silent }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_millis(500);
+
+    /// Waits that are long enough for a busy machine.
+    const PATIENT: (Duration, Duration) = (Duration::from_secs(30), Duration::ZERO);
+
+    #[test]
+    fn a_heartbeat_is_late_soon_after_the_pace_of_the_last_ones() {
+        let after = |gap_ms| patience(Duration::from_millis(gap_ms), TIMEOUT).as_millis();
+        assert_eq!([0, 50, 250, 9_000].map(after), [125, 125, 275, 275]);
+    }
+
+    #[tokio::test]
+    async fn a_machine_answers_for_a_process_that_does_nothing_and_for_one_that_has_ended() {
+        let never_accepts = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = never_accepts.local_addr().unwrap();
+        let connect = || async move { TcpStream::connect(address).await.map(drop) };
+        assert_eq!(try_to_connect(connect, PATIENT).await, Verdict::Answers);
+        drop(never_accepts);
+        assert_eq!(try_to_connect(connect, PATIENT).await, Verdict::Answers);
+    }
+
+    #[tokio::test]
+    async fn only_a_machine_that_answers_no_attempt_is_silent() {
+        for (lost, verdict) in [(1, Verdict::Unsteady), (2, Verdict::Unsteady), (3, Verdict::Silent)] {
+            let made = AtomicU32::new(0);
+            let connect = || {
+                let is_lost = made.fetch_add(1, Ordering::Relaxed) < lost;
+                async move { if is_lost { Err(io::ErrorKind::HostUnreachable.into()) } else { Ok(()) } }
+            };
+            assert_eq!(try_to_connect(connect, (Duration::from_millis(2), Duration::ZERO)).await, verdict);
+        }
+    }
+}
