@@ -335,7 +335,6 @@ def cluster_of(number, seed, backup):
         thread.join()
     [member.wait() for member in members]
     is_hard = chance.random() < 0.4
-    is_hard = chance.random() < 0.4
     ways = [damage(f"{folder}/m{at}", chance, is_hard) for at in range(3)]
     if begins_with:
         writers.append(Notes())
