@@ -8,14 +8,19 @@
 //! no log has the next entry. Nothing is ever guessed, and all that is missing, doubtful or left out is listed.
 //!
 //! If a database is broken and may have later changes than this result, all databases are also read page by page:
-//! `pieces` collects their changes, and `single_pages` makes a state from them. `proof` reads the logs.
+//! `pieces` collects their changes, and `single_pages` makes a state from them, which `last_writes` completes. `proof`
+//! reads the logs.
 
+mod last_writes;
 mod pieces;
 mod proof;
 mod single_pages;
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
+use self::last_writes::Corrections;
 use self::pieces::Pieces;
 use self::proof::{Logs, Proof};
 use self::single_pages::{End, all_puts, content_sum, puts};
@@ -85,6 +90,8 @@ pub struct PagesReport {
     pub doubtful_keys: Vec<DoubtfulKey>,
     /// Number of changes of which two members have different content, and no third one decides.
     pub conflicts: u64,
+    /// Number of keys whose pages were lost, and which were set or deleted as the logs say, at one new revision.
+    pub corrected_count: u64,
     /// Buckets of etcd that could not be read as a whole: `lease`, `auth`, `authUsers` or `authRoles`.
     pub damaged_buckets: Vec<String>,
 }
@@ -188,8 +195,7 @@ pub fn rescue(sources: &[Source], settings: &Settings, progress: &Progress<'_>) 
         }
     }
     if is_broken {
-        let known = best.as_ref().map_or(0, |best| best.report.revision);
-        best = merge.state_of_pages(known).or(best);
+        best = merge.state_of_pages(best.as_ref().map(|best| &best.report)).or(best);
     }
     let mut rescued = best.ok_or_else(|| {
         let damage = merge.begun.members.iter().flat_map(|one| one.damage.iter().map(move |two| (one, two)));
@@ -303,13 +309,16 @@ impl Merge<'_> {
     }
 
     /// The best state from single pages, if it has later revisions than `known`, or better copies of some values.
-    fn state_of_pages(&mut self, known: u64) -> Option<Rescued> {
+    fn state_of_pages(&mut self, known: Option<&Report>) -> Option<Rescued> {
+        // Logs have checksums, so no page has a better copy of what comes from them alone.
+        let is_from_logs = known.is_some_and(|known| known.database_of.is_none());
+        let known = known.map_or(0, |known| known.revision);
         let mut files: Vec<(Box<ReadAt<'_>>, u64)> = Vec::new();
         for (file, length_bytes) in self.members.iter().flat_map(|member| member.open_databases()) {
             files.push((Box::new(move |buffer, offset| file.read_at(buffer, offset)), length_bytes));
         }
         let mut pieces = Pieces::find(&files);
-        if pieces.last() <= known && !pieces.has_differences {
+        if pieces.last() <= known && (is_from_logs || !pieces.has_differences) {
             return None;
         }
         self.prove(0);
@@ -340,7 +349,33 @@ impl Merge<'_> {
                 break;
             }
         }
-        best.filter(|best| best.report.revision >= known)
+        let best = best.filter(|best| best.report.revision >= known)?;
+        let is_full = pieces.views.first().is_none_or(|view| view.facts.is_full);
+        Some(if is_full { best } else { self.corrected_by_logs(best) })
+    }
+
+    /// Completes a state from single pages with the last write of each key, unless etcd may have refused that write.
+    fn corrected_by_logs(&self, rescued: Rescued) -> Rescued {
+        let Rescued { state, mut report } = rescued;
+        let has_permissions = |pages: &PagesReport| {
+            state.users().is_some_and(|users| users.is_on())
+                || pages.damaged_buckets.iter().any(|bucket| bucket.starts_with("auth"))
+        };
+        let (Some(pages), Some(proof)) = (report.pages.as_mut().filter(|pages| !has_permissions(pages)), &self.proof)
+        else {
+            return Rescued { state, report };
+        };
+        let corrections =
+            Corrections::find(state.map(), report.last, Logs::open(self.sources, 1, self.progress), proof);
+        if corrections.keys().len() == 0 {
+            return Rescued { state, report };
+        }
+        let corrected: BTreeSet<String> = corrections.keys().map(|key| printable(key, false)).collect();
+        let listed = pages.doubtful_keys.len();
+        pages.doubtful_keys.retain(|one| !corrected.contains(&one.key));
+        pages.doubtful_count -= (listed - pages.doubtful_keys.len()) as u64;
+        pages.corrected_count = corrected.len() as u64;
+        finish(&corrections.applied_to(state), report)
     }
 
     fn state_of_pages_up_to(&mut self, pieces: &Pieces<'_>, end: End) -> Option<Rescued> {

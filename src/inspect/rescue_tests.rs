@@ -233,3 +233,15 @@ fn the_logs_go_on_where_the_pages_end() {
     }
     assert!(went_on >= 2, "only {went_on}");
 }
+
+#[test]
+fn whole_logs_count_more_than_pages_that_differ() {
+    let cluster = Cluster::new();
+    let mut bytes = std::fs::read(cluster.database(2)).unwrap();
+    for place in (0..bytes.len() - 3).filter(|at| &bytes[*at..at + 3] == b"one").collect::<Vec<_>>() {
+        bytes[place] = b'O';
+    }
+    std::fs::write(cluster.database(2), bytes).unwrap();
+    let rescued = cluster.rescue(&[1, 2]).unwrap();
+    assert_eq!((value(&rescued, "last").as_deref(), &rescued.report.pages), (Some("one"), &None));
+}

@@ -117,6 +117,10 @@ fn explain_pages(context: &Context, pages: &PagesReport) {
     if pages.is_without_logs {
         printer.warning("no entry of the logs was applied: nothing shows where they continue from the pages");
     }
+    if pages.corrected_count > 0 {
+        let count = pages.corrected_count;
+        printer.note(format_args!("{count} keys of lost pages were taken from the logs, and have a new revision"));
+    }
     if pages.conflicts > 0 {
         printer
             .warning(format_args!("{} changes differ between two copies, and no third one decides", pages.conflicts));
