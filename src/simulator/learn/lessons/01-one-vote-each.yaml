@@ -59,7 +59,7 @@ break:
   falls: I3
   say: What if n3 kept its vote in memory only?
   then: >-
-    Term 2 has two leaders. Both write an entry 2, each a different one, and nobody can say which of them counts.
+    Term 2 has two leaders. Each writes entries of its own under the same numbers, and nobody can say which of them count.
 remember: A node has one vote in each term, and writes the vote to its disk before it gives it.
 exercises:
   ask: n1 and n2 both ask for votes in term 2, and n3 hears n2 first. Who leads?

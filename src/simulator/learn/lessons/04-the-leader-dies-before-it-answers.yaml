@@ -28,6 +28,7 @@ steps:
   - do: [cluster kill n1, cluster heal n2 n3]
     expect: [{event: became-leader}, {get: colour, is: violet}]
   - say: >-
+      Nobody has waited for an election timeout here, because the machine of n1 has reported that its process is gone. That only saves time.
       Could a node without the entry have won? No. A voter compares the end of both logs, and refuses a candidate whose log is older.
       The log whose last entry has the higher term is the newer one. Only if these terms are equal does the longer log win.
       An entry that is *committed* is in the logs of a majority, and no candidate wins without the vote of one of these nodes.

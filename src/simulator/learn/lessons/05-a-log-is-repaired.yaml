@@ -51,7 +51,7 @@ steps:
       that wrote red had heard that nobody knows whether it is written. Now you have seen why.
   - say: >-
       How does a leader find the first entry that differs? It does not know the logs of the others. So it says with each message which entry comes
-      before the new ones. Here are three nodes, in a story.
+      before the new ones. A lost message only costs time: the leader sends entries again until the follower confirms them. Here are three nodes, in a story.
     watch: 1
   - ask: n2 has an entry 3, but not the one of term 3. What does it do with the new entry 4?
     answers:

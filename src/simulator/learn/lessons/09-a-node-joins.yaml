@@ -24,7 +24,8 @@ steps:
   - do: cluster scale 4
     expect: [{event: learner-ready}, {run: member list, prints: n4}]
   - say: >-
-      n4 has joined as a *learner*: it gets all entries, and has no vote. When it had them, the leader wrote the new list of voters into the log.
+      n4 has joined as a *learner*: it gets all entries, and has no vote. If it counted at once, three of four would be needed while n4 can
+      confirm nothing new, and one more failure would stop all writes. When it had all entries, the leader wrote the new list of voters into the log.
       Each node uses the new list from the moment in which it has that entry. A node is removed by a new list, too. A leader that removes
       itself goes on leading until that list is committed, and then steps down.
 break:

@@ -36,10 +36,10 @@ break:
   rule: R86
   falls: I9
   say: >-
-    A node may have later entries than the snapshot that it gets. Then it keeps them. What if it dropped its whole log, and began with the
+    A node may have later entries than the snapshot that it gets. If its log also has the last entry of the snapshot, it keeps them. What if it dropped its whole log, and began with the
     snapshot?
   then: n1 has counted the copy of entry 4 on n2, and a client has heard that the entry is safe. Now it is on one disk only.
-remember: A snapshot replaces the entries that it covers, and nothing else.
+remember: In a log that agrees with it, a snapshot replaces the entries that it covers, and nothing else.
 exercises:
   ask: n1 has ten entries. It takes a snapshot of all of them, and also keeps the last two entries. Which entry is the first in its log?
   script: |
