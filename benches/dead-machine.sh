@@ -32,6 +32,11 @@ node() { # HOST WORD…
     pids+=($!)
 }
 until_voters() { until client status -o json 2>/dev/null | grep -q "\"voters\": $1"; do sleep 0.1; done; }
+restart() {
+    stop_nodes
+    for host in 1 2 3; do node "$host" node; done
+    until client status --wait healthy -q &>/dev/null; do sleep 0.1; done
+}
 term() { client status -o json | sed -n 's/^  "term": \([0-9]*\).*/\1/p'; }
 node 1 node --bootstrap --name n1
 for host in 2 3; do
@@ -43,10 +48,8 @@ until_voters 3
 measure() { # busy or idle: whether the client writes until the death
     local death leader
     for ((death = 0; death < deaths; death++)); do
-        # Nodes distrust a link for a minute after it has failed, and a machine that has died starts its node anew.
-        stop_nodes
-        for host in 1 2 3; do node "$host" node; done
-        client status --wait healthy -q >/dev/null
+        # Otherwise nodes would distrust the link of the last death for a minute.
+        restart
         leader=$(client leader)
         coproc pipe { client pipe --timeout 10s; }
         put() { echo '{"op":"put","key":"k","value":"v"}' >&"${pipe[1]}"; read -r answer <&"${pipe[0]}"; [[ $answer = *'"ok":true'* ]]; }
@@ -71,9 +74,7 @@ if ((deaths)); then
 fi
 
 ((seconds)) || exit 0
-stop_nodes
-for host in 1 2 3; do node "$host" node; done
-client status --wait healthy -q >/dev/null
+restart
 first=$(term) pauses=0
 client bench --mix put --connections 20 --in-flight 50 --duration "${seconds}s" -o json >"$RAFTCTL_HOME/load" &
 load=$!
