@@ -103,7 +103,8 @@ fn reads_as_it_is(home: &Home, bundle: &Path) {
         };
         assert_eq!(of(&inside("n2")), of(text(&home.file("demo/nodes/n2"))), "{command:?}");
     }
-    let newest = home.ok(&["log", "show", &inside("n1"), "--reverse", "--limit", "1"]);
+    // While the nodes stopped, one of them may have taken over, and written an empty entry.
+    let newest = home.ok(&["log", "show", &inside("n1"), "--kind", "command", "--reverse", "--limit", "1"]);
     assert!(newest.contains("key-of-incr"), "{newest}");
     let state = home.ok(&["log", "bisect", &inside("n3"), "--until", "key=key-of-incr value=43"]);
     assert!(state.contains("key-of-incr"), "{state}");
