@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use self::last_writes::Corrections;
+use self::last_writes::{Corrections, effective_entries};
 use self::pieces::Pieces;
 use self::proof::{Logs, Proof};
 use self::single_pages::{End, all_puts, content_sum, puts};
@@ -351,11 +351,11 @@ impl Merge<'_> {
         }
         let best = best.filter(|best| best.report.revision >= known)?;
         let is_full = pieces.views.first().is_none_or(|view| view.facts.is_full);
-        Some(if is_full { best } else { self.corrected_by_logs(best) })
+        Some(if is_full { best } else { self.corrected_by_logs(&pieces, best) })
     }
 
     /// Completes a state from single pages with the last write of each key, unless etcd may have refused that write.
-    fn corrected_by_logs(&self, rescued: Rescued) -> Rescued {
+    fn corrected_by_logs(&self, pieces: &Pieces<'_>, rescued: Rescued) -> Rescued {
         let Rescued { state, mut report } = rescued;
         let has_permissions = |pages: &PagesReport| {
             state.users().is_some_and(|users| users.is_on())
@@ -365,8 +365,9 @@ impl Merge<'_> {
         else {
             return Rescued { state, report };
         };
-        let corrections =
-            Corrections::find(state.map(), report.last, Logs::open(self.sources, 1, self.progress), proof);
+        let logs = || Logs::open(self.sources, 1, self.progress);
+        let effective = effective_entries(&pieces.contents(0, pieces.last()), logs(), proof);
+        let corrections = Corrections::find(state.map(), report.last, &effective, logs(), proof);
         if corrections.keys().len() == 0 {
             return Rescued { state, report };
         }

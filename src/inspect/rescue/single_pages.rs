@@ -138,7 +138,7 @@ impl Pieces<'_> {
 
     /// Finds the last change up to a revision that is also in the logs.
     pub(super) fn find_place(&self, until: u64, mut logs: Logs<'_>, proof: &Proof) -> Option<End> {
-        let known = self.contents(until);
+        let known = self.contents(self.compacted_to, until);
         // Users and alarms are as of the newest state, so the logs must not change them again.
         let mut may_begin_at = 0;
         let applied = self.views.first().map_or(0, |view| view.facts.applied);
@@ -168,12 +168,12 @@ impl Pieces<'_> {
         last.map(|(index, revision, _)| End { revision: *revision, index: Some(*index) })
     }
 
-    /// Checksums of keys with their values, after the compaction and up to this revision; none for those that come twice.
-    fn contents(&self, until: u64) -> BTreeMap<[u32; 2], Option<u64>> {
+    /// Checksums of keys with their values, each with its revision; none for those that come twice, or not `after` one.
+    pub(super) fn contents(&self, after: u64, until: u64) -> BTreeMap<[u32; 2], Option<u64>> {
         let mut contents: BTreeMap<[u32; 2], Option<u64>> = BTreeMap::new();
         let _ = self.visit(until, &mut |key, value| {
             if let Some(change) = StoredChange::of(key, value).filter(|one| !one.is_deletion && !one.key.is_empty()) {
-                let revision = Some(change.at.0).filter(|revision| *revision > self.compacted_to);
+                let revision = Some(change.at.0).filter(|revision| *revision > after);
                 let sum = content_sum(&change);
                 contents.entry(sum).and_modify(|known| *known = None).or_insert(revision);
             }
