@@ -362,6 +362,9 @@ impl Wal {
         }
         self.note_commit(committed);
         self.zero_ahead(AHEAD_BYTES)?;
+        // The last marker must be durable first. If only the new one survived a loss of power, it would prove that the
+        // last one is damaged (R62).
+        self.sync()?;
         self.mark()
     }
 

@@ -3,15 +3,15 @@
 //!
 //! The disk remembers which of its bytes differ from what was stored last, until they are written over or their file is
 //! removed. So the simulation can ask how many intact copies of an entry exist. In a file whose end may still be in
-//! doubt, only those sectors decay that are followed by later data: data that was written and synced after them. A
-//! write that is lost before anything follows it looks like one that never completed, and no reader can tell the two
-//! apart.
+//! doubt, only those sectors decay that are followed by a whole marker which is durable. Damage behind the last such
+//! marker, or in it, leaves the same bytes as a write that never completed, and no reader can tell the two apart.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::disk::{DiskState, File, SECTOR_BYTES, Sector, SimDisk};
 use super::rng::SeededRng;
+use crate::storage::segment::{MARKER_BYTES, Marker};
 
 /// How a sector decays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub enum Decay {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exposure {
     No,
-    /// Only sectors that are followed by data which was synced later.
+    /// Only sectors that are followed by a whole marker which is durable.
     Vouched,
     All,
 }
@@ -40,9 +40,8 @@ type Former = Option<Box<Sector>>;
 /// The past of a file's sectors, and the bytes that are not what was stored last.
 #[derive(Debug, Default)]
 pub struct Age {
-    syncs: u64,
-    /// By sector: the sync that made it durable, and its former content.
-    sectors: BTreeMap<usize, (u64, Former)>,
+    /// By sector: what it held before its last sync.
+    sectors: BTreeMap<usize, Former>,
     /// Wrong bytes. The ranges do not overlap.
     wrong: Vec<Range<usize>>,
     /// Ranges written since the last sync; a loss of power may undo that.
@@ -72,7 +71,6 @@ impl Age {
 
     /// The file was synced. `former` has the states of its sectors since the last sync, oldest first.
     pub fn synced(&mut self, former: BTreeMap<usize, Vec<Former>>) {
-        self.syncs += 1;
         for span in std::mem::take(&mut self.rewritten) {
             let cut = |wrong: &Range<usize>| {
                 let before = wrong.start..wrong.end.min(span.start);
@@ -82,14 +80,8 @@ impl Age {
             self.wrong = self.wrong.iter().flat_map(cut).filter(|part| !part.is_empty()).collect();
         }
         for (sector, mut versions) in former {
-            self.sectors.insert(sector, (self.syncs, versions.swap_remove(0)));
+            self.sectors.insert(sector, versions.swap_remove(0));
         }
-    }
-
-    /// The sectors behind this one in the file that were also synced later.
-    fn later_behind(&self, sector: usize) -> impl Iterator<Item = usize> {
-        let when = self.sectors.get(&sector).map_or(0, |(when, _)| *when);
-        self.sectors.range(sector + 1..).filter(move |(_, (later, _))| *later > when).map(|(behind, _)| *behind)
     }
 }
 
@@ -104,7 +96,7 @@ impl SimDisk {
         let state = &mut *self.state();
         let places = state.places(&exposure);
         let Some((file, sector)) = pick(&places, rng) else { return false };
-        let former = || state.files[&file].age.sectors.get(&sector).map(|(_, former)| former.clone());
+        let former = || state.files[&file].age.sectors.get(&sector).cloned();
         match how {
             Decay::BitFlip => {
                 let at = sector * SECTOR_BYTES + rng.below(SECTOR_BYTES as u64) as usize;
@@ -169,10 +161,10 @@ impl DiskState {
                 continue;
             }
             let file = &self.files[&id];
-            let sectors = (0..file.synced_length / SECTOR_BYTES)
+            let exposed_bytes = if exposure == Exposure::All { file.synced_length } else { file.last_durable_marker() };
+            let sectors = (0..exposed_bytes / SECTOR_BYTES)
                 .filter(|sector| !file.unsynced.contains_key(sector) && !file.falsely_clean.contains_key(sector))
-                .filter(|sector| file.sector(*sector).iter().any(|byte| *byte != 0))
-                .filter(|sector| exposure == Exposure::All || file.is_vouched(*sector));
+                .filter(|sector| file.sector(*sector).iter().any(|byte| *byte != 0));
             places.extend(sectors.map(|sector| (id, sector)));
         }
         places
@@ -202,10 +194,17 @@ impl DiskState {
 }
 
 impl File {
-    /// Whether later data in the file was written and synced after this sector. Zeros do not count, since they prove
-    /// nothing.
-    fn is_vouched(&self, sector: usize) -> bool {
-        self.age.later_behind(sector).any(|behind| self.sector(behind).iter().any(|byte| *byte != 0))
+    /// Offset of the last marker that no loss of power can take away; zero if there is none.
+    fn last_durable_marker(&self) -> usize {
+        let is_durable = |at: usize| {
+            let sector = at / SECTOR_BYTES;
+            let oldest = self.unsynced.get(&sector).map(|states| &states[0]);
+            let stored = self.falsely_clean.get(&sector).or(oldest);
+            let is_stored = |stored: &Former| stored.as_ref().map_or(0, |old| old[at % SECTOR_BYTES]) == self.bytes[at];
+            stored.is_none_or(is_stored) && !self.age.wrong.iter().any(|wrong| wrong.contains(&at))
+        };
+        let is_marker = |at: &usize| Marker::is_likely(&self.bytes[*at..]) && (*at..at + MARKER_BYTES).all(is_durable);
+        (0..(self.synced_length + 1).saturating_sub(MARKER_BYTES)).rev().find(is_marker).unwrap_or(0)
     }
 
     /// Replaces a whole sector. The bytes that change are wrong from now on.
@@ -233,11 +232,12 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
+    use crate::raft::{Index, StorageId};
     use crate::storage::disk::{self, Disk, DiskFile};
 
     const ALL: fn(&str) -> Exposure = |_| Exposure::All;
 
-    /// Three sectors of ones, overwritten with twos, then a fourth sector of threes.
+    /// Three sectors of ones, overwritten with twos, then a fourth sector of threes that ends with a marker.
     fn a_file() -> (SimDisk, Arc<dyn DiskFile>) {
         let disk = SimDisk::new();
         disk.may_decay();
@@ -247,6 +247,9 @@ mod tests {
         file.write_at(&[2; 3 * SECTOR_BYTES], 0).unwrap();
         file.sync().unwrap();
         file.write_at(&[3; SECTOR_BYTES], 3 * SECTOR_BYTES as u64).unwrap();
+        let (offset, last) = ((4 * SECTOR_BYTES - MARKER_BYTES) as u64, Index(1));
+        let marker = Marker { sequence: 1, offset, last, last_check: 0, commit_hint: last, continued: false };
+        file.write_at(&marker.encode(StorageId(1)), offset).unwrap();
         file.sync().unwrap();
         (disk, file)
     }

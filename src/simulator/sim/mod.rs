@@ -39,6 +39,8 @@ mod jobs;
 mod judge;
 mod laboratory;
 pub mod linearizability;
+#[cfg(test)]
+mod marker_tests;
 pub mod model;
 mod network;
 mod operators;
