@@ -103,6 +103,7 @@ fn no_seed_breaks_an_invariant_and_every_kind_of_thing_happens() {
         ("damaged disks refused", total(|report| report.counts.refused_disks)),
         ("logs cut", total(|report| report.counts.repairs_begun)),
         ("logs repaired", total(|report| report.counts.repairs_ended)),
+        ("large entries applied", total(|report| report.counts.large_entries)),
         ("newcomers invited", total(|report| report.counts.invited)),
         ("backups restored", total(|report| report.counts.restores)),
     ];
@@ -137,6 +138,34 @@ fn a_leader_that_dies_while_nothing_else_goes_wrong_has_a_successor_soon() {
     let failovers: u64 = reports.iter().map(|report| report.counts.failovers).sum();
     println!("{failovers} leaders died while nothing else went wrong");
     assert!(failovers >= 20, "only {failovers} leaders died while nothing else went wrong");
+}
+
+/// R150: looking for dead machines costs no election. The machine of a paused or slow node answers, and a follower that
+/// wrongly finds a machine silent cannot convince the others.
+#[test]
+#[ignore = "thorough"]
+fn nodes_that_are_paused_slow_or_wrongly_suspected_cause_no_more_elections() {
+    let options = RunOptions { without: FAULTS.iter().map(|(fault, _)| *fault).collect(), ..options() };
+    let elections = |faults: &[Fault]| {
+        let reports = super::cores::on_all_cores(&(0..20).collect::<Vec<u64>>(), |seed| {
+            let mut plan = Plan::of(*seed, &options);
+            plan.faults.extend(faults);
+            (plan.nodes, plan.fault_frequency) = (3 + seed % 2 * 2, 4);
+            (plan.settings.election_timeout, plan.settings.heartbeat_interval) = (MILLISECOND * 500, MILLISECOND * 50);
+            (plan.settings.pre_vote, plan.settings.check_quorum, plan.settings.lease_reads) = (true, true, false);
+            (plan.network.latency_max, plan.disk.latency_max) = (MILLISECOND, MILLISECOND * 3);
+            (plan.workload.clients, plan.workload.txn_clients, plan.workload.think) = (1, 0, MILLISECOND * 400);
+            run_plan(plan, false)
+        });
+        assert_eq!(broken(&reports, "the world of this test with seed"), Vec::<String>::new());
+        reports.iter().map(|report| report.counts.elections_won).sum::<u64>()
+    };
+    let (calm, suspected) = (elections(&[]), elections(&[Fault::Reports]));
+    let paused = elections(&[Fault::Pause, Fault::SlowDisk]);
+    let watched = elections(&[Fault::Pause, Fault::SlowDisk, Fault::EndReports]);
+    println!("elections: {calm} calm, {suspected} with false reports, {paused} with pauses, {watched} with R150, too");
+    assert!(paused > calm, "long pauses need elections");
+    assert!(suspected <= calm && watched <= paused);
 }
 
 #[test]

@@ -134,3 +134,20 @@ fn measure(home: &Home, options: &[&str]) -> Value {
 fn clusters(home: &Home) -> Vec<Value> {
     home.json(&["cluster", "ls"])["clusters"].as_array().expect("a list").clone()
 }
+
+/// Another thread applies such a deletion, and yet another frees the keys.
+#[test]
+fn a_deletion_of_very_many_keys_is_applied_also_after_a_restart() {
+    let home = Home::alone(&[]);
+    let load =
+        ["--mix", "put", "--distribution", "sequential", "--keys", "12000", "--count", "12000", "--warm-up", "0ms"];
+    home.ok(&[&["bench", "--connections", "4", "--in-flight", "100"], &load[..]].concat());
+    assert!(home.ok(&["submit", "delete", "--prefix", "bench/"]).stdout.contains("deleted 12000"));
+    home.ok(&["submit", "put", "bench/later", "here"]);
+    let keys = || home.ok(&["scan", "bench/"]).stdout;
+    let before = keys();
+    assert!(before.contains("bench/later") && !before.contains("bench/v"), "{before}");
+    home.ok(&["cluster", "kill", "n1", "--signal", "KILL"]);
+    home.ok(&["cluster", "start", "n1"]);
+    assert_eq!(keys(), before);
+}

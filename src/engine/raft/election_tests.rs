@@ -177,3 +177,26 @@ fn a_silent_machine_shortens_the_wait_only_where_the_other_voters_decide() {
     assert!(wait(Options { check_quorum: false, ..usual() }, 3) >= TIMEOUT);
     assert!(wait(Options { lease_reads: true, ..usual() }, 3) >= TIMEOUT);
 }
+
+/// R150: with a witness, a follower whose own link has failed could unseat its leader without a second vote.
+#[test]
+fn a_silent_machine_does_not_shorten_the_wait_where_there_is_a_witness() {
+    let wait = |witness: Option<&str>| {
+        let mut config =
+            Config::clone(node(2, &[], HardState { term: Term(2), vote: None }, Options::default()).config());
+        config.client_urls.extend(witness.map(|address| (config::WITNESS, address.to_owned())));
+        let mut log = EntriesMeta::empty(Index(1));
+        log.push(Term(1), 100, Some(Arc::new(config)));
+        let (id, storage, options) = (NodeId(1), StorageId(1), Options::default());
+        let hard_state = HardState { term: Term(2), vote: None };
+        let found = Recovered { hard_state, snapshot: None, log, commit_hint: Index(1) };
+        let setup = Setup { id, storage, options, seed: 1, rules: Rules::sound() };
+        let mut core = Core::boot(setup, found, NOW).expect("what was found fits together");
+        core.role = RoleState::Follower { leader: Some(NodeId(2)) };
+        core.restart_timer(NOW);
+        core.machine_silent(NOW, NodeId(2));
+        core.next_deadline().expect("it will campaign").since(NOW)
+    };
+    assert!(wait(None) < TIMEOUT / TURNS_PER_ELECTION);
+    assert!(wait(Some("/witness")) >= TIMEOUT);
+}

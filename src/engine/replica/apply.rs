@@ -15,7 +15,7 @@ use super::snapshots::Applied;
 use super::step::Replica;
 use super::waiting::WaitingWrite;
 use crate::api::{Answer, Refused};
-use crate::codec::entry::{configure, decode_command, decode_config, decode_stamp, plain_call, plain_put};
+use crate::codec::entry::{LoggedWrite, configure, decode_command, decode_config, decode_stamp, plain_call, plain_put};
 use crate::codec::record::LINK_ORIGIN;
 use crate::codec::{EntryError, Kind, RECORD_HEADER_BYTES, RecordHeader, Settings};
 use crate::raft::{Fault, Index, LogId, Rule, SnapshotMeta, Term};
@@ -118,7 +118,7 @@ impl Replica {
     fn apply_some(&mut self) -> bool {
         let mut bytes_left = self.limits.apply_bytes_max;
         let mut records_left = self.limits.apply_records_max;
-        while self.machine.applied() < self.applier.to.0 {
+        while self.machine.applied() < self.applier.to.0 && !self.large_entries.is_waiting() {
             if bytes_left == 0 || records_left == 0 {
                 return true;
             }
@@ -131,6 +131,12 @@ impl Replica {
                 if let Err(problem) = self.apply_record(&header, record) {
                     let what = format!("entry {} cannot be applied: {problem}", header.id);
                     self.fail(Fault::Invariant { what });
+                    return false;
+                }
+                if self.large_entries.is_waiting() {
+                    if header.id.index < self.tail.first() {
+                        self.applier.pages.push_front(piece.slice_ref(rest));
+                    }
                     return false;
                 }
                 rest = remainder;
@@ -161,6 +167,7 @@ impl Replica {
         Some(piece)
     }
 
+    /// Applies an entry, or asks the caller to, if it is large. Then it comes here again when the caller has done so.
     fn apply_record(&mut self, header: &RecordHeader, record: &[u8]) -> Result<(), EntryError> {
         let revision = header.id.index.0;
         let payload = &record[RECORD_HEADER_BYTES..];
@@ -171,7 +178,14 @@ impl Replica {
                     self.log_clock.begin(self.machine.log_time_ms());
                 }
             }
-            Kind::Tick => self.machine.skip(revision, decode_stamp(payload)?),
+            Kind::Tick => {
+                let elapsed_ms = decode_stamp(payload)?;
+                if !self.machine.tick_ends_more_keys_than(elapsed_ms, self.limits.apply_keys_max) {
+                    self.machine.skip(revision, elapsed_ms);
+                } else if self.apply_large(header, payload).is_none() {
+                    return Ok(());
+                }
+            }
             Kind::Config => {
                 let (config, settings) = decode_config(payload)?;
                 if !self.core.rules().breaks(Rule::VersionAtEntry) || self.is_leader() {
@@ -181,45 +195,61 @@ impl Replica {
                 (self.applier.applied.config, self.applier.applied.config_index) = (config.into(), header.id.index);
                 self.applier.settings = settings;
             }
-            Kind::Command => {
-                let term = header.id.term.0;
-                let applied = match plain_put(payload) {
-                    Some((key, value)) => self.machine.put(revision, term, key, value),
-                    None => {
-                        if let Some(call) = plain_call(payload).filter(|_| self.machine.needed_users().is_none()) {
-                            self.apply_plain_call(header, call);
-                            return Ok(());
-                        }
-                        let mut write = decode_command(payload)?;
-                        if self.core.rules().breaks(Rule::DedupeReplicated) && !self.is_leader() {
-                            write = write.without_session();
-                        }
-                        let (call, decision) = (write.take_call(), write.decision().cloned());
-                        let applied = write.apply(&mut self.machine, revision, term, payload);
-                        if let Some(decision) = decision {
-                            self.apply_decision(decision);
-                        }
-                        if let Some(call) = call {
-                            return self.apply_call(header, call, applied);
-                        }
-                        applied
-                    }
-                };
-                if self.core.rules().breaks(Rule::ExpiryAlone) {
-                    self.machine.end_overdue_leases();
-                }
-                if let Some(write) = self.writes.take(header.id) {
-                    let mut answer = answer_write(applied, self.machine.log_time_ms());
-                    if !self.traces.is_empty() {
-                        answer = self.traces.with_timings(header.id, answer, self.core.config());
-                    }
-                    self.answer(write.client, write.request, answer);
-                }
-            }
+            Kind::Command => return self.apply_command(header, payload),
             Kind::Unknown(byte) => return Err(EntryError::UnknownKind(byte)),
         }
         self.applier.applied.advance(header);
         Ok(())
+    }
+
+    /// `apply_record` for the write of a client.
+    #[inline]
+    fn apply_command(&mut self, header: &RecordHeader, payload: &[u8]) -> Result<(), EntryError> {
+        let (revision, term) = (header.id.index.0, header.id.term.0);
+        let applied = match plain_put(payload) {
+            Some((key, value)) => self.machine.put(revision, term, key, value),
+            None => {
+                if let Some(call) = plain_call(payload).filter(|_| self.machine.needed_users().is_none()) {
+                    self.apply_plain_call(header, call);
+                    return Ok(());
+                }
+                let mut write = decode_command(payload)?;
+                if self.core.rules().breaks(Rule::DedupeReplicated) && !self.is_leader() {
+                    write = write.without_session();
+                }
+                let (call, decision) = (write.take_call(), write.decision().cloned());
+                let applied = if self.is_large(&write) {
+                    let Some(applied) = self.apply_large(header, payload).flatten() else { return Ok(()) };
+                    applied
+                } else {
+                    write.apply(&mut self.machine, revision, term, payload)
+                };
+                if let Some(decision) = decision {
+                    self.apply_decision(decision);
+                }
+                if let Some(call) = call {
+                    return self.apply_call(header, call, applied);
+                }
+                applied
+            }
+        };
+        if self.core.rules().breaks(Rule::ExpiryAlone) {
+            self.machine.end_overdue_leases();
+        }
+        if let Some(write) = self.writes.take(header.id) {
+            let mut answer = answer_write(applied, self.machine.log_time_ms());
+            if !self.traces.is_empty() {
+                answer = self.traces.with_timings(header.id, answer, self.core.config());
+            }
+            self.answer(write.client, write.request, answer);
+        }
+        self.applier.applied.advance(header);
+        Ok(())
+    }
+
+    fn is_large(&self, write: &LoggedWrite<'_>) -> bool {
+        let LoggedWrite::Request(write) = write else { return false };
+        self.machine.map().concerns_more_keys_than(&write.request, self.limits.apply_keys_max)
     }
 
     /// `apply_record` for a call that has neither session nor time stamp.

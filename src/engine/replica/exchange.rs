@@ -1,5 +1,6 @@
 //! The inputs and outputs of a replica: plain values, carried by the code that runs it.
 
+use core::any::Any;
 use core::mem;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::calls::ProgramJob;
+use super::large_entry::LargeEntry;
 use super::low_memory::MemoryLeft;
 use super::program_copies::ProgramFetch;
 use super::snapshots::{Image, SnapshotJob, TakenSnapshot};
@@ -94,6 +96,8 @@ pub enum Input {
     },
     /// The answer to `SnapshotJob::Install`: the state that the file holds, which is durable; or why it is not.
     SnapshotInstalled(Result<Box<Image>, String>),
+    /// The answer to `Outputs::large_entry`.
+    LargeEntryApplied(Box<LargeEntry>),
     /// The answers of the program to its oldest calls, in the order of the calls.
     ProgramAnswered(Vec<(Index, ProgramAnswer)>),
     /// The answer to `ProgramJob::Save`: the saved state in pieces, or why there is none.
@@ -199,6 +203,10 @@ pub struct Outputs {
     pub fetch: Vec<Fetch>,
     /// Work on snapshot files, in this order.
     pub snapshots: Vec<SnapshotJob>,
+    /// An entry that takes long to apply. The replica applies no other one until the caller has carried it out.
+    pub large_entry: Option<Box<LargeEntry>>,
+    /// Values that nothing needs any more, and that may take long to free.
+    pub garbage: Vec<Box<dyn Any + Send>>,
     /// Work for the user's program, in this order.
     pub calls: Vec<ProgramJob>,
     /// A request for the state of the program, for another node.
@@ -278,6 +286,8 @@ impl Outputs {
         self.send.clear();
         self.fetch.clear();
         self.snapshots.clear();
+        self.large_entry = None;
+        self.garbage.clear();
         self.calls.clear();
         self.program_fetch = None;
         self.program_report = None;

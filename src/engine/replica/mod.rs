@@ -26,6 +26,9 @@ mod exchange;
 mod fatal_calls;
 #[cfg(test)]
 mod judgement_tests;
+mod large_entry;
+#[cfg(test)]
+mod large_entry_tests;
 mod log_time;
 mod low_disk;
 mod low_memory;
@@ -64,6 +67,7 @@ mod writing;
 
 pub use calls::{NO_PROGRAM, ProgramCall, ProgramJob};
 pub use exchange::{ChangeOutcome, ChangeTicket, Fetch, FetchId, Input, Outputs, Sends};
+pub use large_entry::LargeEntry;
 pub use low_memory::MemoryLeft;
 pub use program_copies::ProgramFetch;
 pub use setup::{BootError, Limits, Setup};

@@ -550,6 +550,7 @@ impl Replica {
         );
         self.tail = RecentEntries::new(meta.last.index.next(), meta.link);
         self.applier.restart(&meta, &image.settings);
+        self.large_entries.give_up();
         self.restart_settings(now, image.settings);
         self.machine = image.machine;
         self.machine.set_value_bytes_max(self.settings.max_value_size);

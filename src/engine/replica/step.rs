@@ -17,6 +17,7 @@ use super::changes::{Caller, Changes};
 use super::cluster_settings::{KnownSettings, core_options};
 use super::exchange::{Fetch, FetchId, FetchIds, Input, Outputs, Sends};
 use super::fatal_calls::KnownLeaders;
+use super::large_entry::LargeEntries;
 use super::log_time::LogClock;
 use super::low_disk::LowDisk;
 use super::low_memory::LowMemory;
@@ -56,6 +57,7 @@ pub struct Replica {
     pub(super) tail: RecentEntries,
     pub(super) machine: StateMachine,
     pub(super) applier: Applier,
+    pub(super) large_entries: LargeEntries,
     /// Number of entries applied since the start, without those that a snapshot has brought.
     pub(super) entries_applied: u64,
     pub(super) received: Received,
@@ -137,6 +139,7 @@ impl Replica {
             entries_applied: 0,
             received: Received::default(),
             submissions: Submissions::default(),
+            large_entries: LargeEntries::default(),
             proposals: Proposals::default(),
             writes: Writes::default(),
             reads: Reads::default(),
@@ -206,6 +209,7 @@ impl Replica {
             Input::ChunkFetched { id, result } => self.take_part(now, id, result),
             Input::ChunkStored { snapshot, result } => self.take_stored(snapshot, result),
             Input::SnapshotInstalled(result) => self.take_installed(now, result),
+            Input::LargeEntryApplied(entry) => self.large_entries.take_applied(entry),
             Input::ProgramAnswered(answers) => self.take_program_answers(answers),
             Input::ProgramSaved(saved) => self.take_program_state(now, saved),
             Input::ProgramStuck { call, because } => self.take_program_stuck(call, because),
@@ -485,6 +489,7 @@ impl Replica {
             self.sends.move_to(&mut out.send);
             move_all(&mut self.fetches, &mut out.fetch);
             self.snapshots.move_to(&mut out.snapshots);
+            self.large_entries.move_to(self.machine.map().history(), out);
             move_all(&mut self.calls.out, &mut out.calls);
             (out.program_fetch, out.program_report) = self.calls.copy.take_outputs();
         }

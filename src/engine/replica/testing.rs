@@ -13,8 +13,8 @@ use core::convert::Infallible;
 use core::time::Duration;
 
 use super::{
-    ChangeOutcome, ChangeTicket, Fetch, Image, Input, Limits, Outputs, ProgramFetch, ProgramJob, Replica, Setup,
-    SnapshotJob, TakenSnapshot,
+    ChangeOutcome, ChangeTicket, Fetch, Image, Input, LargeEntry, Limits, Outputs, ProgramFetch, ProgramJob, Replica,
+    Setup, SnapshotJob, TakenSnapshot,
 };
 use crate::api::{Answer, ClientId, Consistency, Query, Request, RequestBody, Response};
 use crate::codec::contacts::ProgramReport;
@@ -71,6 +71,9 @@ pub(super) struct Node {
     unwritten: VecDeque<WriteBatch>,
     unfetched: VecDeque<Fetch>,
     pub(super) jobs: VecDeque<SnapshotJob>,
+    pub(super) large_entry: Option<Box<LargeEntry>>,
+    /// Number of values that the replica has left to be freed.
+    pub(super) garbage: usize,
     images: Images,
     pub(super) answers: Vec<Response>,
     pub(super) changes: Vec<(ChangeTicket, ChangeOutcome)>,
@@ -83,7 +86,7 @@ pub(super) struct Node {
     pub(super) is_disk_unreadable: bool,
     /// Reads of snapshots fail.
     pub(super) are_snapshots_unreadable: bool,
-    /// Work on snapshots is not done.
+    /// Work on snapshots is not done, and large entries are not applied.
     pub(super) is_worker_slow: bool,
     /// Number of snapshot jobs that succeed before one fails; none if all succeed.
     pub(super) failing_job: Option<usize>,
@@ -208,6 +211,7 @@ impl World {
         node.unwritten.clear();
         node.unfetched.clear();
         node.jobs.clear();
+        node.large_entry = None;
     }
 
     pub(super) fn cut_off(&mut self, id: u64) {
@@ -236,6 +240,8 @@ impl World {
         node.fetches += node.out.fetch.len();
         node.unfetched.extend(node.out.fetch.drain(..));
         node.jobs.extend(node.out.snapshots.drain(..));
+        node.large_entry = node.out.large_entry.take().or(node.large_entry.take());
+        node.garbage += node.out.garbage.len();
         node.answers.extend(node.out.answers.drain(..).map(|(_, response)| response));
         node.changes.append(&mut node.out.changes);
         node.events.append(&mut node.out.events);
@@ -255,6 +261,10 @@ impl World {
         }
         if !node.is_worker_slow {
             node.finish_jobs(now, usize::MAX);
+            if let (Some(entry), Some(replica)) = (node.large_entry.take(), &mut node.replica) {
+                replica.step(now, 0, entry.carry_out());
+                node.out.more = true;
+            }
         }
         self.bulk_messages += sent.iter().filter(|message| message.bulk).count();
         self.network.extend(sent);
@@ -384,6 +394,8 @@ impl Node {
             disk,
             unwritten: VecDeque::new(),
             unfetched: VecDeque::new(),
+            large_entry: None,
+            garbage: 0,
             jobs: VecDeque::new(),
             images,
             answers: Vec::new(),

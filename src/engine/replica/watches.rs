@@ -115,12 +115,12 @@ impl Watches {
     }
 
     /// Finds the watches that `changes` concern, each with its own changes in order.
-    fn find(&self, changes: impl Iterator<Item = Change>) -> BTreeMap<u64, Vec<Change>> {
-        let mut found: BTreeMap<u64, Vec<Change>> = BTreeMap::new();
+    fn find<'a>(&self, changes: impl Iterator<Item = &'a Change>) -> BTreeMap<u64, Vec<&'a Change>> {
+        let mut found: BTreeMap<u64, Vec<&Change>> = BTreeMap::new();
         for change in changes {
             for number in self.keys.watching(change.key()) {
                 if self.by_number.get(&number).is_some_and(|(_, watch)| watch.after.0 < change.revision) {
-                    found.entry(number).or_default().push(change.clone());
+                    found.entry(number).or_default().push(change);
                 }
             }
         }
@@ -175,9 +175,9 @@ impl Watches {
             // keys than the history keeps.
             self.refuse_compacted(reported_to, machine, answers);
         }
-        for (number, changes) in self.find(history.after(reported_to).cloned()) {
+        for (number, changes) in self.find(history.after(reported_to)) {
             let watch = self.remove(number).expect("a watch that was just found waits");
-            let answer = page(changes.iter(), watch.previous, Index(applied));
+            let answer = page(changes.into_iter(), watch.previous, Index(applied));
             answers.give(watch.client, watch.request, answer);
         }
     }

@@ -16,7 +16,7 @@ const CHUNK_CHANGES: usize = 256;
 
 /// Number of changes whose entries are prefetched together before they are removed. The entries have long left the
 /// processor's caches by then, and waiting for one after the other would take a sixth of a write's time.
-const PREFETCHED_TOGETHER: usize = 4;
+const PREFETCHED_TOGETHER: usize = 16;
 
 type Chunk = Arc<Vec<Change>>;
 
@@ -72,10 +72,11 @@ impl Changes {
         Some(change)
     }
 
-    /// Prefetches the next `PREFETCHED_TOGETHER` changes that will be removed, once for each such group.
+    /// Prefetches the next `PREFETCHED_TOGETHER` changes that will be removed, once for each such group. Changes
+    /// that a clone shares are not freed, so they need no prefetch.
     #[inline]
     pub(super) fn prefetch_oldest(&self) {
-        if self.skipped.is_multiple_of(PREFETCHED_TOGETHER) {
+        if self.skipped.is_multiple_of(PREFETCHED_TOGETHER) && self.oldest.is_unique() {
             self.oldest.iter().skip(self.skipped).take(PREFETCHED_TOGETHER).for_each(Change::prefetch);
         }
     }

@@ -336,6 +336,10 @@ impl History {
         self.changes.newest()
     }
 
+    pub(crate) fn newest_revision(&self) -> Option<u64> {
+        self.newest().map(|change| change.revision)
+    }
+
     /// Revision of the newest change, which is always kept; none before entry version 7. Changes of the empty key
     /// count, although clients written for etcd do not see that key.
     pub fn newest_change(&self) -> Option<u64> {
@@ -391,8 +395,9 @@ impl History {
             if revision <= self.compacted_to {
                 self.held_compacted_bytes -= oldest.held_bytes();
             }
+            // If a deletion of millions of keys does not fit into the record, the rest of its keys are not even read.
             if oldest.current.is_none()
-                && let Some(deletions) = &mut self.deletions
+                && let Some(deletions) = self.deletions.as_mut().filter(|known| revision > known.complete_after())
             {
                 deletions.push(revision, oldest.key(), &self.limits);
             }

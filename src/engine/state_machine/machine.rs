@@ -213,6 +213,11 @@ impl StateMachine {
         self.finish(revision, elapsed_ms);
     }
 
+    /// Whether a tick with this time stamp ends a lease that has more keys than `keys_max`.
+    pub(crate) fn tick_ends_more_keys_than(&self, elapsed_ms: u64, keys_max: usize) -> bool {
+        self.map.has_overdue_lease_with_more_keys_than(self.log_time_ms.saturating_add(elapsed_ms), keys_max)
+    }
+
     /// Adopts the rules of this entry version, if it is newer than the one in force. The version comes with a
     /// configuration entry, and the caller sets it before it calls `skip` for that entry.
     pub fn set_entry_version(&mut self, version: u16) {

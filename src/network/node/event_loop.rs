@@ -541,16 +541,7 @@ impl EventLoop {
         }
         self.answer_story_requests(now);
         self.transport.flush();
-        let (fetches, jobs) = (outputs.fetch.drain(..), outputs.snapshots.drain(..));
-        let (worker, memory) = (&self.worker, &self.memory);
-        let jobs = jobs.filter_map(|job| match memory.lacks_room_for(&job) {
-            true => Some(job.failed("there is not enough memory for it".to_owned())),
-            false => worker.submit(job),
-        });
-        let refused = fetches.filter_map(|fetch| worker.fetch(fetch)).chain(jobs);
-        for answer in refused {
-            self.replica.step(self.clock.now(), wall_ms(), answer);
-        }
+        self.hand_to_workers(outputs);
         for event in outputs.events.drain(..) {
             self.counts.snapshots_taken += u64::from(matches!(event, Event::SnapshotTaken { .. }));
             // Most events are not logged, and building a sentence takes time.
@@ -560,6 +551,23 @@ impl EventLoop {
             }
         }
         outputs.fatal.take()
+    }
+
+    /// Passes work that takes long to other threads.
+    fn hand_to_workers(&mut self, outputs: &mut Outputs) {
+        let (fetches, jobs) = (outputs.fetch.drain(..), outputs.snapshots.drain(..));
+        let (worker, memory) = (&self.worker, &self.memory);
+        let jobs = jobs.filter_map(|job| match memory.lacks_room_for(&job) {
+            true => Some(job.failed("there is not enough memory for it".to_owned())),
+            false => worker.submit(job),
+        });
+        let refused = fetches.filter_map(|fetch| worker.fetch(fetch)).chain(jobs);
+        for answer in refused.chain(outputs.large_entry.take().and_then(|entry| worker.apply(entry))) {
+            self.replica.step(self.clock.now(), wall_ms(), answer);
+        }
+        if !outputs.garbage.is_empty() {
+            drop_in_background(core::mem::take(&mut outputs.garbage));
+        }
     }
 
     /// Reports the state of this node's copy of the program to the other nodes. Fetches the data of another copy if the

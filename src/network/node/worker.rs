@@ -9,7 +9,7 @@
 //!
 //! There are three threads because writing a large snapshot takes seconds. Peers that are behind should not wait for
 //! that, nor should this node while it is behind itself. The replica gets one input for each job, immediately if the
-//! thread cannot take the job.
+//! thread cannot take the job. An entry that concerns very many keys is rare, and gets a thread for itself.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::thread::JoinHandle;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use super::journal_thread::describe;
-use crate::replica::{Fetch, Input, SnapshotJob};
+use crate::replica::{Fetch, Input, LargeEntry, SnapshotJob};
 use crate::storage::{LogReader, SnapshotStore, SnapshotWorker};
 
 /// Maximum number of waiting reads. The replica requests one for each peer and two for itself, far fewer.
@@ -48,6 +48,7 @@ pub struct Worker {
     reads: SyncSender<Read>,
     takes: SyncSender<SnapshotJob>,
     receives: SyncSender<SnapshotJob>,
+    answers: mpsc::Sender<Input>,
     done: mpsc::Receiver<Input>,
     reader: JoinHandle<()>,
 }
@@ -69,9 +70,9 @@ impl Worker {
         })?);
         let (worker, received) = (SnapshotWorker::new(snapshots.clone()), answers.clone());
         drop(thread("receiver").spawn(move || work_until_closed(worker, &receives_to_do, &received))?);
-        let reader = thread("reader")
-            .spawn(move || read_until_closed(&reader, SnapshotWorker::new(snapshots), &reads_to_do, &answers))?;
-        Ok(Worker { reads, takes, receives, done, reader })
+        let (worker, read) = (SnapshotWorker::new(snapshots), answers.clone());
+        let reader = thread("reader").spawn(move || read_until_closed(&reader, worker, &reads_to_do, &read))?;
+        Ok(Worker { reads, takes, receives, answers, done, reader })
     }
 
     /// Queues a read of log files. Returns the answer when the queue is full.
@@ -104,6 +105,15 @@ impl Worker {
         }
     }
 
+    /// Applies a large entry on a thread of its own. If no thread can be started, does it here and returns the answer.
+    #[must_use]
+    pub fn apply(&self, entry: Box<LargeEntry>) -> Option<Input> {
+        let (copy, answers) = (entry.clone(), self.answers.clone());
+        // Sending fails only if the node has stopped meanwhile.
+        let work = move || drop(answers.blocking_send(copy.carry_out()));
+        std::thread::Builder::new().name("large-entry".to_owned()).spawn(work).err().map(|_| entry.carry_out())
+    }
+
     pub async fn done(&mut self) -> Option<Input> {
         self.done.recv().await
     }
@@ -113,7 +123,7 @@ impl Worker {
     }
 
     pub fn close(self) {
-        let Worker { reads, takes, receives, mut done, reader } = self;
+        let Worker { reads, takes, receives, mut done, reader, .. } = self;
         drop((reads, takes, receives));
         done.close();
         // The runtime has printed a panic of the reader; there is nothing left to save here.

@@ -26,6 +26,8 @@ pub struct Counts {
     pub changes: u64,
     /// Frames that were damaged on the way, and refused.
     pub refused_frames: u64,
+    /// Entries that another thread has applied.
+    pub large_entries: u64,
     pub snapshots_taken: u64,
     pub snapshots_installed: u64,
     /// Nodes that were admitted by an invitation, as the leader has confirmed.

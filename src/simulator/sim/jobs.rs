@@ -1,5 +1,5 @@
-//! Work on the snapshot files of a simulated machine. Jobs run one after another, and each has its whole effect at its
-//! end.
+//! What the worker threads of a node do, on a simulated machine: jobs on snapshot files, reads of log files, and large
+//! entries. Jobs run one after another, and each has its whole effect at its end.
 //!
 //! The files are written, checked and read by the code of real nodes. If a process is killed in the middle of a job,
 //! the first part of the job has been done.
@@ -8,8 +8,9 @@ use core::mem;
 use core::time::Duration;
 
 use super::checkers::Checked;
+use super::process::FETCHES_MAX;
 use super::world::{SimEvent, SimulatedCluster, cut_off_after};
-use crate::replica::{Input, SnapshotJob};
+use crate::replica::{Fetch, Input, LargeEntry, SnapshotJob};
 
 impl SimulatedCluster {
     pub(super) fn plan_jobs(&mut self, at: usize, jobs: &mut Vec<SnapshotJob>) {
@@ -58,6 +59,50 @@ impl SimulatedCluster {
         self.trace.line(now, || format!("  {id} {description}"));
         self.plan_next_job(at);
         self.input(at, answer)
+    }
+
+    pub(super) fn plan_fetch(&mut self, at: usize, fetch: Fetch) {
+        self.counts.fetches += 1;
+        let machine = &mut self.machines[at];
+        let process = machine.process.as_mut().expect("it has just taken a turn");
+        let incarnation = machine.incarnation;
+        process.fetches += 1;
+        let delay = self.disk_rng.span(self.plan.disk.latency_min / 4, self.plan.disk.latency_max / 2);
+        self.queue.push(self.now + delay * machine.slowness, SimEvent::Fetched { at, incarnation, fetch });
+    }
+
+    pub(super) fn fetched(&mut self, at: usize, incarnation: u64, fetch: &Fetch) -> Checked {
+        let Some(process) = self.process_of(at, incarnation) else { return Ok(()) };
+        let is_refused = process.fetches > FETCHES_MAX;
+        process.fetches -= 1;
+        let result = if is_refused {
+            Err("the reader of log files is busy".to_owned())
+        } else {
+            process.reader.read(fetch.first, fetch.last, fetch.max_bytes).map_err(|error| error.to_string())
+        };
+        let (now, id) = (self.now, self.machines[at].id);
+        self.trace.line(now, || {
+            let read = result.as_ref().map_or_else(String::clone, |records| format!("{} bytes", records.len()));
+            format!("  {id} reads {} to {} of its log files: {read}", fetch.first, fetch.last)
+        });
+        self.input(at, Input::Fetched { id: fetch.id, result })
+    }
+
+    pub(super) fn plan_large_entry(&mut self, at: usize, entry: Option<Box<LargeEntry>>) {
+        let Some(entry) = entry else { return };
+        let incarnation = self.machines[at].incarnation;
+        let due = self.now + self.disk_rng.span(Duration::from_micros(10), self.plan.disk.latency_max * 4);
+        self.queue.push(due, SimEvent::LargeEntryDone { at, incarnation, entry });
+    }
+
+    pub(super) fn large_entry_done(&mut self, at: usize, incarnation: u64, entry: Box<LargeEntry>) -> Checked {
+        if self.process_of(at, incarnation).is_none() {
+            return Ok(());
+        }
+        let (now, id) = (self.now, self.machines[at].id);
+        self.counts.large_entries += 1;
+        self.trace.line(now, || format!("  {id} has applied a large entry to a copy of its state"));
+        self.input(at, entry.carry_out())
     }
 
     /// The process is being killed. Its present job is done in part.

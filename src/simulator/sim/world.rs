@@ -20,7 +20,7 @@ use super::faults::Recovery;
 use super::network::Network;
 use super::operators::Operators;
 use super::plan::{Fault, Plan, SECTOR_FAULTS};
-use super::process::{Clock, FETCHES_MAX, INPUTS_PER_TURN_MAX, Machine, Process, begin_recovery, first_config};
+use super::process::{Clock, INPUTS_PER_TURN_MAX, Machine, Process, begin_recovery, first_config};
 use super::programs::Programs;
 use super::queue::Queue;
 use super::recover::Phase;
@@ -33,7 +33,7 @@ use super::witness::{FIRST_WITNESS, SimulatedWitness, WitnessStep};
 use crate::api::{ClientId, Request};
 use crate::codec::Loaded;
 use crate::raft::{self, Config, NodeId, Registration, Time, WITNESS};
-use crate::replica::{Fetch, Input, Outputs};
+use crate::replica::{Fetch, Input, LargeEntry, Outputs};
 use crate::router::Completion;
 use crate::storage::{Note, OpenError};
 
@@ -89,6 +89,12 @@ pub(super) enum SimEvent {
     JobDone {
         at: usize,
         incarnation: u64,
+    },
+    /// Another thread has applied a large entry.
+    LargeEntryDone {
+        at: usize,
+        incarnation: u64,
+        entry: Box<LargeEntry>,
     },
     /// A transport reports to its node what has happened to a peer.
     TransportReport {
@@ -148,6 +154,7 @@ impl SimEvent {
             | SimEvent::Wake { at, .. }
             | SimEvent::Written { at, .. }
             | SimEvent::Fetched { at, .. }
+            | SimEvent::LargeEntryDone { at, .. }
             | SimEvent::JobDone { at, .. } => Some(*at),
             _ => None,
         }
@@ -333,6 +340,7 @@ impl SimulatedCluster {
             SimEvent::Wake { at, incarnation } => self.wake(at, incarnation),
             SimEvent::Written { at, incarnation } => self.group_written(at, incarnation),
             SimEvent::Fetched { at, incarnation, fetch } => self.fetched(at, incarnation, &fetch),
+            SimEvent::LargeEntryDone { at, incarnation, entry } => self.large_entry_done(at, incarnation, entry),
             SimEvent::JobDone { at, incarnation } => self.job_done(at, incarnation),
             SimEvent::TransportReport { at, incarnation, report } => self.take_report(at, incarnation, report),
             SimEvent::Hello { from, incarnation, to } => self.hello(from, incarnation, to),
@@ -585,6 +593,7 @@ impl SimulatedCluster {
             self.plan_fetch(at, fetch);
         }
         self.plan_jobs(at, &mut out.snapshots);
+        self.plan_large_entry(at, out.large_entry.take());
         self.plan_program(at, out);
         if let Some(request) = out.witness.take() {
             self.ask_witness(at, request);
@@ -698,33 +707,6 @@ impl SimulatedCluster {
                 self.input(at, Input::PersistFailed(what))
             }
         }
-    }
-
-    fn plan_fetch(&mut self, at: usize, fetch: Fetch) {
-        self.counts.fetches += 1;
-        let machine = &mut self.machines[at];
-        let process = machine.process.as_mut().expect("it has just taken a turn");
-        let incarnation = machine.incarnation;
-        process.fetches += 1;
-        let delay = self.disk_rng.span(self.plan.disk.latency_min / 4, self.plan.disk.latency_max / 2);
-        self.queue.push(self.now + delay * machine.slowness, SimEvent::Fetched { at, incarnation, fetch });
-    }
-
-    fn fetched(&mut self, at: usize, incarnation: u64, fetch: &Fetch) -> Checked {
-        let Some(process) = self.process_of(at, incarnation) else { return Ok(()) };
-        let is_refused = process.fetches > FETCHES_MAX;
-        process.fetches -= 1;
-        let result = if is_refused {
-            Err("the reader of log files is busy".to_owned())
-        } else {
-            process.reader.read(fetch.first, fetch.last, fetch.max_bytes).map_err(|error| error.to_string())
-        };
-        let (now, id) = (self.now, self.machines[at].id);
-        self.trace.line(now, || {
-            let read = result.as_ref().map_or_else(String::clone, |records| format!("{} bytes", records.len()));
-            format!("  {id} reads {} to {} of its log files: {read}", fetch.first, fetch.last)
-        });
-        self.input(at, Input::Fetched { id: fetch.id, result })
     }
 
     /// A replica has stopped itself. That is right if its disk has failed, and a violation otherwise.

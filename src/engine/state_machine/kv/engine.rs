@@ -127,17 +127,17 @@ impl KeyValueMap {
         Some(entry)
     }
 
-    /// Deletes all keys of a range, in their order, and returns their number. Every replica waits for this, also if
-    /// they are millions. So the entries move to the history unread, and if most keys go, the others get a new tree.
+    /// Deletes all keys of a range, in their order, and returns their number. Later writes wait for this, also if
+    /// they are millions. So if most keys go, the others get a new tree.
     pub(super) fn delete_range(&mut self, revision: u64, keys: &KeyRange) -> usize {
         let Some(bounds) = places_of(keys) else { return 0 };
         let count = self.entries.range(bounds.clone()).count();
         if count > self.len() / 2 {
-            for (place, slot) in core::mem::take(&mut self.entries) {
-                if bounds.contains(&place) {
-                    self.note_deleted(revision, slot);
+            for (place, slot) in &core::mem::take(&mut self.entries) {
+                if bounds.contains(place) {
+                    self.note_deleted(revision, slot.clone());
                 } else {
-                    self.entries.insert(place, slot);
+                    self.entries.insert(place.clone(), slot.clone());
                 }
             }
         } else {

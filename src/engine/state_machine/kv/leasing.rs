@@ -47,6 +47,19 @@ impl KeyValueMap {
         self.finish(true);
     }
 
+    /// Whether one of the leases that `end_overdue_leases` may end has more keys than `keys_max`.
+    pub(in super::super) fn has_overdue_lease_with_more_keys_than(&self, now_ms: u64, keys_max: usize) -> bool {
+        let mut keys_left = EXPIRED_KEYS_PER_TICK_MAX;
+        for id in self.leases.overdue(now_ms) {
+            let keys = self.leases.keys_of(id).take(keys_max.saturating_add(1)).count();
+            keys_left = keys_left.saturating_sub(keys.max(1));
+            if keys > keys_max || keys_left == 0 {
+                return keys > keys_max;
+            }
+        }
+        false
+    }
+
     /// Before entry version 5: deletes overdue keys, except those that this entry has changed.
     #[cold]
     pub(super) fn remove_overdue(&mut self, revision: u64, now_ms: u64) {

@@ -1,7 +1,7 @@
 //! Applies store requests to the map. Each takes effect completely, or not at all.
 
 use super::super::command::Rejection;
-use super::super::requests::{DeleteRange, Put, StoreRequest, Txn, TxnStep};
+use super::super::requests::{DeleteRange, KeyRange, Put, RangeQuery, StoreRequest, Txn, TxnStep};
 use super::super::responses::{
     RESPONSE_BYTES_MAX, RESPONSE_ENTRY_BYTES, StepResponse, StoreError, StoreResponse, StoreResult, TxnResponse,
 };
@@ -22,6 +22,34 @@ impl KeyValueMap {
     /// Applies the request of the entry at `revision`, as `apply` does with other writes.
     pub(in super::super) fn perform(&mut self, revision: u64, now_ms: u64, request: &StoreRequest) -> StoreResult {
         self.carry_out(revision, now_ms, request, false)
+    }
+
+    /// Whether a request may delete, read or compare more keys than `keys_max` by their range or their lease. It takes
+    /// the time to count that many.
+    pub(crate) fn concerns_more_keys_than(&self, request: &StoreRequest, keys_max: usize) -> bool {
+        let enough = keys_max.saturating_add(1);
+        match request {
+            _ if self.len() <= keys_max => false,
+            StoreRequest::Txn(txn) => self.keys_in_ranges(txn, enough) == enough,
+            StoreRequest::RevokeLease { id } => self.leases.keys_of(*id).take(enough).count() == enough,
+            _ => false,
+        }
+    }
+
+    /// Counts the keys in the ranges of both branches, but no more than `enough`.
+    fn keys_in_ranges(&self, txn: &Txn, enough: usize) -> usize {
+        let add = |count: usize, keys: &KeyRange| match keys.is_one() {
+            true => count,
+            false => count + self.entries_in(keys).take(enough - count).count(),
+        };
+        let compared = txn.compares.iter().fold(0, |count, compare| add(count, &compare.keys));
+        txn.then.iter().chain(&txn.otherwise).fold(compared, |count, step| match step {
+            TxnStep::Put(_) => count,
+            TxnStep::Range(RangeQuery { keys, .. }) | TxnStep::DeleteRange(DeleteRange { keys, .. }) => {
+                add(count, keys)
+            }
+            TxnStep::Txn(inner) => count + self.keys_in_ranges(inner, enough - count),
+        })
     }
 
     fn carry_out(
