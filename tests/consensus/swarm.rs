@@ -33,6 +33,7 @@ const FOUND: &[(u64, &str)] = &[
     (141, "a node that was left broken formed a quorum with one of the repaired nodes"),
     (1_081, "a node that was told to stop stood still"),
     (3_216, "a marker confirmed an earlier one that was not synced"),
+    (80_671, "a leader had moved to the address of a stopped member, and no client found it"),
 ];
 
 fn options() -> RunOptions {

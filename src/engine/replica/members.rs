@@ -186,6 +186,18 @@ impl Replica {
         }
     }
 
+    /// Whether a member reports the address that the configuration has for it. None if it reports none.
+    pub(super) fn is_at_listed_address(&self, id: NodeId) -> Option<bool> {
+        let reported = self.peer_infos.known.get(&id).filter(|info| !info.address.is_empty())?;
+        Some(self.core.config().member(id)?.address == reported.address)
+    }
+
+    /// Whether this node has moved, but the configuration cannot say so, because it lists another member there.
+    pub(super) fn is_own_address_taken(&self) -> bool {
+        let own = self.core.id();
+        self.is_at_listed_address(own) == Some(false) && self.new_addresses().iter().all(|(id, _)| *id != own)
+    }
+
     fn wanted_change(&self, now: Time) -> Option<Change> {
         let moves = self.new_addresses();
         if !moves.is_empty() {
@@ -469,6 +481,26 @@ mod tests {
         world.pass(Duration::from_secs(1));
         assert_eq!(address_at(&mut world, leader, stays), "elsewhere:1");
         assert_ne!(address_at(&mut world, leader, goes), "elsewhere:1");
+    }
+
+    /// R130: clients would look for this leader at its old address for as long as the other member is down.
+    #[test]
+    fn a_leader_at_the_address_of_a_stopped_member_hands_over_to_a_voter_that_clients_find() {
+        let (mut world, leader) = World::led();
+        let (stays, stopped) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+        let [of_stays, of_stopped] = [stays, stopped].map(|id| address_at(&mut world, leader, id));
+        world.kill(stopped);
+        introduce(&mut world, leader, leader, "free:1", 2);
+        introduce(&mut world, leader, stays, &of_stays, 2);
+        world.pass(Duration::from_secs(1));
+        assert_eq!((world.elect(), address_at(&mut world, stays, leader)), (leader, "free:1".to_owned()));
+        world.step(leader, Input::PeerDown(NodeId(stays)));
+        introduce(&mut world, leader, leader, &of_stopped, 2);
+        world.pass(Duration::from_secs(1));
+        assert_eq!(world.elect(), leader, "no other voter is known to be at its address");
+        introduce(&mut world, leader, stays, &of_stays, 2);
+        world.pass(Duration::from_secs(1));
+        assert_eq!(world.elect(), stays);
     }
 
     #[test]

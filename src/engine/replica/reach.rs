@@ -1,6 +1,7 @@
 //! Finds out which nodes answer at the addresses that they advertise, from the reports of nodes that have connected to
 //! them. Clients cannot reach a leader that most other nodes cannot reach, so it transfers its leadership to a node
-//! that can be reached (R130).
+//! that can be reached (R130). So does a leader that has moved to the address of a member that is down: until that
+//! member reports another one, the configuration sends clients to the leader's old address.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +68,11 @@ impl Replica {
     /// reachable, for example because all nodes are behind one NAT, this node stays the leader.
     pub(super) fn hand_over_out_of_reach(&mut self, now: Time) {
         let is_busy = self.is_handing_over() || self.core.is_transferring() || self.contact_reports.next_transfer > now;
-        if self.leading.is_none() || is_busy || !self.is_out_of_reach(self.core.id()) {
+        if self.leading.is_none() || is_busy {
+            return;
+        }
+        let is_out_of_reach = self.is_out_of_reach(self.core.id());
+        if !is_out_of_reach && !self.is_own_address_taken() {
             return;
         }
         let is_reached = |node: NodeId| {
@@ -77,7 +82,11 @@ impl Replica {
                 .for_each(|(_, answers)| *if answers { &mut answered } else { &mut missed } += 1);
             answered > 0 && missed == 0
         };
-        let may_lead = |id: NodeId| self.core.config().is_voter(id) && self.is_heard(now, id) && is_reached(id);
+        let is_better = |id: NodeId| match is_out_of_reach {
+            true => is_reached(id) && self.is_at_listed_address(id) != Some(false),
+            false => !self.is_out_of_reach(id) && self.is_at_listed_address(id) == Some(true),
+        };
+        let may_lead = |id: NodeId| self.core.config().is_voter(id) && self.is_heard(now, id) && is_better(id);
         let transferee = self.core.peers().filter(|peer| may_lead(peer.id)).max_by_key(|peer| peer.matched);
         if let Some(transferee) = transferee.map(|peer| peer.id) {
             // If the core refuses, this node tries again after the pause.

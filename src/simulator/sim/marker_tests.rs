@@ -98,10 +98,11 @@ fn a_loss_of_power_while_an_idle_node_stores_its_commit_index_is_no_damage() {
 #[test]
 fn a_sector_that_may_decay_never_shortens_the_log_in_silence() {
     let mut noticed = 0;
-    for how in [Decay::Stale, Decay::Zeroed] {
+    for (how, is_direct) in [(Decay::Stale, false), (Decay::Zeroed, false), (Decay::Zeroed, true)] {
         for (bytes, mut rng) in cases() {
-            let mut node = Node::new(true);
-            node.append(bytes);
+            let mut node = Node::new(is_direct);
+            // This marker is not in the sector of the first entry, without which no log opens.
+            node.append(SECTOR_BYTES + bytes);
             node.journal.settle().expect("the disk is sound");
             node.append(10);
             let exposure = node.machine.exposure();
