@@ -1,15 +1,18 @@
 #!/usr/bin/env python3
 """Who waits for whom: client, leader, followers and their disks on one time line, while three nodes take puts.
 
-    benches/trace.py [-o FILE.svg] [CONNECTIONSxIN_FLIGHT]        20x50 unless said
+    benches/trace.py [-o FILE.svg] [--pin] [--threads N] [CONNECTIONSxIN_FLIGHT]        20x50 unless said
 
 Prints for each thread how long it runs, waits for a processor and sleeps, how large and how long the synced writes are,
-and what is going on while a processor has nothing to do. With -o, 30 ms are also drawn. RAFTCTL names the program,
-`raftctl` unless set. Needs root and `perf`: the kernel records the switches of threads, so nodes run as they always do.
+and what is going on while a processor has nothing to do. With -o, 30 ms are also drawn. With --pin, n1 and n2
+run on one processor, n3 and the client on another, which shows what the kernel's choice of processors costs. --threads
+is passed to `raftctl bench`. RAFTCTL names the program, `raftctl` unless set.
+Needs root and `perf`: the kernel records the switches of threads, so nodes run as they always do.
 """
 
 import argparse
 import collections
+import glob
 import json
 import os
 import re
@@ -25,15 +28,29 @@ COLOURS = {"runs": "#0067a5", "waits for a processor": "#f0b429", "writes": "#b8
 LINE = re.compile(r"\s*(.*?)\s+(-?\d+)/(-?\d+)\s+\[(\d+)\]\s+([\d.]+):\s+(\S+):\s+(.*)")
 
 
-def record(shape):
+def pin(home, client):
+    """Keeps the event loops of the nodes and the threads of the client on fixed processors. A new cluster is led by n1."""
+    first, second = sorted(os.sched_getaffinity(0))[:2]
+    for node, core in {"n1": first, "n2": first, "n3": second}.items():
+        with open(glob.glob(f"{home}/*/nodes/{node}/run.json")[0], encoding="utf-8") as file:
+            os.sched_setaffinity(json.load(file)["pid"], {core})
+    for thread in os.listdir(f"/proc/{client}/task"):
+        os.sched_setaffinity(int(thread), {second})
+
+
+def record(options):
     """Runs the load, and returns its report, the id of the client's process and the lines of the trace."""
-    connections, in_flight = shape.split("x")
+    connections, in_flight = options.shape.split("x")
     with tempfile.TemporaryDirectory(dir="/var/tmp") as home:
         words = ["bench", "--local", "3", "--no-session", "--mix", "put", "--keys", "10000", "-o", "json"]
         words += ["--connections", connections, "--in-flight", in_flight, "--warm-up", "500ms", "--duration", "4s"]
+        words += ["--threads", options.threads]
         program = os.environ.get("RAFTCTL", "raftctl")
         load = subprocess.Popen([program, *words], stdout=subprocess.PIPE, env={**os.environ, "RAFTCTL_HOME": home})
-        time.sleep(1.5)
+        time.sleep(1)
+        if options.pin:
+            pin(home, load.pid)
+        time.sleep(0.5)
         trace = ["-q", "-a", "-m", "32M", "-o", f"{home}/trace", *(f"-e{event}" for event in EVENTS)]
         subprocess.run(["perf", "record", *trace, "sleep", str(RECORDED_S)], check=True)
         report = json.loads(load.communicate()[0])
@@ -93,16 +110,19 @@ def lanes_of(spans, threads, client):
 
 
 def idle_time(spans, lanes):
-    """The time of idle processors, by the number of nodes that wait for their disks meanwhile."""
+    """The time of idle processors, by the number of nodes that wait for their disks meanwhile, and the part of it in
+    which a thread waits for a processor."""
     counted = [(key, "idle") for key in spans if isinstance(key[0], str) and key[1] == "runs"]
     counted += [((thread, "writes"), "disks") for name, thread in lanes.items() if name.endswith("disk")]
+    counted += [((thread, "waits for a processor"), "ready") for thread in lanes.values()]
     steps = sorted((at, kind, step) for key, kind in counted for span in spans[key] for at, step in zip(span, (1, -1)))
-    now, idle, last = collections.Counter(), collections.Counter(), 0
+    now, idle, unused, last = collections.Counter(), collections.Counter(), 0, 0
     for at, kind, step in steps:
         idle[now["disks"]] += now["idle"] * (at - last)
+        unused += min(now["idle"], now["ready"]) * (at - last)
         now[kind] += step
         last = at
-    return idle
+    return idle, unused
 
 
 def draw(path, spans, lanes, begin):
@@ -130,9 +150,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("shape", nargs="?", default="20x50")
     parser.add_argument("-o", dest="picture")
+    parser.add_argument("--pin", action="store_true")
+    parser.add_argument("--threads", default="1")
     options = parser.parse_args()
     try:
-        report, client, lines = record(options.shape)
+        report, client, lines = record(options)
     except (FileNotFoundError, subprocess.CalledProcessError) as error:
         sys.exit(f"cannot record a trace: {error}. This needs raftctl, perf (linux-perf on Debian) and root")
     spans, written, threads = spans_of(lines)
@@ -146,10 +168,11 @@ def main():
         writes = spans[thread, "writes"]
         one = f"{written[thread] / len(writes) / 1024:.0f} KiB, {length(writes) / len(writes) * 1e3:.2f} ms" if writes else ""
         print(f"| {name} | {shares} | {one} |")
-    idle = idle_time(spans, lanes)
+    idle, unused = idle_time(spans, lanes)
     share = lambda seconds: f"{seconds / whole / os.cpu_count():.0%}"
     print(f"\nProcessors idle for {share(sum(idle.values()))} of their time:")
     print(", ".join(f"{share(idle[disks])} while {disks} nodes write" for disks in sorted(idle)))
+    print(f"{share(unused)} although one of these threads waits for a processor")
     if options.picture:
         draw(options.picture, spans, lanes, min(times) + whole / 2)
 
