@@ -34,7 +34,7 @@ pub struct WitnessLink {
     request: Option<JoinHandle<Done>>,
     check: Option<JoinHandle<Done>>,
     check_at: Time,
-    /// What the witness held when this node last read or wrote it.
+    /// The newest state that this node has read or written.
     seen: Option<WitnessState>,
     /// Whether the witness is on this machine, as far as that can be seen.
     is_here: bool,
@@ -47,6 +47,8 @@ pub struct Done {
     /// The witness that was asked. The cluster may have another one by now.
     address: String,
     request: WitnessRequest,
+    /// The version that this node had seen when the request began.
+    known: u64,
     result: Result<WitnessAnswer, WitnessError>,
     /// None if only the answer was wanted.
     is_here: Option<bool>,
@@ -99,7 +101,7 @@ impl WitnessLink {
 
     /// Adds what this node has seen.
     pub fn complete(&self, facts: &mut WitnessFacts) {
-        facts.version = self.seen.map_or(0, |seen| seen.version);
+        facts.version = self.version();
         facts.owner = self.seen.and_then(|seen| seen.owner);
         facts.last = self.seen.map_or(Index(0), |seen| seen.last.index);
         facts.problem = self.problem.as_ref().map(|problem| problem.because.clone());
@@ -121,6 +123,10 @@ impl WitnessLink {
         Some(Problem::new(UNUSABLE, Severity::Warning, name, message, fix))
     }
 
+    fn version(&self) -> u64 {
+        self.seen.map_or(0, |seen| seen.version)
+    }
+
     /// Follows the configuration.
     fn follow(&mut self, address: &str) {
         if self.address != address {
@@ -135,12 +141,12 @@ impl WitnessLink {
         if self.store.is_none() {
             self.store = self.open();
         }
-        let (store, address) = (self.store.clone()?, self.address.clone());
+        let (store, address, known) = (self.store.clone()?, self.address.clone(), self.version());
         self.requests += 1;
         Some(tokio::spawn(async move {
             let result = store.carry_out(request).await;
             let is_here = if is_check && result.is_ok() { is_on_this_machine(store).await } else { None };
-            Done { address, request, result, is_here }
+            Done { address, request, known, result, is_here }
         }))
     }
 
@@ -156,7 +162,8 @@ impl WitnessLink {
         opened.map_err(|problem| self.problem = Some(problem)).ok()
     }
 
-    /// Notes what a request has shown.
+    /// Notes what a request has shown. A check and a request of the replica run side by side, so the one that ends last
+    /// may have read the older state.
     fn note(&mut self, done: &Done) {
         if done.address != self.address {
             return;
@@ -166,9 +173,13 @@ impl WitnessLink {
             (Ok(WitnessAnswer::Swapped), WitnessRequest::Swap(state)) => Some(state),
             _ => None,
         };
-        self.seen = seen.or(self.seen);
+        self.seen = seen.filter(|seen| seen.version >= self.version()).or(self.seen);
         self.is_here = done.is_here.unwrap_or(self.is_here);
-        self.problem = done.result.as_ref().err().map(WitnessProblem::from);
+        let put_back = seen.filter(|seen| seen.version < done.known).map(|_| WitnessProblem {
+            because: format!("the witness {} is older than it was: somebody has restored it", self.address),
+            fix: "give the cluster a witness at another address".to_owned(),
+        });
+        self.problem = done.result.as_ref().err().map(WitnessProblem::from).or(put_back);
     }
 }
 
@@ -246,5 +257,47 @@ impl EventLoop {
             Some(problem) => self.log.problem(Level::Warn, UNUSABLE, &problem.because),
             None => self.log.line(Level::Info, "the witness answers again"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::raft::{LogId, NodeId, Term};
+
+    const OWNED: WitnessState = WitnessState { version: 7, term: Term(2), owner: Some(NodeId(1)), last: LogId::ZERO };
+    const FREE: WitnessState = WitnessState { version: 8, owner: None, ..OWNED };
+
+    /// What `status` shows after a swap to `FREE`, and then the end of a check that has read `OWNED`.
+    fn after_check(known: u64) -> WitnessFacts {
+        let mut link = WitnessLink::new(ClusterId::default());
+        link.follow("/mnt/share");
+        let done = |request, answer| Done {
+            address: "/mnt/share".to_owned(),
+            request,
+            known,
+            result: Ok(answer),
+            is_here: None,
+        };
+        link.note(&done(WitnessRequest::Swap(FREE), WitnessAnswer::Swapped));
+        link.note(&done(WitnessRequest::Read, WitnessAnswer::Holds(OWNED)));
+        let mut facts = WitnessFacts::default();
+        link.complete(&mut facts);
+        facts
+    }
+
+    #[test]
+    fn a_check_that_ends_late_does_not_bring_an_owner_back() {
+        for known in [0, OWNED.version] {
+            let facts = after_check(known);
+            assert_eq!((facts.version, facts.owner, facts.problem), (FREE.version, None, None));
+        }
+    }
+
+    /// R146: this node would not use the witness, so `status` must not say that it can go on alone.
+    #[test]
+    fn a_witness_that_is_older_than_before_the_check_is_a_problem() {
+        let problem = after_check(FREE.version).problem.expect("it was restored");
+        assert!(problem.contains("/mnt/share is older than it was"), "{problem}");
     }
 }
