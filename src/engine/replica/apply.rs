@@ -5,6 +5,7 @@
 //! page ahead. Each record has the checksum of the one before it, so the replica notices a changed file before it
 //! applies its content.
 
+use core::task::Poll;
 use std::collections::VecDeque;
 
 use bytes::{Buf, Bytes};
@@ -182,7 +183,7 @@ impl Replica {
                 let elapsed_ms = decode_stamp(payload)?;
                 if !self.machine.tick_ends_more_keys_than(elapsed_ms, self.limits.apply_keys_max) {
                     self.machine.skip(revision, elapsed_ms);
-                } else if self.apply_large(header, payload).is_none() {
+                } else if self.apply_large(header, payload).is_pending() {
                     return Ok(());
                 }
             }
@@ -219,8 +220,8 @@ impl Replica {
                 }
                 let (call, decision) = (write.take_call(), write.decision().cloned());
                 let applied = if self.is_large(&write) {
-                    let Some(applied) = self.apply_large(header, payload).flatten() else { return Ok(()) };
-                    applied
+                    let Poll::Ready(applied) = self.apply_large(header, payload) else { return Ok(()) };
+                    applied.expect("a request has a result")
                 } else {
                     write.apply(&mut self.machine, revision, term, payload)
                 };

@@ -6,6 +6,7 @@
 
 use core::any::Any;
 use core::mem;
+use core::task::Poll;
 
 use bytes::Bytes;
 
@@ -75,6 +76,11 @@ impl LargeEntries {
         self.garbage.extend(self.applied.take().map(|entry| entry as Box<dyn Any + Send>));
     }
 
+    /// Lets the caller free a state that is no longer needed, because that takes long.
+    pub(super) fn free_later(&mut self, state: Box<dyn Any + Send>) {
+        self.garbage.push(state);
+    }
+
     /// Adds the work of this turn to `out`. `history` is that of the present state.
     pub(super) fn move_to(&mut self, history: &History, out: &mut Outputs) {
         out.large_entry = self.requested.take();
@@ -88,16 +94,16 @@ impl LargeEntries {
 }
 
 impl Replica {
-    /// The first call for an entry asks the caller to apply it, and returns none. The second one, after the caller has
-    /// done so, makes the copy the state, and returns the result, which a tick does not have.
+    /// The first call for an entry asks the caller to apply it. The second one, after the caller has done so, makes the
+    /// copy the state, and returns the result, which a tick does not have.
     #[cold]
-    pub(super) fn apply_large(&mut self, header: &RecordHeader, payload: &[u8]) -> Option<Option<Applied>> {
+    pub(super) fn apply_large(&mut self, header: &RecordHeader, payload: &[u8]) -> Poll<Option<Applied>> {
         let (id, large) = (header.id, &mut self.large_entries);
         let Some(mut entry) = large.applied.take() else {
             let (is_tick, payload) = (header.kind == Kind::Tick, Bytes::copy_from_slice(payload));
             let entry = LargeEntry { id, is_tick, payload, machine: self.machine.clone(), result: None };
             (large.awaited, large.requested) = (Some(id), Some(Box::new(entry)));
-            return None;
+            return Poll::Pending;
         };
         assert_eq!(entry.id, id, "nothing is applied while a large entry is awaited");
         // No entry changes the state of the program, but the program may have taken it meanwhile.
@@ -110,6 +116,6 @@ impl Replica {
         }
         let result = entry.result.take();
         large.garbage.push(entry);
-        Some(result)
+        Poll::Ready(result)
     }
 }

@@ -165,9 +165,11 @@ fn a_large_entry_that_a_snapshot_has_overtaken_is_dropped() {
         world.put(leader, "k1", &number.to_string());
         world.settle();
     }
+    let garbage = world.node(follower).garbage;
     world.heal();
     world.pass(Duration::from_secs(2));
     assert_eq!(world.node(follower).installed, 1);
+    assert_eq!(world.node(follower).garbage, garbage + 1, "the caller frees the state that the snapshot replaces");
     world.step(follower, late.carry_out());
     for number in 0..8 {
         world.put(leader, &format!("k{number}"), "again");

@@ -528,11 +528,10 @@ impl Replica {
     /// Takes the result of `SnapshotJob::Install`.
     pub(super) fn take_installed(&mut self, now: Time, result: Result<Box<Image>, String>) {
         match result {
-            Ok(image) => {
-                if self.core.snapshot_installed(now) == Installation::Replaced {
-                    self.replace_state(now, *image);
-                }
-            }
+            Ok(image) => match self.core.snapshot_installed(now) {
+                Installation::Replaced => self.replace_state(now, *image),
+                Installation::NotNeeded => self.large_entries.free_later(image),
+            },
             Err(what) => {
                 report_failure(&mut self.events, format!("it cannot be installed: {what}"));
                 self.core.install_failed();
@@ -552,7 +551,7 @@ impl Replica {
         self.applier.restart(&meta, &image.settings);
         self.large_entries.give_up();
         self.restart_settings(now, image.settings);
-        self.machine = image.machine;
+        self.large_entries.free_later(Box::new(core::mem::replace(&mut self.machine, image.machine)));
         self.machine.set_value_bytes_max(self.settings.max_value_size);
         (self.snapshots.tried, self.snapshots.tried_bytes) = (meta.last.index, meta.log_bytes);
         self.snapshots.note_state(&self.machine);

@@ -343,7 +343,7 @@ impl History {
     /// Revision of the newest change, which is always kept; none before entry version 7. Changes of the empty key
     /// count, although clients written for etcd do not see that key.
     pub fn newest_change(&self) -> Option<u64> {
-        let newest = self.newest().map_or(0, |change| change.revision);
+        let newest = self.newest_revision().unwrap_or_default();
         self.newest_change_min.map(|least| least.max(newest))
     }
 
@@ -373,7 +373,7 @@ impl History {
 
     /// Returns false if no change may be forgotten.
     fn forget_oldest(&mut self) -> bool {
-        let newest = self.newest().map(|change| change.revision);
+        let newest = self.newest_revision();
         if newest.is_none() || self.keeps_newest && self.oldest_revision() == newest {
             return false;
         }

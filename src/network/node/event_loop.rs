@@ -327,14 +327,7 @@ impl EventLoop {
         }
         let mut next = done.or_else(|| self.program.as_mut()?.try_answered());
         while let Some(input) = next {
-            if let Input::SnapshotInstalled(Ok(image)) = &input {
-                // One of the two states is no longer needed. Freeing a large one takes long, so another thread does it.
-                let both_states = (self.replica.machine().clone(), image.machine.clone());
-                self.replica.step(now, wall, input);
-                drop_in_background(both_states);
-            } else {
-                self.replica.step(now, wall, input);
-            }
+            self.replica.step(now, wall, input);
             next = self.worker.try_done().or_else(|| self.program.as_mut()?.try_answered());
         }
     }
