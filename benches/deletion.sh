@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Who waits while three nodes delete very many keys with one request: the client that deletes, one that writes, and one
-# that reads stale values. Also counts the elections meanwhile.
+# that reads stale values. A client at each node watches the prefix WATCHED. Also counts the elections meanwhile.
 #
-#   benches/deletion.sh [KEYS]      2000000 unless said; ten million take 18 GB of memory
+#   benches/deletion.sh [KEYS [WATCHED]]      2000000 and other/ unless said; the deleted keys begin with bench/
 set -euo pipefail
 keys=${1:-2000000}
 [[ $keys =~ ^[0-9]+$ ]] || { sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 2; }
@@ -17,6 +17,9 @@ longest_ms() { sed -n '/"max_ms"/{s/[^0-9]*\([0-9]*\).*/\1/p;q;}' "$RAFTCTL_HOME
 "$raftctl" cluster up --nodes 3 --name bench --detach -q
 fill "$keys" >/dev/null
 before=$(term)
+for node in n1 n2 n3; do
+    "$raftctl" watch --prefix "${2:-other/}" --node "$node" --timeout "$((6 + keys / 1000000))s" -q >/dev/null &
+done
 beside writer --mix put &
 beside reader --mix get --consistency stale --rate 200 &
 sleep 2

@@ -23,6 +23,7 @@ pub mod process;
 mod process_table;
 pub mod sockets;
 pub mod terminal;
+pub mod threads;
 pub mod timer;
 pub mod usage;
 

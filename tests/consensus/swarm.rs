@@ -105,6 +105,7 @@ fn no_seed_breaks_an_invariant_and_every_kind_of_thing_happens() {
         ("logs cut", total(|report| report.counts.repairs_begun)),
         ("logs repaired", total(|report| report.counts.repairs_ended)),
         ("large entries applied", total(|report| report.counts.large_entries)),
+        ("searches for watches", total(|report| report.counts.watch_searches)),
         ("newcomers invited", total(|report| report.counts.invited)),
         ("backups restored", total(|report| report.counts.restores)),
     ];

@@ -11,7 +11,7 @@ use crate::raft::{ChangeRefusal, Config, Index, NodeId, ReadFailure, Refusal};
 use crate::state_machine::{Entry, KeyValueMap, Scan};
 
 /// The answers of this turn, which leave at its end.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Answers {
     due: Vec<(ClientId, Response)>,
 }
@@ -26,6 +26,10 @@ impl Answers {
 
     pub(super) fn refuse(&mut self, client: ClientId, request: u64, because: Refused) {
         self.give(client, request, Answer::Refused(because));
+    }
+
+    pub(super) fn add(&mut self, mut more: Answers) {
+        self.due.append(&mut more.due);
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -119,7 +119,7 @@ impl Replica {
     fn apply_some(&mut self) -> bool {
         let mut bytes_left = self.limits.apply_bytes_max;
         let mut records_left = self.limits.apply_records_max;
-        while self.machine.applied() < self.applier.to.0 && !self.large_entries.is_waiting() {
+        while self.machine.applied() < self.applier.to.0 && !self.is_waiting_for_long_job() {
             if bytes_left == 0 || records_left == 0 {
                 return true;
             }
@@ -135,19 +135,32 @@ impl Replica {
                     return false;
                 }
                 if self.large_entries.is_waiting() {
-                    if header.id.index < self.tail.first() {
-                        self.applier.pages.push_front(piece.slice_ref(rest));
-                    }
-                    return false;
+                    return self.keep_for_later(piece.slice_ref(rest));
                 }
                 rest = remainder;
                 records_left = records_left.saturating_sub(1);
                 // The next entry may drop changes from the history that no watch has got yet.
                 if self.watches.may_miss(self.machine.map().history().dropped_to()) {
+                    if self.hand_watches_over() {
+                        return self.keep_for_later(piece.slice_ref(rest));
+                    }
                     self.watches.report_changes(&self.machine, &mut self.answers);
                 }
             }
             bytes_left = bytes_left.saturating_sub(piece.len());
+        }
+        false
+    }
+
+    pub(super) fn is_waiting_for_long_job(&self) -> bool {
+        self.large_entries.is_waiting() || self.are_watches_away
+    }
+
+    /// Puts back the records of a piece that wait for a long job. Returns false, as `apply_some` does then.
+    #[cold]
+    fn keep_for_later(&mut self, records: Bytes) -> bool {
+        if !records.is_empty() && Index(self.machine.applied()).next() < self.tail.first() {
+            self.applier.pages.push_front(records);
         }
         false
     }

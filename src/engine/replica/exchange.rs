@@ -13,6 +13,7 @@ use super::low_memory::MemoryLeft;
 use super::program_copies::ProgramFetch;
 use super::snapshots::{Image, SnapshotJob, TakenSnapshot};
 use super::step::move_all;
+use super::watch_search::WatchSearch;
 use crate::api::{ClientId, Request, Response};
 use crate::codec::contacts::{Contact, ProgramReport};
 use crate::codec::{PeerMessage, Settings, WriteBatch};
@@ -96,8 +97,10 @@ pub enum Input {
     },
     /// The answer to `SnapshotJob::Install`: the state that the file holds, which is durable; or why it is not.
     SnapshotInstalled(Result<Box<Image>, String>),
-    /// The answer to `Outputs::large_entry`.
+    /// The answer to `LongJob::Apply`.
     LargeEntryApplied(Box<LargeEntry>),
+    /// The answer to `LongJob::Search`.
+    WatchesSearched(Box<WatchSearch>),
     /// The answers of the program to its oldest calls, in the order of the calls.
     ProgramAnswered(Vec<(Index, ProgramAnswer)>),
     /// The answer to `ProgramJob::Save`: the saved state in pieces, or why there is none.
@@ -192,6 +195,23 @@ pub struct Fetch {
     pub max_bytes: usize,
 }
 
+/// Work on a copy of the state that may take longer than an election timeout.
+#[derive(Clone, Debug)]
+pub enum LongJob {
+    Apply(Box<LargeEntry>),
+    Search(Box<WatchSearch>),
+}
+
+impl LongJob {
+    /// Does the work, and returns the input that tells the replica.
+    pub fn carry_out(self) -> Input {
+        match self {
+            LongJob::Apply(entry) => entry.carry_out(),
+            LongJob::Search(search) => search.carry_out(),
+        }
+    }
+}
+
 /// The work that a turn results in. `take_outputs` fills it, and callers reuse one value to keep its buffers.
 #[derive(Debug, Default)]
 pub struct Outputs {
@@ -203,8 +223,8 @@ pub struct Outputs {
     pub fetch: Vec<Fetch>,
     /// Work on snapshot files, in this order.
     pub snapshots: Vec<SnapshotJob>,
-    /// An entry that takes long to apply. The replica applies no other one until the caller has carried it out.
-    pub large_entry: Option<Box<LargeEntry>>,
+    /// The replica applies no entry until the caller has carried this out.
+    pub long_job: Option<LongJob>,
     /// Values that nothing needs any more, and that may take long to free.
     pub garbage: Vec<Box<dyn Any + Send>>,
     /// Work for the user's program, in this order.
@@ -286,7 +306,7 @@ impl Outputs {
         self.send.clear();
         self.fetch.clear();
         self.snapshots.clear();
-        self.large_entry = None;
+        self.long_job = None;
         self.garbage.clear();
         self.calls.clear();
         self.program_fetch = None;

@@ -10,7 +10,7 @@ use core::task::Poll;
 
 use bytes::Bytes;
 
-use super::exchange::{Input, Outputs};
+use super::exchange::{Input, LongJob, Outputs};
 use super::step::Replica;
 use crate::codec::entry::{decode_command, decode_stamp};
 use crate::codec::{Kind, RecordHeader};
@@ -30,7 +30,7 @@ pub struct LargeEntry {
 
 impl LargeEntry {
     /// Applies the entry, and returns the input that tells the replica.
-    pub fn carry_out(mut self: Box<Self>) -> Input {
+    pub(super) fn carry_out(mut self: Box<Self>) -> Input {
         const DECODED: &str = "the replica has decoded the entry before";
         let LogId { index, term } = self.id;
         if self.is_tick {
@@ -48,8 +48,6 @@ impl LargeEntry {
 pub(super) struct LargeEntries {
     /// The entry that the caller applies now.
     awaited: Option<LogId>,
-    /// That entry, until the end of this turn.
-    requested: Option<Box<LargeEntry>>,
     applied: Option<Box<LargeEntry>>,
     /// The revision of the newest large entry, and a copy of the history that ends with it. As long as this copy
     /// exists, the state forgets these changes without freeing them.
@@ -81,9 +79,8 @@ impl LargeEntries {
         self.garbage.push(state);
     }
 
-    /// Adds the work of this turn to `out`. `history` is that of the present state.
+    /// Adds what the caller can free to `out`. `history` is that of the present state.
     pub(super) fn move_to(&mut self, history: &History, out: &mut Outputs) {
-        out.large_entry = self.requested.take();
         if let Some(forgotten) = self.changes.take_if(|(revision, _)| *revision <= history.dropped_to()) {
             self.garbage.push(Box::new(forgotten));
         }
@@ -102,7 +99,7 @@ impl Replica {
         let Some(mut entry) = large.applied.take() else {
             let (is_tick, payload) = (header.kind == Kind::Tick, Bytes::copy_from_slice(payload));
             let entry = LargeEntry { id, is_tick, payload, machine: self.machine.clone(), result: None };
-            (large.awaited, large.requested) = (Some(id), Some(Box::new(entry)));
+            (large.awaited, self.long_job) = (Some(id), Some(LongJob::Apply(Box::new(entry))));
             return Poll::Pending;
         };
         assert_eq!(entry.id, id, "nothing is applied while a large entry is awaited");

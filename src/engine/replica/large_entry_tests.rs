@@ -6,10 +6,10 @@ use core::time::Duration;
 use bytes::BytesMut;
 
 use super::testing::{World, content};
-use super::{Input, Limits};
-use crate::api::{Answer, Consistency, RequestBody};
+use super::{Input, Limits, LongJob};
+use crate::api::{Answer, Consistency, Keys, RequestBody};
 use crate::codec::entry::{encode_store_request, unpack_response};
-use crate::raft::{ENTRY_VERSION_NEWEST, NodeId};
+use crate::raft::{ENTRY_VERSION_NEWEST, Index, NodeId};
 use crate::state_machine::{
     DeleteRange, HistoryLimits, KeyRange, LeaseId, Put, RangeQuery, StepResponse, StoreRequest, StoreResponse, Txn,
     TxnStep,
@@ -106,7 +106,7 @@ fn ranges_and_leases_with_many_keys_go_to_another_thread_and_give_the_same_state
                 Some(request) => drop(ask(&mut world, leader, request)),
                 None => world.pass(2 * LEASE_TIME),
             }
-            let is_large = (1..=3).all(|id| world.node(id).large_entry.is_some());
+            let is_large = (1..=3).all(|id| world.node(id).long_job.is_some());
             set_slow(&mut world, false);
             world.assert_all_equal();
             let replica = world.replica(leader);
@@ -158,7 +158,7 @@ fn a_large_entry_that_a_snapshot_has_overtaken_is_dropped() {
     let follower = leader % 3 + 1;
     world.node(follower).is_worker_slow = true;
     ask(&mut world, leader, &txn(vec![deletion()]));
-    let late = world.node(follower).large_entry.take().expect("the follower has asked for it");
+    let late = world.node(follower).long_job.take().expect("the follower has asked for it");
     world.node(follower).is_worker_slow = false;
     world.cut_off(follower);
     for number in 0..40 {
@@ -177,5 +177,76 @@ fn a_large_entry_that_a_snapshot_has_overtaken_is_dropped() {
     }
     ask(&mut world, leader, &txn(vec![deletion()]));
     assert_eq!(world.replica(follower).map().len(), 1);
+    world.assert_all_equal();
+}
+
+fn watch(world: &mut World, node: u64, prefix: &str, after: u64) -> u64 {
+    let keys = Keys::Prefix(prefix.into());
+    let request = world.ask(node, RequestBody::Watch { keys, after: Index(after), previous: false, wait: LEASE_TIME });
+    world.settle();
+    request
+}
+
+/// Number of the changes in the answer to a watch; none while it waits.
+fn changes(world: &mut World, node: u64, watch: u64) -> Option<usize> {
+    match world.answer(node, watch)? {
+        Answer::Changes { changes, .. } => Some(changes.len()),
+        other => panic!("changes were expected, not {other:?}"),
+    }
+}
+
+#[test]
+fn watches_miss_nothing_and_the_leader_stays_while_another_thread_compares_them_with_many_changes() {
+    let limits = Limits { apply_keys_max: usize::MAX, search_changes_max: KEYS_MAX, ..limits() };
+    let (mut world, leader) = filled(limits, 8);
+    let (term, before) = (world.replica(leader).core().term(), world.replica(leader).machine().applied());
+    let [deleted, other] = ["k", "other"].map(|prefix| watch(&mut world, leader, prefix, before));
+    world.node(leader).is_worker_slow = true;
+    ask(&mut world, leader, &txn(vec![deletion()]));
+    assert!(matches!(world.node(leader).long_job, Some(LongJob::Search(_))));
+    // It would push the deletion out of the history.
+    let put = world.put(leader, "other", "new");
+    let late = watch(&mut world, leader, "other", before + 1);
+    world.pass(Duration::from_secs(5));
+    assert!([deleted, other, late, put].iter().all(|request| world.answer(leader, *request).is_none()));
+    set_slow(&mut world, false);
+    assert_eq!([deleted, other, late].map(|watch| changes(&mut world, leader, watch)), [Some(8), Some(1), Some(1)]);
+    assert_eq!(world.replica(leader).core().term(), term);
+    world.assert_all_equal();
+}
+
+#[test]
+fn a_new_watch_goes_to_another_thread_only_if_it_begins_before_many_changes() {
+    let (mut world, leader) = filled(Limits { search_changes_max: KEYS_MAX, ..limits() }, 8);
+    let before = world.replica(leader).machine().applied();
+    ask(&mut world, leader, &txn(vec![deletion()]));
+    world.node(leader).is_worker_slow = true;
+    let behind = watch(&mut world, leader, "k", before + 1);
+    assert!(world.node(leader).long_job.is_none());
+    let early = watch(&mut world, leader, "k", before);
+    assert_eq!(changes(&mut world, leader, early), None);
+    set_slow(&mut world, false);
+    assert_eq!([early, behind].map(|watch| changes(&mut world, leader, watch)), [Some(8), None]);
+}
+
+#[test]
+fn a_node_that_reads_its_log_from_files_goes_on_behind_a_search_for_watches() {
+    let limits = Limits { tail_bytes_max: 0, apply_keys_max: usize::MAX, search_changes_max: KEYS_MAX, ..limits() };
+    let (mut world, leader) = filled(limits, 8);
+    let before = world.replica(leader).machine().applied();
+    ask(&mut world, leader, &txn(vec![deletion()]));
+    for value in ["1", "2", "3"] {
+        world.put(leader, "other", value);
+        world.settle();
+    }
+    let follower = leader % 3 + 1;
+    world.tail_found_bytes = 0;
+    world.kill(follower);
+    world.node(follower).is_reader_slow = true;
+    world.start(follower);
+    let deleted = watch(&mut world, follower, "k", before);
+    world.node(follower).is_reader_slow = false;
+    world.pass(Duration::from_secs(1));
+    assert_eq!(changes(&mut world, follower, deleted), Some(8));
     world.assert_all_equal();
 }

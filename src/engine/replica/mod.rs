@@ -62,14 +62,16 @@ mod testing;
 mod tests;
 mod traces;
 mod waiting;
+mod watch_search;
 mod watches;
 mod writing;
 
 pub use calls::{NO_PROGRAM, ProgramCall, ProgramJob};
-pub use exchange::{ChangeOutcome, ChangeTicket, Fetch, FetchId, Input, Outputs, Sends};
+pub use exchange::{ChangeOutcome, ChangeTicket, Fetch, FetchId, Input, LongJob, Outputs, Sends};
 pub use large_entry::LargeEntry;
 pub use low_memory::MemoryLeft;
 pub use program_copies::ProgramFetch;
 pub use setup::{BootError, Limits, Setup};
 pub use snapshots::{Image, SnapshotJob, TakenSnapshot};
 pub use step::Replica;
+pub use watch_search::WatchSearch;

@@ -15,7 +15,7 @@ use super::calls::Calls;
 use super::catch_up::CatchUps;
 use super::changes::{Caller, Changes};
 use super::cluster_settings::{KnownSettings, core_options};
-use super::exchange::{Fetch, FetchId, FetchIds, Input, Outputs, Sends};
+use super::exchange::{Fetch, FetchId, FetchIds, Input, LongJob, Outputs, Sends};
 use super::fatal_calls::KnownLeaders;
 use super::large_entry::LargeEntries;
 use super::log_time::LogClock;
@@ -58,6 +58,10 @@ pub struct Replica {
     pub(super) machine: StateMachine,
     pub(super) applier: Applier,
     pub(super) large_entries: LargeEntries,
+    /// Whether the caller has the waiting watches. `watches` then collects new ones.
+    pub(super) are_watches_away: bool,
+    /// What this turn asks the caller to do.
+    pub(super) long_job: Option<LongJob>,
     /// Number of entries applied since the start, without those that a snapshot has brought.
     pub(super) entries_applied: u64,
     pub(super) received: Received,
@@ -140,6 +144,8 @@ impl Replica {
             received: Received::default(),
             submissions: Submissions::default(),
             large_entries: LargeEntries::default(),
+            are_watches_away: false,
+            long_job: None,
             proposals: Proposals::default(),
             writes: Writes::default(),
             reads: Reads::default(),
@@ -210,6 +216,7 @@ impl Replica {
             Input::ChunkStored { snapshot, result } => self.take_stored(snapshot, result),
             Input::SnapshotInstalled(result) => self.take_installed(now, result),
             Input::LargeEntryApplied(entry) => self.large_entries.take_applied(entry),
+            Input::WatchesSearched(search) => self.take_searched(*search),
             Input::ProgramAnswered(answers) => self.take_program_answers(answers),
             Input::ProgramSaved(saved) => self.take_program_state(now, saved),
             Input::ProgramStuck { call, because } => self.take_program_stuck(call, because),
@@ -327,9 +334,7 @@ impl Replica {
         let mut has_more = self.apply(committed);
         // After applying, which may have left calls in the log.
         has_more |= self.give_calls_in_log();
-        // Waiting watches come before new ones: a new watch begins after the last change that was reported to them.
-        self.watches.report_changes(&self.machine, &mut self.answers);
-        has_more |= self.watches.answer_new(&self.machine, self.core.rules(), &mut self.answers);
+        has_more |= self.serve_watches();
         self.watches.settle(now, self.core.leader().is_some(), self.is_handing_over(), &mut self.answers);
         self.changes.settle(&self.core, &mut self.answers);
         has_more
@@ -489,6 +494,7 @@ impl Replica {
             self.sends.move_to(&mut out.send);
             move_all(&mut self.fetches, &mut out.fetch);
             self.snapshots.move_to(&mut out.snapshots);
+            out.long_job = self.long_job.take();
             self.large_entries.move_to(self.machine.map().history(), out);
             move_all(&mut self.calls.out, &mut out.calls);
             (out.program_fetch, out.program_report) = self.calls.copy.take_outputs();

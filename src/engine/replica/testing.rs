@@ -13,7 +13,7 @@ use core::convert::Infallible;
 use core::time::Duration;
 
 use super::{
-    ChangeOutcome, ChangeTicket, Fetch, Image, Input, LargeEntry, Limits, Outputs, ProgramFetch, ProgramJob, Replica,
+    ChangeOutcome, ChangeTicket, Fetch, Image, Input, Limits, LongJob, Outputs, ProgramFetch, ProgramJob, Replica,
     Setup, SnapshotJob, TakenSnapshot,
 };
 use crate::api::{Answer, ClientId, Consistency, Query, Request, RequestBody, Response};
@@ -71,7 +71,7 @@ pub(super) struct Node {
     unwritten: VecDeque<WriteBatch>,
     unfetched: VecDeque<Fetch>,
     pub(super) jobs: VecDeque<SnapshotJob>,
-    pub(super) large_entry: Option<Box<LargeEntry>>,
+    pub(super) long_job: Option<LongJob>,
     /// Number of values that the replica has left to be freed.
     pub(super) garbage: usize,
     images: Images,
@@ -86,7 +86,7 @@ pub(super) struct Node {
     pub(super) is_disk_unreadable: bool,
     /// Reads of snapshots fail.
     pub(super) are_snapshots_unreadable: bool,
-    /// Work on snapshots is not done, and large entries are not applied.
+    /// Work on snapshots is not done, and neither are long jobs.
     pub(super) is_worker_slow: bool,
     /// Number of snapshot jobs that succeed before one fails; none if all succeed.
     pub(super) failing_job: Option<usize>,
@@ -211,7 +211,7 @@ impl World {
         node.unwritten.clear();
         node.unfetched.clear();
         node.jobs.clear();
-        node.large_entry = None;
+        node.long_job = None;
     }
 
     pub(super) fn cut_off(&mut self, id: u64) {
@@ -240,7 +240,7 @@ impl World {
         node.fetches += node.out.fetch.len();
         node.unfetched.extend(node.out.fetch.drain(..));
         node.jobs.extend(node.out.snapshots.drain(..));
-        node.large_entry = node.out.large_entry.take().or(node.large_entry.take());
+        node.long_job = node.out.long_job.take().or(node.long_job.take());
         node.garbage += node.out.garbage.len();
         node.answers.extend(node.out.answers.drain(..).map(|(_, response)| response));
         node.changes.append(&mut node.out.changes);
@@ -261,8 +261,8 @@ impl World {
         }
         if !node.is_worker_slow {
             node.finish_jobs(now, usize::MAX);
-            if let (Some(entry), Some(replica)) = (node.large_entry.take(), &mut node.replica) {
-                replica.step(now, 0, entry.carry_out());
+            if let (Some(job), Some(replica)) = (node.long_job.take(), &mut node.replica) {
+                replica.step(now, 0, job.carry_out());
                 node.out.more = true;
             }
         }
@@ -394,7 +394,7 @@ impl Node {
             disk,
             unwritten: VecDeque::new(),
             unfetched: VecDeque::new(),
-            large_entry: None,
+            long_job: None,
             garbage: 0,
             jobs: VecDeque::new(),
             images,

@@ -14,7 +14,7 @@ use crate::api::{
     Answer, ClientId, KEY_SIZE_MAX, KeyChange, Keys, Refused, State, WATCH_BYTES_MAX, WATCH_CHANGES_MAX, WATCH_WAIT_MAX,
 };
 use crate::raft::{Index, Rule, Rules, Time};
-use crate::state_machine::{Change, Entry, KeyRange, StateMachine};
+use crate::state_machine::{Change, Entry, History, KeyRange, StateMachine};
 use crate::watchers::{Past, Watched, WatchedKeys};
 
 /// Longest time that a watch stays at a node that knows no leader.
@@ -29,6 +29,12 @@ const KEY_BYTES_MAX: usize = 64 << 20;
 /// Maximum size of the previous values that a watch reports for one revision, in bytes. The node closes the connection
 /// to a client that leaves more than this unread.
 const PREVIOUS_BYTES_MAX: usize = 32 << 20;
+
+/// Maximum size of the changes of one revision in an answer, in bytes; a client takes 160 MiB. Each change and each
+/// value count with the most that their numbers add on the wire.
+const REVISION_BYTES_MAX: usize = 128 << 20;
+const CHANGE_BYTES: usize = 20;
+const VALUE_BYTES: usize = 44;
 
 /// Maximum number of changes that one turn searches for new watches. The other watches wait for the next turn.
 /// Otherwise thousands of clients that ask again at the same time would delay this one.
@@ -45,7 +51,7 @@ pub(super) struct Watch {
 }
 
 /// All watches that wait.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Watches {
     /// New watches that no turn has looked at yet, each with the end of its wait.
     arriving: VecDeque<(Time, Watch)>,
@@ -73,6 +79,22 @@ impl Watches {
     #[inline]
     pub(super) fn may_miss(&self, dropped_to: u64) -> bool {
         dropped_to >= self.reported_to && !self.is_empty()
+    }
+
+    /// Whether `serve` may look through more changes than these for one watch.
+    pub(super) fn would_search_more_than(&self, history: &History, changes: usize) -> bool {
+        if history.len() <= changes {
+            return false;
+        }
+        let new = self.arriving.iter().map(|(_, watch)| watch.after.0).filter(|after| *after >= history.dropped_to());
+        let oldest = new.chain((!self.is_empty()).then_some(self.reported_to)).min();
+        oldest.is_some_and(|after| history.count_after(after) > changes)
+    }
+
+    /// Takes the watches of `other`, none of which waits yet.
+    pub(super) fn add_new(&mut self, mut other: Watches) {
+        assert!(other.is_empty(), "no turn has looked at them");
+        self.arriving.append(&mut other.arriving);
     }
 
     fn push(&mut self, end: Time, watch: Watch) {
@@ -143,8 +165,15 @@ impl Watches {
         answers.refuse(watch.client, watch.request, because);
     }
 
+    /// Answers the watches that have changes. Returns whether new ones are left for the next turn.
+    pub(super) fn serve(&mut self, machine: &StateMachine, rules: Rules, answers: &mut Answers) -> bool {
+        // Waiting watches come before new ones: a new watch begins after the last change that was reported to them.
+        self.report_changes(machine, answers);
+        self.answer_new(machine, rules, answers)
+    }
+
     /// Answers new watches from the history, or lets them wait. Returns whether some are left for the next turn.
-    pub(super) fn answer_new(&mut self, machine: &StateMachine, rules: Rules, answers: &mut Answers) -> bool {
+    fn answer_new(&mut self, machine: &StateMachine, rules: Rules, answers: &mut Answers) -> bool {
         let mut searched = 0;
         while searched < SEARCHED_CHANGES_MAX
             && let Some((end, watch)) = self.arriving.pop_front()
@@ -269,8 +298,8 @@ fn known_changes(watch: &Watch, machine: &StateMachine, rules: Rules, searched: 
     let changes = history.after(watch.after.0).inspect(|_| *searched += 1);
     let own = changes.filter(|change| watch.keys.contain(change.key()));
     let page = page(own, watch.previous, Index(machine.applied()));
-    let has_changes = matches!(&page, Answer::Changes { changes, .. } if !changes.is_empty());
-    has_changes.then_some(page)
+    let is_empty = matches!(&page, Answer::Changes { changes, .. } if changes.is_empty());
+    (!is_empty).then_some(page)
 }
 
 fn compacted(forgotten_to: u64) -> Answer {
@@ -294,18 +323,19 @@ fn key_bytes(keys: &Keys) -> usize {
 }
 
 /// The answer with as many of `changes` as it has room for. It has all or none of the changes of a revision, and all or
-/// none of the previous values.
+/// none of the previous values. A revision that no answer has room for counts as forgotten.
 fn page<'a>(changes: impl Iterator<Item = &'a Change>, previous: bool, applied: Index) -> Answer {
     let mut page: Vec<KeyChange> = Vec::new();
     let mut bytes = 0;
     // Where the changes of the newest revision begin, and the size of their previous values.
     let (mut begin, mut previous_bytes) = (0, 0);
+    let mut revision_bytes = 0;
     for change in changes {
         if let Some(last) = page.last().map(|last| last.revision).filter(|last| last.0 != change.revision) {
             if page.len() >= WATCH_CHANGES_MAX || bytes >= WATCH_BYTES_MAX {
                 return Answer::Changes { changes: page, up_to: last };
             }
-            (begin, previous_bytes) = (page.len(), 0);
+            (begin, previous_bytes, revision_bytes) = (page.len(), 0, 0);
         }
         let had_room = previous_bytes <= PREVIOUS_BYTES_MAX;
         previous_bytes += change.previous.as_ref().map_or(0, |entry| entry.value().len());
@@ -317,6 +347,13 @@ fn page<'a>(changes: impl Iterator<Item = &'a Change>, previous: bool, applied: 
         let current = change.current.as_ref().map(state);
         let value_bytes = [&current, &previous].into_iter().flatten().map(|state| state.value.len()).sum::<usize>();
         bytes += change.key().len() + value_bytes;
+        let values = [&current, &previous].into_iter().flatten().count();
+        revision_bytes += change.key().len() + value_bytes + CHANGE_BYTES + values * VALUE_BYTES;
+        if revision_bytes > REVISION_BYTES_MAX {
+            page.truncate(begin);
+            let Some(up_to) = page.last().map(|last| last.revision) else { return compacted(change.revision) };
+            return Answer::Changes { changes: page, up_to };
+        }
         page.push(KeyChange { revision: Index(change.revision), key: change.key().to_vec(), current, previous });
     }
     Answer::Changes { changes: page, up_to: applied }
@@ -593,6 +630,17 @@ mod tests {
         assert_eq!((watches.len(), watches.key_bytes), (2, 2));
         watches.forget(ClientId(2));
         assert!(watches.by_end.is_empty() && watches.keys.is_empty() && watches.key_bytes == 0);
+    }
+
+    #[test]
+    fn a_revision_that_no_answer_has_room_for_counts_as_forgotten() {
+        let current = Some(Entry::build(&mut Vec::new(), [1, 1, 1], b"k", &vec![0; 1 << 20]));
+        let large = vec![Change { revision: 9, current, previous: None }; REVISION_BYTES_MAX >> 20];
+        assert_eq!(page(large.iter(), false, Index(10)), compacted(9));
+        let earlier = Some(Entry::build(&mut Vec::new(), [1, 1, 1], b"k", b"v"));
+        let earlier = Change { revision: 8, current: earlier, previous: None };
+        let answer = page([&earlier].into_iter().chain(&large), false, Index(10));
+        assert!(matches!(answer, Answer::Changes { changes, up_to: Index(8) } if changes.len() == 1));
     }
 
     #[test]

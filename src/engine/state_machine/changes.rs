@@ -147,6 +147,14 @@ impl Changes {
         oldest[rest(oldest)..].iter().chain(between).chain(&newest[rest(newest)..])
     }
 
+    /// Number of changes after a revision, without a look at each.
+    pub(super) fn count_after(&self, revision: u64) -> usize {
+        let is_before = |change: &Change| change.revision <= revision;
+        let chunk = self.chunks_before(is_before);
+        let parts = [&self.oldest[self.skipped..], self.between.get(chunk).map_or(&[], |chunk| chunk), &self.newest];
+        self.len - chunk * CHUNK_CHANGES - parts.iter().map(|part| part.partition_point(is_before)).sum::<usize>()
+    }
+
     /// Number of full chunks at the start whose changes are all before some point.
     fn chunks_before(&self, is_before: impl Fn(&Change) -> bool) -> usize {
         let order = |chunk: &Chunk| match chunk.last().is_some_and(&is_before) {

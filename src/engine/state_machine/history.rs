@@ -484,6 +484,11 @@ impl History {
     pub fn after(&self, revision: u64) -> impl Iterator<Item = &Change> {
         self.changes.after(revision)
     }
+
+    /// Number of the changes of `after`.
+    pub fn count_after(&self, revision: u64) -> usize {
+        self.changes.count_after(revision)
+    }
 }
 
 impl RestoringHistory {
@@ -619,6 +624,7 @@ mod tests {
             for after in [0, from, from + 1, from + 300, u64::MAX] {
                 let expected: Vec<u64> =
                     kept.iter().map(|(revision, _)| *revision).filter(|revision| *revision > after).collect();
+                prop_assert_eq!(history.count_after(after), expected.len());
                 prop_assert_eq!(revisions(history.after(after)), expected);
             }
             prop_assert_eq!(revisions(history.iter()), revisions(history.after(0)));

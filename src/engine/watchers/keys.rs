@@ -14,7 +14,7 @@ pub enum Watched<'a> {
 }
 
 /// Watches, found by a key that they contain. `W` names a watch.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct WatchedKeys<W> {
     by_key: BTreeMap<Vec<u8>, BTreeSet<W>>,
     by_prefix: BTreeMap<Vec<u8>, BTreeSet<W>>,

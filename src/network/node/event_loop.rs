@@ -33,7 +33,7 @@ use super::report::{Counts, Readiness};
 use super::services::Services;
 use super::shutdown::{Shutdown, Stopping};
 use super::witness::WitnessLink;
-use super::worker::{Worker, drop_in_background};
+use super::worker::Worker;
 use crate::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
 use crate::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse, command_bytes};
 use crate::observe::{Level, Log, describe, severity};
@@ -42,6 +42,7 @@ use crate::replica::{Input, Outputs, Replica};
 use crate::storage::kept_logs::SharedOldestState;
 use crate::storage::{SyncLatency, begin_recovery, layout};
 use crate::story::NodeEvent;
+use crate::system::threads::run_aside;
 use crate::transport::identity::Subject;
 use crate::transport::{Transport, TransportEvent};
 
@@ -555,11 +556,12 @@ impl EventLoop {
             false => worker.submit(job),
         });
         let refused = fetches.filter_map(|fetch| worker.fetch(fetch)).chain(jobs);
-        for answer in refused.chain(outputs.large_entry.take().and_then(|entry| worker.apply(entry))) {
+        for answer in refused.chain(outputs.long_job.take().and_then(|job| worker.begin(job))) {
             self.replica.step(self.clock.now(), wall_ms(), answer);
         }
         if !outputs.garbage.is_empty() {
-            drop_in_background(core::mem::take(&mut outputs.garbage));
+            let garbage = core::mem::take(&mut outputs.garbage);
+            run_aside("dropper", move || drop(garbage));
         }
     }
 

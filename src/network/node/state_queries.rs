@@ -19,6 +19,7 @@ use crate::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, Reque
 use crate::raft::{Config, Index, NodeId, Term, Time};
 use crate::replica::Input;
 use crate::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
+use crate::system::threads::run_aside;
 
 /// Maximum number of queries that wait for the event loop, and also of those that wait for the leader's confirmation.
 pub const STATE_QUERIES_MAX: usize = 4_096;
@@ -26,6 +27,9 @@ pub const STATE_QUERIES_MAX: usize = 4_096;
 /// Number of changes after which a list of changes ends. It may have a few more, because it never ends in the middle of
 /// a revision.
 const CHANGES_MAX: usize = 4_096;
+
+/// Number of later changes above which another thread makes the list: one revision may have millions.
+const COPIED_MAX: usize = 100_000;
 
 /// Time without a leader after which queries fail with `NoLeader` instead of `LeaderChanges`.
 const LEADERLESS_MAX: Duration = Duration::from_secs(2);
@@ -349,16 +353,11 @@ impl EventLoop {
                     let content = Arc::clone(shared.get_or_insert_with(|| Arc::new(machine.clone())));
                     drop(sender.send(Ok(view.with(content))));
                 }
-                QueryKind::Changes(after, sender) => {
-                    let history = machine.map().history();
-                    let (list, at) = changes_after(history, after, view.at);
-                    let (dropped_to, forgotten_to) = (Index(history.dropped_to()), Index(history.forgotten_to()));
-                    let etcd_revisions = machine.map().etcd_revisions().clone();
-                    // A list that does not reach `view.at` ends with a change, whose revision is then that of the state.
-                    let etcd_revision = view.etcd_revision.min(etcd_revisions.of(at.0));
-                    let content = Changes { list, dropped_to, forgotten_to, etcd_revisions };
-                    drop(sender.send(Ok(View { at, etcd_revision, ..view.with(content) })));
+                QueryKind::Changes(after, sender) if machine.map().history().count_after(after.0) > COPIED_MAX => {
+                    let (machine, view) = (machine.clone(), view.clone());
+                    run_aside("changes", move || drop(sender.send(Ok(view_of_changes(&machine, after, &view)))));
                 }
+                QueryKind::Changes(after, sender) => drop(sender.send(Ok(view_of_changes(machine, after, &view)))),
                 QueryKind::Status(sender) => {
                     let mut content = Box::new(self.replica.status(now));
                     self.complete_status(&mut content);
@@ -411,6 +410,16 @@ impl StateQuery {
             QueryKind::Transfer(_, sender) => drop(sender.send(Err(because))),
         }
     }
+}
+
+fn view_of_changes(machine: &StateMachine, after: Index, view: &View<()>) -> View<Changes> {
+    let history = machine.map().history();
+    let (list, at) = changes_after(history, after, view.at);
+    let (dropped_to, forgotten_to) = (Index(history.dropped_to()), Index(history.forgotten_to()));
+    let etcd_revisions = machine.map().etcd_revisions().clone();
+    // A list that does not reach `view.at` ends with a change, whose revision is then that of the state.
+    let etcd_revision = view.etcd_revision.min(etcd_revisions.of(at.0));
+    View { at, etcd_revision, ..view.with(Changes { list, dropped_to, forgotten_to, etcd_revisions }) }
 }
 
 /// The changes after `after`, and the index up to which the list is complete.

@@ -9,7 +9,7 @@
 //!
 //! There are three threads because writing a large snapshot takes seconds. Peers that are behind should not wait for
 //! that, nor should this node while it is behind itself. The replica gets one input for each job, immediately if the
-//! thread cannot take the job. An entry that concerns very many keys is rare, and gets a thread for itself.
+//! thread cannot take the job. A long job is rare, and gets a thread for itself.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::thread::JoinHandle;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use super::journal_thread::describe;
-use crate::replica::{Fetch, Input, LargeEntry, SnapshotJob};
+use crate::replica::{Fetch, Input, LongJob, SnapshotJob};
 use crate::storage::{LogReader, SnapshotStore, SnapshotWorker};
 
 /// Maximum number of waiting reads. The replica requests one for each peer and two for itself, far fewer.
@@ -105,13 +105,13 @@ impl Worker {
         }
     }
 
-    /// Applies a large entry on a thread of its own. If no thread can be started, does it here and returns the answer.
+    /// Does a long job on a thread of its own. If no thread can be started, does it here and returns the answer.
     #[must_use]
-    pub fn apply(&self, entry: Box<LargeEntry>) -> Option<Input> {
-        let (copy, answers) = (entry.clone(), self.answers.clone());
+    pub fn begin(&self, job: LongJob) -> Option<Input> {
+        let (copy, answers) = (job.clone(), self.answers.clone());
         // Sending fails only if the node has stopped meanwhile.
         let work = move || drop(answers.blocking_send(copy.carry_out()));
-        std::thread::Builder::new().name("large-entry".to_owned()).spawn(work).err().map(|_| entry.carry_out())
+        std::thread::Builder::new().name("long-job".to_owned()).spawn(work).err().map(|_| job.carry_out())
     }
 
     pub async fn done(&mut self) -> Option<Input> {
@@ -129,13 +129,6 @@ impl Worker {
         // The runtime has printed a panic of the reader; there is nothing left to save here.
         let _ = reader.join();
     }
-}
-
-/// Frees a large value on a thread of its own, because that may take long.
-pub fn drop_in_background(large: impl Send + 'static) {
-    let spawned = std::thread::Builder::new().name("dropper".to_owned()).spawn(move || drop(large));
-    // If no thread can be started, the value is freed here.
-    drop(spawned);
 }
 
 fn refusal<T>(error: &TrySendError<T>) -> String {

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 
+use bytes::BytesMut;
 use quinn::{Connection, Incoming, SendStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
@@ -25,9 +26,13 @@ use super::shared::Shared;
 use super::stream::{StreamReader, send_hello};
 use super::{TransportEvent, join};
 use crate::api::{Answer, ClientId, RequestBody, Response};
-use crate::codec::client::{Arrived, RequestReader, WireAsk, WireRequest, WireResponse, encode_response};
-use crate::codec::frame::{ConnectionKind, FrameError, Hello, PROTOCOL_VERSION};
+use crate::codec::client::{Arrived, RequestReader, WireAnswer, WireAsk, WireRequest, WireResponse, encode_response};
+use crate::codec::frame::{Chunks, ConnectionKind, FrameError, Hello, PROTOCOL_VERSION};
 use crate::raft::{NodeId, Registration, StorageId};
+use crate::system::threads::run_aside;
+
+/// Number of changes above which another thread encodes the answer to a watch. One revision may have millions.
+const CHANGES_MAX: usize = 10_000;
 
 /// Maximum number of handshakes and hellos under way; more are refused. From half of it on, clients must first prove
 /// that they can be reached at their address.
@@ -51,6 +56,8 @@ pub(super) struct ClientSlot {
     open: AtomicUsize,
     /// Watches, by id. The replica bounds them, and no other request waits behind them.
     watches: Mutex<BTreeSet<u64>>,
+    /// Size of the last large answer, in bytes, which the client may leave unread in addition to others.
+    large_bytes: AtomicUsize,
     /// This client is in the list for the next flush.
     dirty: AtomicBool,
 }
@@ -58,7 +65,8 @@ pub(super) struct ClientSlot {
 impl ClientSlot {
     fn new(connection: Connection, facts: CertificateFacts, messages: u8) -> ClientSlot {
         let (open, watches, dirty) = (AtomicUsize::new(0), Mutex::default(), AtomicBool::new(false));
-        ClientSlot { connection, facts, messages, outbox: Outbox::default(), open, watches, dirty }
+        let (outbox, large_bytes) = (Outbox::default(), AtomicUsize::new(0));
+        ClientSlot { connection, facts, messages, outbox, open, watches, large_bytes, dirty }
     }
 
     /// Closes the connection when its certificate is `unwanted`.
@@ -82,16 +90,36 @@ impl ClientSlot {
     }
 
     /// Queues an answer. Returns true when this client is not yet in the list for the next flush.
-    pub(super) fn answer(&self, shared: &Shared, response: WireResponse) -> bool {
-        let is_watch = self.watches.lock().expect("no holder of this lock panics").remove(&response.id);
-        let held = self.outbox.put(|out| out.put(|out| encode_response(response, self.messages, out)));
+    pub(super) fn answer(self: &Arc<Self>, shared: &Arc<Shared>, response: WireResponse) -> bool {
+        let id = response.id;
+        if matches!(&response.answer, WireAnswer::Plain(Answer::Changes { changes, .. }) if changes.len() > CHANGES_MAX)
+        {
+            let (slot, shared) = (self.clone(), shared.clone());
+            run_aside("large-answer", move || slot.send_large(&shared, response));
+            return false;
+        }
+        self.queue(shared, id, |out| out.put(|out| encode_response(response, self.messages, out)));
+        !self.dirty.swap(true, Ordering::Relaxed)
+    }
+
+    /// Encodes before it takes the lock of the outbox, for which the event loop would wait.
+    fn send_large(&self, shared: &Shared, response: WireResponse) {
+        let (id, mut bytes) = (response.id, BytesMut::new());
+        encode_response(response, self.messages, &mut bytes);
+        self.large_bytes.store(bytes.len(), Ordering::Relaxed);
+        self.queue(shared, id, |out| out.push(bytes.freeze()));
+        self.outbox.wake();
+    }
+
+    fn queue(&self, shared: &Shared, id: u64, put: impl FnOnce(&mut Chunks)) {
+        let is_watch = self.watches.lock().expect("no holder of this lock panics").remove(&id);
+        let held = self.outbox.put(put);
         if !is_watch && self.open.fetch_sub(1, Ordering::Relaxed) == shared.limits.open_requests_max {
             self.outbox.wake_waiter();
         }
-        if held > shared.limits.answer_bytes_max {
+        if held > shared.limits.answer_bytes_max + self.large_bytes.load(Ordering::Relaxed) {
             close(&self.connection, CloseCode::Unread, "too many answers were left unread");
         }
-        !self.dirty.swap(true, Ordering::Relaxed)
     }
 
     pub(super) fn flush(&self) {

@@ -28,6 +28,8 @@ pub struct Counts {
     pub refused_frames: u64,
     /// Entries that another thread has applied.
     pub large_entries: u64,
+    /// Times that another thread has compared watches with changes.
+    pub watch_searches: u64,
     pub snapshots_taken: u64,
     pub snapshots_installed: u64,
     /// Nodes that were admitted by an invitation, as the leader has confirmed.

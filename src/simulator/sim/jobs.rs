@@ -10,7 +10,7 @@ use core::time::Duration;
 use super::checkers::Checked;
 use super::process::FETCHES_MAX;
 use super::world::{SimEvent, SimulatedCluster, cut_off_after};
-use crate::replica::{Fetch, Input, LargeEntry, SnapshotJob};
+use crate::replica::{Fetch, Input, LongJob, SnapshotJob};
 
 impl SimulatedCluster {
     pub(super) fn plan_jobs(&mut self, at: usize, jobs: &mut Vec<SnapshotJob>) {
@@ -88,21 +88,25 @@ impl SimulatedCluster {
         self.input(at, Input::Fetched { id: fetch.id, result })
     }
 
-    pub(super) fn plan_large_entry(&mut self, at: usize, entry: Option<Box<LargeEntry>>) {
-        let Some(entry) = entry else { return };
+    pub(super) fn plan_long_job(&mut self, at: usize, job: Option<LongJob>) {
+        let Some(job) = job else { return };
         let incarnation = self.machines[at].incarnation;
         let due = self.now + self.disk_rng.span(Duration::from_micros(10), self.plan.disk.latency_max * 4);
-        self.queue.push(due, SimEvent::LargeEntryDone { at, incarnation, entry });
+        self.queue.push(due, SimEvent::LongJobDone { at, incarnation, job });
     }
 
-    pub(super) fn large_entry_done(&mut self, at: usize, incarnation: u64, entry: Box<LargeEntry>) -> Checked {
+    pub(super) fn long_job_done(&mut self, at: usize, incarnation: u64, job: LongJob) -> Checked {
         if self.process_of(at, incarnation).is_none() {
             return Ok(());
         }
         let (now, id) = (self.now, self.machines[at].id);
-        self.counts.large_entries += 1;
-        self.trace.line(now, || format!("  {id} has applied a large entry to a copy of its state"));
-        self.input(at, entry.carry_out())
+        let (count, done) = match job {
+            LongJob::Apply(_) => (&mut self.counts.large_entries, "applied a large entry to"),
+            LongJob::Search(_) => (&mut self.counts.watch_searches, "compared its watches with"),
+        };
+        *count += 1;
+        self.trace.line(now, || format!("  {id} has {done} a copy of its state"));
+        self.input(at, job.carry_out())
     }
 
     /// The process is being killed. Its present job is done in part.

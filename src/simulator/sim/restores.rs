@@ -161,11 +161,11 @@ impl Restored {
             if let Some(write) = out.write.take() {
                 let written = process.journal.write_group(&[write]).map_err(broken)?;
                 process.replica.step(*now, *wall_ms, Input::Persisted(written));
-            } else if !out.more && out.large_entry.is_none() {
+            } else if !out.more && out.long_job.is_none() {
                 *now = process.replica.next_deadline().map_or(*now, |due| due.max(*now));
             }
-            if let Some(entry) = out.large_entry.take() {
-                process.replica.step(*now, *wall_ms, entry.carry_out());
+            if let Some(job) = out.long_job.take() {
+                process.replica.step(*now, *wall_ms, job.carry_out());
             }
             if let Some((_, response)) = out.answers.pop() {
                 return Ok(response.answer);

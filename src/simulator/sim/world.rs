@@ -33,7 +33,7 @@ use super::witness::{FIRST_WITNESS, SimulatedWitness, WitnessStep};
 use crate::api::{ClientId, Request};
 use crate::codec::Loaded;
 use crate::raft::{self, Config, NodeId, Registration, Time, WITNESS};
-use crate::replica::{Fetch, Input, LargeEntry, Outputs};
+use crate::replica::{Fetch, Input, LongJob, Outputs};
 use crate::router::Completion;
 use crate::storage::{Note, OpenError};
 
@@ -90,11 +90,11 @@ pub(super) enum SimEvent {
         at: usize,
         incarnation: u64,
     },
-    /// Another thread has applied a large entry.
-    LargeEntryDone {
+    /// Another thread has done a long job.
+    LongJobDone {
         at: usize,
         incarnation: u64,
-        entry: Box<LargeEntry>,
+        job: LongJob,
     },
     /// A transport reports to its node what has happened to a peer.
     TransportReport {
@@ -154,7 +154,7 @@ impl SimEvent {
             | SimEvent::Wake { at, .. }
             | SimEvent::Written { at, .. }
             | SimEvent::Fetched { at, .. }
-            | SimEvent::LargeEntryDone { at, .. }
+            | SimEvent::LongJobDone { at, .. }
             | SimEvent::JobDone { at, .. } => Some(*at),
             _ => None,
         }
@@ -340,7 +340,7 @@ impl SimulatedCluster {
             SimEvent::Wake { at, incarnation } => self.wake(at, incarnation),
             SimEvent::Written { at, incarnation } => self.group_written(at, incarnation),
             SimEvent::Fetched { at, incarnation, fetch } => self.fetched(at, incarnation, &fetch),
-            SimEvent::LargeEntryDone { at, incarnation, entry } => self.large_entry_done(at, incarnation, entry),
+            SimEvent::LongJobDone { at, incarnation, job } => self.long_job_done(at, incarnation, job),
             SimEvent::JobDone { at, incarnation } => self.job_done(at, incarnation),
             SimEvent::TransportReport { at, incarnation, report } => self.take_report(at, incarnation, report),
             SimEvent::Hello { from, incarnation, to } => self.hello(from, incarnation, to),
@@ -593,7 +593,7 @@ impl SimulatedCluster {
             self.plan_fetch(at, fetch);
         }
         self.plan_jobs(at, &mut out.snapshots);
-        self.plan_large_entry(at, out.large_entry.take());
+        self.plan_long_job(at, out.long_job.take());
         self.plan_program(at, out);
         if let Some(request) = out.witness.take() {
             self.ask_witness(at, request);

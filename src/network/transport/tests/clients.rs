@@ -1,6 +1,7 @@
 //! The listener and the dialler: requests, answers, limits, and hostile datagrams.
 
 use super::*;
+use crate::api::{KeyChange, Keys};
 
 #[tokio::test]
 async fn a_port_in_use_is_named() {
@@ -126,6 +127,22 @@ async fn a_refusal_at_one_address_of_a_name_counts_more_than_silence_at_the_next
         assert!(matches!(refused, DialError::RefusedCertificate { .. }), "{refused}");
         dialer(&ours).dial_any(&addresses, None, CLUSTER, limit()).await.expect("one of them answers");
     }
+}
+
+#[tokio::test]
+async fn a_watch_gets_a_revision_that_is_larger_than_the_limit_of_unread_answers() {
+    let authority = authority();
+    let limits = Limits { answer_bytes_max: 64 << 10, ..Limits::default() };
+    let mut node = Node::start(TransportSetup { limits, ..setup(&authority, 2, loopback(0), Vec::new()) });
+    let mut connection = connect(&dialer(&authority), &node).await;
+    let (keys, wait) = (Keys::Prefix(Vec::new()), TIMEOUT);
+    let ask = RequestBody::Watch { keys, after: Index(0), previous: false, wait };
+    connection.send([Request { id: 1, ask }]).expect("the connection is there");
+    let change = KeyChange { revision: Index(1), key: vec![1; 20], current: None, previous: None };
+    let response = Response { id: 1, answer: Answer::Changes { changes: vec![change; 20_000], up_to: Index(1) } };
+    let (client, _) = node.wait_requests().await;
+    node.transport.answer(client, response.clone());
+    assert!(responses(&mut connection).await.expect("the answer comes") == [response]);
 }
 
 #[tokio::test]
