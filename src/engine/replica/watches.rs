@@ -325,38 +325,40 @@ fn key_bytes(keys: &Keys) -> usize {
 /// The answer with as many of `changes` as it has room for. It has all or none of the changes of a revision, and all or
 /// none of the previous values. A revision that no answer has room for counts as forgotten.
 fn page<'a>(changes: impl Iterator<Item = &'a Change>, previous: bool, applied: Index) -> Answer {
-    let mut page: Vec<KeyChange> = Vec::new();
-    let mut bytes = 0;
-    // Where the changes of the newest revision begin, and the size of their previous values.
-    let (mut begin, mut previous_bytes) = (0, 0);
-    let mut revision_bytes = 0;
-    for change in changes {
-        if let Some(last) = page.last().map(|last| last.revision).filter(|last| last.0 != change.revision) {
-            if page.len() >= WATCH_CHANGES_MAX || bytes >= WATCH_BYTES_MAX {
-                return Answer::Changes { changes: page, up_to: last };
-            }
-            (begin, previous_bytes, revision_bytes) = (page.len(), 0, 0);
-        }
-        let had_room = previous_bytes <= PREVIOUS_BYTES_MAX;
-        previous_bytes += change.previous.as_ref().map_or(0, |entry| entry.value().len());
-        let has_room = previous_bytes <= PREVIOUS_BYTES_MAX;
-        if had_room && !has_room {
-            page[begin..].iter_mut().for_each(|change| change.previous = None);
-        }
-        let previous = change.previous.as_ref().filter(|_| previous && has_room).map(state);
-        let current = change.current.as_ref().map(state);
-        let value_bytes = [&current, &previous].into_iter().flatten().map(|state| state.value.len()).sum::<usize>();
-        bytes += change.key().len() + value_bytes;
-        let values = [&current, &previous].into_iter().flatten().count();
-        revision_bytes += change.key().len() + value_bytes + CHANGE_BYTES + values * VALUE_BYTES;
-        if revision_bytes > REVISION_BYTES_MAX {
-            page.truncate(begin);
-            let Some(up_to) = page.last().map(|last| last.revision) else { return compacted(change.revision) };
+    let mut changes = changes.peekable();
+    let (mut page, mut bytes, mut up_to) = (Vec::new(), 0, applied);
+    let mut together: Vec<&Change> = Vec::new();
+    while let Some(revision) = changes.peek().map(|change| change.revision) {
+        if page.len() >= WATCH_CHANGES_MAX || bytes >= WATCH_BYTES_MAX {
             return Answer::Changes { changes: page, up_to };
         }
-        page.push(KeyChange { revision: Index(change.revision), key: change.key().to_vec(), current, previous });
+        together.clear();
+        together.extend(core::iter::from_fn(|| changes.next_if(|change| change.revision == revision)));
+        let [keys, current, replaced] = sizes(&together);
+        let with_previous = previous && replaced <= PREVIOUS_BYTES_MAX;
+        let size = keys + current + if with_previous { replaced } else { 0 };
+        let values = together.iter().filter(|change| change.current.is_some()).count()
+            + if with_previous { together.len() } else { 0 };
+        if size + together.len() * CHANGE_BYTES + values * VALUE_BYTES > REVISION_BYTES_MAX {
+            return if page.is_empty() { compacted(revision) } else { Answer::Changes { changes: page, up_to } };
+        }
+        (bytes, up_to) = (bytes + size, Index(revision));
+        page.extend(together.iter().map(|change| KeyChange {
+            revision: Index(revision),
+            key: change.key().to_vec(),
+            current: change.current.as_ref().map(state),
+            previous: change.previous.as_ref().filter(|_| with_previous).map(state),
+        }));
     }
     Answer::Changes { changes: page, up_to: applied }
+}
+
+/// Bytes of the keys of these changes, of their new values, and of their previous ones.
+fn sizes(changes: &[&Change]) -> [usize; 3] {
+    let bytes = |entry: &Option<Entry>| entry.as_ref().map_or(0, |entry| entry.value().len());
+    changes.iter().fold([0; 3], |[keys, current, previous], change| {
+        [keys + change.key().len(), current + bytes(&change.current), previous + bytes(&change.previous)]
+    })
 }
 
 fn state(entry: &Entry) -> State {
@@ -604,8 +606,11 @@ mod tests {
             let Answer::Changes { changes, up_to } = page(changes.iter().chain([&later]), true, Index(100)) else {
                 panic!("changes were expected")
             };
-            assert_eq!((changes.len() as u64, up_to), (values, Index(99)));
-            assert!(changes.iter().all(|change| change.previous.is_some() == has_previous));
+            let (large, later) = changes.split_at(values as usize);
+            assert!(large.iter().all(|change| change.previous.is_some() == has_previous));
+            // Without the previous values, the answer has room for the next revision, which keeps its own.
+            let later: Vec<bool> = later.iter().map(|change| change.previous.is_some()).collect();
+            assert_eq!((later, up_to), if has_previous { (vec![], Index(99)) } else { (vec![true], Index(100)) });
         }
     }
 

@@ -34,6 +34,9 @@ use crate::system::threads::run_aside;
 /// Number of changes above which another thread encodes the answer to a watch. One revision may have millions.
 const CHANGES_MAX: usize = 10_000;
 
+/// The same for the size of their keys, in bytes.
+const CHANGED_KEY_BYTES_MAX: usize = 4 << 20;
+
 /// Maximum number of handshakes and hellos under way; more are refused. From half of it on, clients must first prove
 /// that they can be reached at their address.
 const HANDSHAKES_MAX: usize = 256;
@@ -56,7 +59,7 @@ pub(super) struct ClientSlot {
     open: AtomicUsize,
     /// Watches, by id. The replica bounds them, and no other request waits behind them.
     watches: Mutex<BTreeSet<u64>>,
-    /// Size of the last large answer, in bytes, which the client may leave unread in addition to others.
+    /// Size of the largest answer so far, in bytes, which the client may leave unread in addition to others.
     large_bytes: AtomicUsize,
     /// This client is in the list for the next flush.
     dirty: AtomicBool,
@@ -92,8 +95,7 @@ impl ClientSlot {
     /// Queues an answer. Returns true when this client is not yet in the list for the next flush.
     pub(super) fn answer(self: &Arc<Self>, shared: &Arc<Shared>, response: WireResponse) -> bool {
         let id = response.id;
-        if matches!(&response.answer, WireAnswer::Plain(Answer::Changes { changes, .. }) if changes.len() > CHANGES_MAX)
-        {
+        if is_large(&response.answer) {
             let (slot, shared) = (self.clone(), shared.clone());
             run_aside("large-answer", move || slot.send_large(&shared, response));
             return false;
@@ -106,7 +108,7 @@ impl ClientSlot {
     fn send_large(&self, shared: &Shared, response: WireResponse) {
         let (id, mut bytes) = (response.id, BytesMut::new());
         encode_response(response, self.messages, &mut bytes);
-        self.large_bytes.store(bytes.len(), Ordering::Relaxed);
+        self.large_bytes.fetch_max(bytes.len(), Ordering::Relaxed);
         self.queue(shared, id, |out| out.push(bytes.freeze()));
         self.outbox.wake();
     }
@@ -135,6 +137,12 @@ impl ClientSlot {
         self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max
             && self.outbox.held_bytes() <= shared.limits.answer_bytes_max / 2
     }
+}
+
+/// Only the answer to a watch can be large: it never ends within a revision.
+fn is_large(answer: &WireAnswer) -> bool {
+    let WireAnswer::Plain(Answer::Changes { changes, .. }) = answer else { return false };
+    changes.len() > CHANGES_MAX || changes.iter().map(|change| change.key.len()).sum::<usize>() > CHANGED_KEY_BYTES_MAX
 }
 
 /// Accepts connections until the endpoint closes.

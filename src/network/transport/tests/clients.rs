@@ -135,14 +135,16 @@ async fn a_watch_gets_a_revision_that_is_larger_than_the_limit_of_unread_answers
     let limits = Limits { answer_bytes_max: 64 << 10, ..Limits::default() };
     let mut node = Node::start(TransportSetup { limits, ..setup(&authority, 2, loopback(0), Vec::new()) });
     let mut connection = connect(&dialer(&authority), &node).await;
-    let (keys, wait) = (Keys::Prefix(Vec::new()), TIMEOUT);
-    let ask = RequestBody::Watch { keys, after: Index(0), previous: false, wait };
-    connection.send([Request { id: 1, ask }]).expect("the connection is there");
-    let change = KeyChange { revision: Index(1), key: vec![1; 20], current: None, previous: None };
-    let response = Response { id: 1, answer: Answer::Changes { changes: vec![change; 20_000], up_to: Index(1) } };
-    let (client, _) = node.wait_requests().await;
-    node.transport.answer(client, response.clone());
-    assert!(responses(&mut connection).await.expect("the answer comes") == [response]);
+    for (count, key_bytes) in [(20_000, 20), (100, 60_000)] {
+        let (keys, wait) = (Keys::Prefix(Vec::new()), TIMEOUT);
+        let ask = RequestBody::Watch { keys, after: Index(0), previous: false, wait };
+        connection.send([Request { id: 1, ask }]).expect("the connection is there");
+        let change = KeyChange { revision: Index(1), key: vec![1; key_bytes], current: None, previous: None };
+        let response = Response { id: 1, answer: Answer::Changes { changes: vec![change; count], up_to: Index(1) } };
+        let (client, _) = node.wait_requests().await;
+        node.transport.answer(client, response.clone());
+        assert!(responses(&mut connection).await.expect("the answer comes") == [response]);
+    }
 }
 
 #[tokio::test]
