@@ -6,7 +6,8 @@
 #
 # SHAPE is CONNECTIONSxIN_FLIGHT: 1x1 8x8 16x16 20x50. -k 0 leaves out failover, -m 0 the memory of a large state.
 # PEER is `etcd` from the distribution's packages, `etcd-new` from PyPI, or `zookeeper`, which only takes part in puts.
-# Without -p all of them run; failover and memory are those of `etcd`. Needs python3, and root once to install them.
+# It may also be the path of another build of raftctl, to compare before and after a change.
+# Without -p the first three run; failover and memory are those of `etcd`. Needs python3, and root once to install them.
 #
 # The peers do other things, too, so read every ratio with that. etcd keeps all versions of all keys, in a store that may
 # be larger than memory. ZooKeeper keeps one version, in memory as raftctl does, and answers reads without asking a quorum.
@@ -19,7 +20,7 @@ while getopts 'r:s:k:m:p:h' option; do
     k) kills=$OPTARG ;;
     m) keys=$OPTARG ;;
     p) peers+=("$OPTARG") ;;
-    *) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 2 ;;
+    *) sed -n '2,/^set/s/^# \{0,1\}//p' "$0"; exit 2 ;;
     esac
 done
 shift $((OPTIND - 1))
@@ -30,7 +31,7 @@ shapes=("$@")
 . "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 results=$RAFTCTL_HOME/results
 etcd() { "$root/benches/etcd/etcd-anchor.sh" "$@"; }
-note() { tr -d '\n' | sed "s/^/$1 $2 $3 /; s/\$/\n/" >>"$results"; } # SYSTEM WHAT SHAPE, then one line of JSON
+note() { echo "${1// /_} $2 $3 $(tr -d '\n')" >>"$results"; } # SYSTEM WHAT SHAPE, then one line of JSON
 new_etcd() { # prints the path of the program
     local cache=${XDG_CACHE_HOME:-$HOME/.cache}/etcd-new
     if [[ ! -x $cache/etcd ]]; then
@@ -46,9 +47,11 @@ measure() { # SYSTEM WHAT SHAPE
     # Gets are of keys that are there: each loader writes them first.
     [[ $2 = put ]] || { ours=100 theirs=(--put 0 --get 100 --keys 100); }
     theirs=(-- --leader -C "$connections" -K "$in_flight" "${theirs[@]}" --duration "$seconds")
+    local load=(bench --local 3 --no-session --mix "$2" --keys "$ours" --connections "$connections"
+        --in-flight "$in_flight" --warm-up 500ms --duration "${seconds}s" -o json)
     case $1 in
-    raftctl) "$raftctl" bench --local 3 --no-session --mix "$2" --keys "$ours" --connections "$connections" \
-        --in-flight "$in_flight" --warm-up 500ms --duration "${seconds}s" -o json ;;
+    raftctl) "$raftctl" "${load[@]}" ;;
+    */*) "$1" "${load[@]}" ;;
     etcd) etcd "${theirs[@]}" ;;
     etcd-new) ETCD=$(new_etcd) etcd "${theirs[@]}" ;;
     zookeeper) "$root/benches/zookeeper/zookeeper-anchor.sh" "$connections" "$in_flight" "$seconds" ;;
@@ -80,11 +83,11 @@ for line in open(sys.argv[1]):
     system, what, shape, text = line.rstrip("\n").split(" ", 3)
     runs.setdefault((what, shape), {}).setdefault(system, []).append(text)
 
-def loads(system, texts):
+def loads(texts):
     """Rate, p50 and p99 in ms, processor time for a request in µs: each the median of the runs."""
     rows = []
     for one in map(json.loads, texts):
-        if system == "raftctl":
+        if "ops_per_second" in one:
             cpu = one["client"]["cpu_ms"] + sum(node["cpu_ms"] for node in one["nodes"])
             latency = one["latency"]
             rows.append((one["ops_per_second"], latency["p50_ms"], latency["p99_ms"], cpu * 1e3 / one["acknowledged"]))
@@ -98,9 +101,9 @@ for what in ("put", "get"):
     print("| --- | --- | --: | --: | --: | --: |")
     for (kind, shape), systems in runs.items():
         if kind == what:
-            ours = loads("raftctl", systems["raftctl"])
+            ours = loads(systems["raftctl"])
             for system, texts in systems.items():
-                rate, p50, p99, cpu = loads(system, texts)
+                rate, p50, p99, cpu = loads(texts)
                 times = "" if system == "raftctl" else f"{ours[0] / rate:.1f} times as fast"
                 print(f"| {shape.replace('x', ' × ')} | {system} | {rate:,.0f} /s | {times} | {p50:.2f} / {p99:.1f} ms | {cpu:.0f} µs |")
 

@@ -3,9 +3,11 @@
 # that reads stale values. A client at each node watches the prefix WATCHED. Also counts the elections meanwhile.
 #
 #   benches/deletion.sh [KEYS [WATCHED]]      2000000 and other/ unless said; the deleted keys begin with bench/
+#
+# Ten million keys take 15 GB of memory.
 set -euo pipefail
 keys=${1:-2000000}
-[[ $keys =~ ^[0-9]+$ ]] || { sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 2; }
+[[ $keys =~ ^[0-9]+$ ]] || { sed -n '2,/^set/s/^# \{0,1\}//p' "$0"; exit 2; }
 . "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 term() { "$raftctl" submit put term x --timeout 60s | sed 's/.*term \([0-9]*\).*/\1/'; }
 beside() { # NAME OPTION...
