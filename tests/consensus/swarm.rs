@@ -34,6 +34,7 @@ const FOUND: &[(u64, &str)] = &[
     (1_081, "a node that was told to stop stood still"),
     (3_216, "a marker confirmed an earlier one that was not synced"),
     (80_671, "a leader had moved to the address of a stopped member, and no client found it"),
+    (91_200, "a disk error that was planned earlier stopped one of the repaired nodes"),
 ];
 
 fn options() -> RunOptions {

@@ -169,6 +169,11 @@ impl SimDisk {
         self.state().failing = Some(Failing { operation: DiskOperation::Sync, after });
     }
 
+    /// Forgets a failure that is planned and has not happened yet.
+    pub fn cancel_failure(&self) {
+        self.state().failing = None;
+    }
+
     /// No file can be made or grow.
     pub fn set_full(&self, is_full: bool) {
         self.state().is_full = is_full;

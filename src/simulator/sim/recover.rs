@@ -245,6 +245,7 @@ impl SimulatedCluster {
         let machine = &mut self.machines[at];
         machine.disk.set_full(false);
         machine.disk.set_out_of_files(false);
+        machine.disk.cancel_failure();
         (machine.is_full, machine.lacks_files, machine.memory_max) = (false, false, None);
         machine.slowness = 1;
         machine.paused_until = self.now;
