@@ -120,17 +120,23 @@ fn ranges_and_leases_with_many_keys_go_to_another_thread_and_give_the_same_state
     }
 }
 
-#[test]
-fn a_node_that_reads_its_log_from_files_goes_on_behind_a_large_entry() {
-    let (mut world, leader) = filled(Limits { tail_bytes_max: 0, ..limits() }, 8);
-    ask(&mut world, leader, &txn(vec![deletion()]));
+/// Deletes the many keys, writes `key` three times, and kills a follower, which will read all that from its files.
+fn kill_follower_after_deletion(world: &mut World, leader: u64, key: &str) -> u64 {
+    ask(world, leader, &txn(vec![deletion()]));
     for value in ["1", "2", "3"] {
-        world.put(leader, "k1", value);
+        world.put(leader, key, value);
         world.settle();
     }
     let follower = leader % 3 + 1;
     world.tail_found_bytes = 0;
     world.kill(follower);
+    follower
+}
+
+#[test]
+fn a_node_that_reads_its_log_from_files_goes_on_behind_a_large_entry() {
+    let (mut world, leader) = filled(Limits { tail_bytes_max: 0, ..limits() }, 8);
+    let follower = kill_follower_after_deletion(&mut world, leader, "k1");
     let (fetches, garbage) = (world.node(follower).fetches, world.node(follower).garbage);
     world.start(follower);
     world.pass(Duration::from_secs(1));
@@ -234,14 +240,7 @@ fn a_node_that_reads_its_log_from_files_goes_on_behind_a_search_for_watches() {
     let limits = Limits { tail_bytes_max: 0, apply_keys_max: usize::MAX, search_changes_max: KEYS_MAX, ..limits() };
     let (mut world, leader) = filled(limits, 8);
     let before = world.replica(leader).machine().applied();
-    ask(&mut world, leader, &txn(vec![deletion()]));
-    for value in ["1", "2", "3"] {
-        world.put(leader, "other", value);
-        world.settle();
-    }
-    let follower = leader % 3 + 1;
-    world.tail_found_bytes = 0;
-    world.kill(follower);
+    let follower = kill_follower_after_deletion(&mut world, leader, "other");
     world.node(follower).is_reader_slow = true;
     world.start(follower);
     let deleted = watch(&mut world, follower, "k", before);
