@@ -4,15 +4,18 @@
 //! made, the threads share only the number of the next one.
 
 use std::cell::RefCell;
+use std::convert::Infallible;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use tokio::sync::Semaphore;
+use tokio::sync::watch;
 use tokio::task::{JoinSet, LocalSet};
 
+use super::connect;
 use super::precise_timer::PreciseTimer;
 use super::requests::{About, Requests, Revisions, Workload};
 use super::schedule::{Next, Schedule};
@@ -27,10 +30,6 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Pause of a connection whose answers are all failures: without it, a closed loop would only spin.
 const FAILURE_PAUSE: Duration = Duration::from_millis(1);
-
-/// Number of connections of one thread that wait for their first answer at a time. With a thousand at once, each
-/// handshake would take so long that the client gives it up and begins again.
-const STARTING_MAX: usize = 64;
 
 /// The parameters of a run.
 pub(super) struct Plan {
@@ -96,32 +95,55 @@ impl Times {
     }
 }
 
-/// Runs the load to its end, or until it is interrupted.
-///
-/// # Errors
-/// No thread, timer or UDP port was available.
-pub(super) fn run(
-    plan: &Arc<Plan>,
-    times: Times,
-    interrupt: &Interrupt,
-    watcher: &mut impl Watcher,
-) -> Result<(), Failure> {
-    let numbers = Arc::new(Numbers::default());
-    let (sender, intervals) = channel();
-    let mut threads = Vec::new();
-    for position in 0..plan.threads {
-        let (plan, numbers, interrupt, sender) = (plan.clone(), numbers.clone(), interrupt.clone(), sender.clone());
-        let thread = std::thread::Builder::new()
-            .name(format!("load-{position}"))
-            .spawn(move || work(&plan, times, position, &numbers, interrupt, &sender));
-        threads.push(thread.map_err(|error| Failure::new("E0512", "cannot start a thread").because(&error))?);
-    }
-    drop(sender);
-    watch(&intervals, watcher);
-    threads.into_iter().try_for_each(|thread| thread.join().expect("a thread of the load does not panic"))
+/// The threads of a load, which wait for its start.
+pub(super) struct Load {
+    threads: Vec<JoinHandle<Result<(), Failure>>>,
+    start: watch::Sender<Option<Times>>,
+    intervals: Receiver<Interval>,
 }
 
-fn watch(intervals: &Receiver<Interval>, watcher: &mut impl Watcher) {
+impl Load {
+    /// Starts the threads, and waits until their clients are connected, or until it is interrupted.
+    ///
+    /// # Errors
+    /// No thread was available.
+    pub(super) fn connect(plan: &Arc<Plan>, interrupt: &Interrupt) -> Result<Load, Failure> {
+        let numbers = Arc::new(Numbers::default());
+        let ((sender, intervals), (connecting, connected)) = (channel(), channel());
+        let (start, started) = watch::channel(None);
+        let mut threads = Vec::new();
+        for position in 0..plan.threads {
+            let worker = Worker {
+                plan: plan.clone(),
+                position,
+                numbers: numbers.clone(),
+                interrupt: interrupt.clone(),
+                intervals: sender.clone(),
+            };
+            let (connecting, started) = (connecting.clone(), started.clone());
+            let thread = std::thread::Builder::new()
+                .name(format!("load-{position}"))
+                .spawn(move || LocalSet::new().block_on(&remote::runtime()?, worker.work(connecting, started)));
+            threads.push(thread.map_err(|error| Failure::new("E0512", "cannot start a thread").because(&error))?);
+        }
+        drop(connecting);
+        // Each thread drops its sender when it is connected, or has ended.
+        let Err(_) = connected.recv();
+        Ok(Load { threads, start, intervals })
+    }
+
+    /// Runs the load to its end, or until it is interrupted.
+    ///
+    /// # Errors
+    /// No timer or UDP port was available.
+    pub(super) fn run(self, times: Times, watcher: &mut impl Watcher) -> Result<(), Failure> {
+        self.start.send_replace(Some(times));
+        follow(&self.intervals, watcher);
+        self.threads.into_iter().try_for_each(|thread| thread.join().expect("a thread of the load does not panic"))
+    }
+}
+
+fn follow(intervals: &Receiver<Interval>, watcher: &mut impl Watcher) {
     loop {
         let wait = watcher.next_time().map(|time| time.saturating_duration_since(Instant::now()));
         match intervals.recv_timeout(wait.unwrap_or(INTERVAL)) {
@@ -140,30 +162,45 @@ struct Numbers {
     measured: AtomicU64,
 }
 
-fn work(
-    plan: &Arc<Plan>,
-    times: Times,
+/// One thread of the load.
+struct Worker {
+    plan: Arc<Plan>,
     position: u32,
-    numbers: &Arc<Numbers>,
-    mut interrupt: Interrupt,
-    sender: &Sender<Interval>,
-) -> Result<(), Failure> {
-    let runtime = remote::runtime()?;
-    let counts = Rc::new(RefCell::new(Counts::new(plan.workload.mix.shares().len(), times)));
-    let revisions = Rc::new(RefCell::new(Revisions::of(&plan.workload)));
-    LocalSet::new().block_on(&runtime, async {
-        let (mut connections, starting) = (JoinSet::new(), Rc::new(Semaphore::new(STARTING_MAX)));
-        for number in (position..plan.connections).step_by(plan.threads as usize) {
+    numbers: Arc<Numbers>,
+    interrupt: Interrupt,
+    intervals: Sender<Interval>,
+}
+
+impl Worker {
+    async fn work(
+        mut self,
+        connecting: Sender<Infallible>,
+        mut started: watch::Receiver<Option<Times>>,
+    ) -> Result<(), Failure> {
+        let plan = &self.plan;
+        let own_numbers = (self.position..plan.connections).step_by(plan.threads as usize);
+        let clients = tokio::select! {
+            () = self.interrupt.wait() => return Ok(()),
+            clients = connect::clients(&plan.options, &plan.workload, plan.with_session, own_numbers.len()) => clients?,
+        };
+        drop(connecting);
+        // There is no start if another thread could not be made.
+        let Ok(Some(times)) = started.wait_for(Option::is_some).await.map(|times| *times) else { return Ok(()) };
+        let counts = Rc::new(RefCell::new(Counts::new(plan.workload.mix.shares().len(), times)));
+        let revisions = Rc::new(RefCell::new(Revisions::of(&plan.workload)));
+        let mut connections = JoinSet::new();
+        for (number, client) in own_numbers.zip(clients) {
             let requests = Requests::new(plan.workload.clone(), number, revisions.clone());
-            let connection = Connection::new(plan.clone(), times, numbers.clone(), number, requests, counts.clone());
-            connections.spawn_local(connection.drive(starting.clone()));
+            let numbers = self.numbers.clone();
+            let connection = Connection::new(plan.clone(), times, numbers, number, requests, counts.clone());
+            connections.spawn_local(connection.drive(client));
         }
         // The receiver lives until all threads have ended, so sending never fails.
-        let send_counts = || drop(sender.send(counts.borrow_mut().take()));
+        let send_counts = || drop(self.intervals.send(counts.borrow_mut().take()));
         let mut every = tokio::time::interval_at((times.start + INTERVAL).into(), INTERVAL);
         let outcome = loop {
             tokio::select! {
-                () = interrupt.wait() => break Ok(()),
+                () = self.interrupt.wait() => break Ok(()),
                 ended = connections.join_next() => match ended {
                     None => break Ok(()),
                     Some(Ok(Ok(()))) => {}
@@ -176,7 +213,7 @@ fn work(
         connections.shutdown().await;
         send_counts();
         outcome
-    })
+    }
 }
 
 /// The counts of all connections of one thread since the last report.
@@ -250,13 +287,8 @@ impl Connection {
         Connection { plan, times, numbers, requests, counts, schedule, sent, free, calls }
     }
 
-    async fn drive(mut self, starting: Rc<Semaphore>) -> Result<(), Failure> {
-        let mut turn = Some(starting.acquire().await.expect("nobody closes the semaphore"));
+    async fn drive(mut self, mut client: Client) -> Result<(), Failure> {
         let no_timer = |error: std::io::Error| Failure::new("E0512", "cannot create a timer").because(&error);
-        let mut client = remote::start(self.plan.options.clone())?;
-        if self.plan.with_session {
-            client.open_session();
-        }
         let timer = self.plan.rate.map(|_| PreciseTimer::new()).transpose().map_err(no_timer)?;
         let mut done: Vec<Completion> = Vec::new();
         loop {
@@ -267,9 +299,6 @@ impl Connection {
                     fired = timer.until(time) => fired.map_err(no_timer)?,
                 },
                 _ => client.completions(&mut done).await,
-            }
-            if !done.is_empty() {
-                drop(turn.take());
             }
             let all_failed = !done.is_empty() && done.iter().all(|completion| completion.result.is_err());
             self.take(&mut done, Instant::now());

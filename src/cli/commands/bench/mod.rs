@@ -1,10 +1,11 @@
 //! `raftctl bench`: puts a cluster under load, and reports how fast it answers and which resources that takes.
 //!
-//! One run: a check that the cluster answers, writes of the keys to be read, a warm-up, a measurement, a report. `mix`
-//! chooses the kinds of requests, `keys` their keys, `schedule` their times; `requests` builds them and judges answers,
-//! `load` keeps them in flight, `meter` follows the run.
+//! One run: a check that the cluster answers, writes of the keys to be read, the connections, a warm-up, a
+//! measurement, a report. `mix` chooses the kinds of requests, `keys` their keys, `schedule` their times; `requests`
+//! builds them and judges answers, `load` keeps them in flight, `meter` follows the run.
 
 mod clean;
+mod connect;
 mod fill;
 mod keys;
 mod load;
@@ -31,11 +32,11 @@ use crate::clusters::temporary::LocalArgs;
 use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::interrupt::Interrupt;
-use crate::progress::Progress;
+use crate::progress::{Progress, with_spinner};
 use crate::words::quoted;
 use crate::{remote, selection};
 use keys::{Distribution, Keys};
-use load::{Length, Plan, Times};
+use load::{Length, Load, Plan, Times};
 use meter::Meter;
 use mix::{Kind, Mix};
 use report::{Report, RunEnd};
@@ -215,9 +216,10 @@ fn measure(context: &Context, arguments: &Args, interrupt: &Interrupt) -> Result
     let options = remote::checked_options(&without_short_timeout(context), key, arguments.consistency, interrupt)?;
     let plan = Arc::new(plan(arguments, options, context));
     fill(context, &plan, interrupt)?;
+    let load = with_spinner(context, "connecting the clients", || Load::connect(&plan, interrupt))?;
     let times = Times::of(&plan, Instant::now());
     let mut meter = Meter::new(context, target.cluster.as_ref(), &plan, times);
-    let ran = load::run(&plan, times, interrupt, &mut meter);
+    let ran = load.run(times, &mut meter);
     meter.finish();
     ran?;
     let ended = RunEnd {
