@@ -21,6 +21,10 @@ use super::segment_writer::SegmentWriter;
 /// `ZEROED_AHEAD_BYTES`.
 const STEP_BYTES: u64 = 256 * 1024;
 
+/// The same for a spare that has fallen behind. A step begins only after a group of writes, so short steps cannot keep
+/// pace with large groups.
+const STEP_BYTES_MAX: u64 = 4 * STEP_BYTES;
+
 /// A file of zeros for the next segment, which may not be complete yet.
 #[derive(Debug)]
 pub(super) struct PreallocatedSegment {
@@ -55,7 +59,9 @@ impl PreallocatedSegment {
             return;
         }
         progress.is_busy = true;
-        let (from, to) = (progress.zeroed_to, (progress.zeroed_to + STEP_BYTES).min(self.size_bytes));
+        let from = progress.zeroed_to;
+        let step_bytes = (wanted_bytes - from).min(STEP_BYTES_MAX).next_multiple_of(STEP_BYTES);
+        let to = (from + step_bytes).min(self.size_bytes);
         let writer = progress.writer.take();
         drop(progress);
         let (disk, path, progress) = (self.disk.clone(), self.path.clone(), self.progress.clone());
@@ -149,12 +155,23 @@ mod tests {
     }
 
     #[test]
+    fn a_spare_that_is_behind_takes_longer_steps_up_to_a_limit() {
+        let folder = tempfile::tempdir().unwrap();
+        let disk: Arc<dyn Disk> = FailingDisk::after(u64::MAX).0;
+        let spare = PreallocatedSegment::new(&disk, folder.path(), 4 * STEP_BYTES_MAX);
+        for (wanted, expected) in [(STEP_BYTES + 1, 2 * STEP_BYTES), (u64::MAX, 2 * STEP_BYTES + STEP_BYTES_MAX)] {
+            spare.advance(wanted);
+            assert_eq!(std::fs::metadata(&spare.path).unwrap().len(), expected, "{wanted} bytes are wanted");
+        }
+    }
+
+    #[test]
     fn a_spare_segment_that_cannot_be_created_has_failed_and_is_never_taken() {
         let folder = tempfile::tempdir().unwrap();
         for changes in 0..7 {
             let disk: Arc<dyn Disk> = FailingDisk::after(changes).0;
             let spare = PreallocatedSegment::new(&disk, folder.path(), SIZE_BYTES);
-            (0..4).for_each(|_| spare.advance(SIZE_BYTES));
+            (1..=4).for_each(|steps| spare.advance(steps * STEP_BYTES));
             assert!(spare.take_if_ready().is_none() && spare.has_failed(), "after {changes} changes");
         }
     }
