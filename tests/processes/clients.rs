@@ -15,14 +15,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use raftctl::api::{Answer, Consistency, Keys, Query, Request, RequestBody};
+use raftctl::api::{Answer, Consistency, Keys, Query, Refused, Request, RequestBody};
 use raftctl::client::{
     Aim, Call, Cause, Client, ClientError, ClientOptions, Completion, Endpoint, Reply, Watcher, encode,
 };
 use raftctl::codec::entry::{append_session, encode_update};
 use raftctl::raft::{Index, NodeId};
 use raftctl::state_machine::{Command as KeyCommand, Expect, Operation, Outcome, SessionId, SessionTag, Update};
-use raftctl::transport::{ClientConnection, ConnectionLost, Dialer, Identity};
+use raftctl::transport::{ClientConnection, Dialer, Identity};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -346,22 +346,51 @@ async fn a_number_that_two_clients_of_one_session_use_is_one_write() {
     assert_eq!(count(&mut node.client(), "k").await, value);
 }
 
+fn large_read() -> RequestBody {
+    RequestBody::Read { query: Query::Get { key: LARGE.to_vec() }, consistency: Consistency::Stale, at_least: Index(0) }
+}
+
 #[tokio::test]
-async fn a_client_that_never_reads_its_answers_is_closed_and_others_are_served() {
+async fn a_client_gets_all_answers_to_more_reads_and_watches_than_it_may_leave_unread() {
+    let node = SingleNode::up();
+    let mut client = node.client();
+    node.put_large(&mut client).await;
+    let watch = RequestBody::Watch { keys: Keys::One(LARGE.to_vec()), after: Index(0), previous: false, wait: TIMEOUT };
+    for ask in [large_read(), watch] {
+        let deadline = Instant::now() + TIMEOUT;
+        client.submit((0..100).map(|token| Call { token, ask: ask.clone(), aim: Aim::Anyone, deadline }));
+        while client.open() > 0 {
+            let mut done = Vec::new();
+            client.completions(&mut done).await;
+            for completion in done {
+                let bytes = match completion.result.expect("it is answered").answer {
+                    Answer::Value { item, .. } => item.map(|item| item.value.len()),
+                    Answer::Changes { changes, .. } => changes[0].current.as_ref().map(|state| state.value.len()),
+                    _ => None,
+                };
+                assert_eq!(bytes, Some(1 << 20));
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_client_that_does_not_read_gets_refusals_instead_of_values_and_others_are_served() {
     let node = SingleNode::up();
     let mut other = node.client();
     node.put_large(&mut other).await;
-    let connection = node.dial().await;
-    let get = |id| {
-        let query = Query::Get { key: LARGE.to_vec() };
-        Request { id, ask: RequestBody::Read { query, consistency: Consistency::Stale, at_least: Index(0) } }
-    };
-    connection.send((0..80).map(get)).expect("it is open");
-    let lost = connection.closed().await;
-    let because = "too many answers were left unread".to_owned();
-    // The last packet may be lost among so many unread answers; the node then does not know the connection any more.
-    assert!([ConnectionLost::ClosedByNode { because }, ConnectionLost::Reset].contains(&lost), "{lost:?}");
-    assert_eq!(count(&mut other, "k").await, 0);
+    let mut connection = node.dial().await;
+    // The write comes last, and other clients see its effect.
+    let asks = (0..80).map(|_| large_read()).chain([call(&incr("k")).ask]);
+    connection.send(asks.zip(0..).map(|(ask, id)| Request { id, ask })).expect("it is open");
+    while count(&mut other, "k").await == 0 {}
+    let mut answers = Vec::new();
+    while answers.len() <= 80 {
+        answers.extend(connection.responses().await.expect("it stays open").into_iter().map(|one| one.answer));
+    }
+    let values = answers.iter().filter(|answer| matches!(answer, Answer::Value { .. })).count();
+    let refusals = answers.iter().filter(|answer| **answer == Answer::Refused(Refused::Busy)).count();
+    assert!((32..40).contains(&values) && values + refusals == 80, "{values} values, {refusals} refusals");
 }
 
 #[test]

@@ -5,10 +5,13 @@ use super::exchange::ChangeOutcome;
 use super::step::move_all;
 use super::submit::LEADER_ITSELF;
 use crate::api::{
-    AdministrationAnswer, Answer, ClientId, Hint, Item, Query, Refused, Response, SCAN_BYTES_MAX, SCAN_ITEMS_MAX,
+    AdministrationAnswer, Answer, ClientId, Hint, Item, Query, Refused, Response, SCAN_BYTES_MAX, SCAN_ITEMS_MAX, State,
 };
 use crate::raft::{ChangeRefusal, Config, Index, NodeId, ReadFailure, Refusal};
 use crate::state_machine::{Entry, KeyValueMap, Scan};
+
+/// Bytes whose copying takes as long as one more key in an answer.
+const KEY_COST_BYTES: usize = 256;
 
 /// The answers of this turn, which leave at its end.
 #[derive(Clone, Debug, Default)]
@@ -57,6 +60,21 @@ pub(super) fn answer_query(map: &KeyValueMap, query: &Query, at: Index) -> Answe
             let items = page.entries.iter().map(|entry| item(entry, *keys_only)).collect();
             Answer::Items { items, more: page.more, at }
         }
+    }
+}
+
+/// The work of making and encoding an answer to a read or a watch, in bytes.
+pub(super) fn cost_bytes(answer: &Answer) -> usize {
+    let of_item = |item: &Item| KEY_COST_BYTES + item.key.len() + item.value.len();
+    let of_state = |state: &Option<State>| state.as_ref().map_or(0, |state| state.value.len());
+    match answer {
+        Answer::Value { item, .. } => item.as_ref().map_or(0, of_item),
+        Answer::Items { items, .. } => items.iter().map(of_item).sum(),
+        Answer::Changes { changes, .. } => changes
+            .iter()
+            .map(|change| KEY_COST_BYTES + change.key.len() + of_state(&change.current) + of_state(&change.previous))
+            .sum(),
+        _ => 0,
     }
 }
 

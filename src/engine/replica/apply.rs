@@ -80,7 +80,6 @@ impl Replica {
             self.core.applied(applied);
         }
         self.read_ahead();
-        self.answer_ready_reads();
         if self.tail.bytes() > self.limits.tail_bytes_max {
             let settled = applied.min(self.core.durable());
             self.tail.release(settled, self.limits.tail_bytes_max);
@@ -144,7 +143,8 @@ impl Replica {
                     if self.hand_watches_over() {
                         return self.keep_for_later(piece.slice_ref(rest));
                     }
-                    self.watches.report_changes(&self.machine, &mut self.answers);
+                    // They become due, and the end of the turn decides how many it answers.
+                    self.watches.report_changes(&self.machine, 0, &mut self.answers);
                 }
             }
             bytes_left = bytes_left.saturating_sub(piece.len());

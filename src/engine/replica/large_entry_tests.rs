@@ -222,6 +222,31 @@ fn watches_miss_nothing_and_the_leader_stays_while_another_thread_compares_them_
 }
 
 #[test]
+fn another_thread_makes_each_answer_with_many_changes_also_if_a_large_entry_follows() {
+    let (mut world, leader) = filled(Limits { search_changes_max: KEYS_MAX, answer_bytes_max: 1, ..limits() }, 8);
+    for number in 0..8 {
+        world.put(leader, &format!("m{number}"), "v");
+    }
+    world.settle();
+    let before = world.replica(leader).machine().applied();
+    let watches = [(); 3].map(|()| watch(&mut world, leader, "k", before));
+    world.node(leader).is_worker_slow = true;
+    for prefix in ["k", "m"] {
+        ask(&mut world, leader, &txn(vec![TxnStep::DeleteRange(DeleteRange::new(KeyRange::prefix(prefix)))]));
+    }
+    let mut searches = 0;
+    while let Some(job) = world.node(leader).long_job.take() {
+        searches += usize::from(matches!(job, LongJob::Search(_)));
+        world.step(leader, job.carry_out());
+        world.turn(leader);
+        world.settle();
+        let answered = watches.iter().filter(|watch| changes(&mut world, leader, **watch) == Some(8)).count();
+        assert_eq!(answered, searches.min(3));
+    }
+    assert!(searches >= 3 && world.replica(leader).map().len() == 1, "{searches} searches");
+}
+
+#[test]
 fn a_new_watch_goes_to_another_thread_only_if_it_begins_before_many_changes() {
     let (mut world, leader) = filled(Limits { search_changes_max: KEYS_MAX, ..limits() }, 8);
     let before = world.replica(leader).machine().applied();

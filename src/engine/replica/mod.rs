@@ -26,6 +26,8 @@ mod exchange;
 mod fatal_calls;
 #[cfg(test)]
 mod judgement_tests;
+#[cfg(test)]
+mod large_answer_tests;
 mod large_entry;
 #[cfg(test)]
 mod large_entry_tests;

@@ -45,6 +45,8 @@ pub struct Limits {
     pub apply_keys_max: usize,
     /// Maximum number of changes that a turn compares with a watch. The caller looks through more.
     pub search_changes_max: usize,
+    /// Bytes of keys and values after which a turn answers no more reads. Waiting watches and new ones each get as much.
+    pub answer_bytes_max: usize,
     /// Maximum size of a page, in bytes. A page has the records that one read of log files brings to be applied. The
     /// replica reads one page ahead.
     pub apply_fetch_bytes_max: usize,
@@ -93,6 +95,7 @@ impl Default for Limits {
             apply_records_max: 4_096,
             apply_keys_max: 10_000,
             search_changes_max: 100_000,
+            answer_bytes_max: 4 << 20,
             apply_fetch_bytes_max: 1 << 20,
             peer_fetches_max: 256,
             append_bytes_max: 256 << 10,
@@ -132,6 +135,7 @@ impl Limits {
             apply_records_max: 2,
             apply_keys_max: 0,
             search_changes_max: 2,
+            answer_bytes_max: 1,
             apply_fetch_bytes_max: 150,
             peer_fetches_max: 2,
             append_bytes_max: 150,

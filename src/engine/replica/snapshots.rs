@@ -561,6 +561,5 @@ impl Replica {
             self.answer(write.client, write.request, Answer::Refused(Refused::Unknown));
         }
         self.load_program();
-        self.answer_ready_reads();
     }
 }

@@ -332,6 +332,7 @@ impl Replica {
         // Before applying, because the answer to a traced write has the times of all stages.
         self.traces.note_stages(now, &self.core);
         let mut has_more = self.apply(committed);
+        has_more |= self.answer_ready_reads();
         // After applying, which may have left calls in the log.
         has_more |= self.give_calls_in_log();
         has_more |= self.serve_watches();

@@ -201,13 +201,27 @@ impl Replica {
         }
     }
 
-    /// Answers every read whose index has been applied.
-    pub(super) fn answer_ready_reads(&mut self) {
+    /// Answers the reads whose index has been applied, as many as one turn may. Returns whether some are left for the
+    /// next turn.
+    pub(super) fn answer_ready_reads(&mut self) -> bool {
         let applied = Index(self.machine.applied());
-        while let Some(read) = self.reads.take_ready(applied) {
-            let answer = answer_query(self.machine.map(), &read.query, applied);
-            self.answer(read.client, read.request, answer);
+        while self.may_answer_reads()
+            && let Some(read) = self.reads.take_ready(applied)
+        {
+            self.answer_read(&read);
         }
+        self.reads.answered_bytes = 0;
+        self.reads.has_ready(applied)
+    }
+
+    fn may_answer_reads(&self) -> bool {
+        self.reads.answered_bytes < self.limits.answer_bytes_max
+    }
+
+    fn answer_read(&mut self, read: &WaitingRead) {
+        let answer = answer_query(self.machine.map(), &read.query, Index(self.machine.applied()));
+        self.reads.answered_bytes += answers::cost_bytes(&answer);
+        self.answer(read.client, read.request, answer);
     }
 
     /// The index from which on this node may answer stale reads after a start. Before, they would lack what clients have
@@ -231,6 +245,9 @@ impl Replica {
                     self.shown_to
                 ),
                 Index(0) => format!("no leader has confirmed the read within {within_ms} ms"),
+                index if index.0 <= self.machine.applied() => {
+                    format!("earlier reads have kept this node busy for {within_ms} ms")
+                }
                 index => format!("this node has not applied entry {index} within {within_ms} ms"),
             };
             self.answer(read.client, read.request, Answer::Refused(Refused::Unavailable { because }));
@@ -375,14 +392,13 @@ impl Replica {
         }
     }
 
-    /// Answers a read once `index` is applied, which may be now.
+    /// Answers a read once `index` is applied and earlier reads are answered, which may be now.
     fn answer_at(&mut self, index: Index, read: WaitingRead) {
         let applied = Index(self.machine.applied());
-        if applied < index {
-            return self.reads.push_for_index(index, read);
+        if applied < index || !self.may_answer_reads() || self.reads.has_ready(applied) {
+            return self.reads.push_for_index(index.max(applied), read);
         }
-        let answer = answer_query(self.machine.map(), &read.query, applied);
-        self.answer(read.client, read.request, answer);
+        self.answer_read(&read);
     }
 
     fn take_transfer(&mut self, now: Time, client: ClientId, id: u64, to: Option<NodeId>) {

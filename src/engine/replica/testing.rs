@@ -98,7 +98,7 @@ pub(super) struct Node {
     pub(super) program_jobs: Vec<ProgramJob>,
     pub(super) program_fetch: Option<ProgramFetch>,
     pub(super) program_report: Option<ProgramReport>,
-    out: Outputs,
+    pub(super) out: Outputs,
 }
 
 pub(super) struct World {

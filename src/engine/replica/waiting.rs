@@ -92,6 +92,8 @@ pub(super) struct Reads {
     rounds_len: usize,
     next_ticket: ReadTicket,
     next_number: u64,
+    /// Cost of the answers that reads have got in this turn.
+    pub(super) answered_bytes: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -154,6 +156,11 @@ impl Reads {
         let older = self.by_age.partition_point(|(since, _)| *since <= read.since);
         self.by_age.insert(older, (read.since, key));
         self.by_index.insert(key, read);
+    }
+
+    /// Whether a read waits although its index is applied.
+    pub(super) fn has_ready(&self, applied: Index) -> bool {
+        self.by_index.first_key_value().is_some_and(|((index, _), _)| *index <= applied)
     }
 
     /// Takes a read whose index is applied; callers repeat this until there is none.

@@ -20,13 +20,14 @@ pub struct WatchSearch {
     watches: Watches,
     machine: StateMachine,
     rules: Rules,
+    answer_bytes_max: usize,
     answers: Answers,
 }
 
 impl WatchSearch {
     /// Answers the watches that the changes concern, and returns the input that tells the replica.
     pub(super) fn carry_out(mut self: Box<Self>) -> Input {
-        self.watches.serve(&self.machine, self.rules, &mut self.answers);
+        self.watches.serve(&self.machine, self.rules, self.answer_bytes_max, &mut self.answers);
         Input::WatchesSearched(self)
     }
 }
@@ -34,7 +35,13 @@ impl WatchSearch {
 impl Replica {
     /// Answers waiting and new watches, or asks the caller to. Returns whether some are left for the next turn.
     pub(super) fn serve_watches(&mut self) -> bool {
-        !self.hand_watches_over() && self.watches.serve(&self.machine, self.core.rules(), &mut self.answers)
+        if self.large_entries.is_waiting() && self.watches.has_due_with_more_than(self.limits.search_changes_max) {
+            // They wait until the caller is free. The large entry may push changes out of the history before that.
+            self.watches.report_changes(&self.machine, 0, &mut self.answers);
+            return false;
+        }
+        let (rules, bytes_max) = (self.core.rules(), self.limits.answer_bytes_max);
+        !self.hand_watches_over() && self.watches.serve(&self.machine, rules, bytes_max, &mut self.answers)
     }
 
     /// Returns whether the caller has the watches, which it gets if they have to look through very many changes.
@@ -44,7 +51,8 @@ impl Replica {
             && self.watches.would_search_more_than(self.machine.map().history(), self.limits.search_changes_max)
         {
             let (watches, machine) = (mem::take(&mut self.watches), self.machine.clone());
-            let search = WatchSearch { watches, machine, rules: self.core.rules(), answers: Answers::default() };
+            let (rules, answer_bytes_max) = (self.core.rules(), self.limits.answer_bytes_max);
+            let search = WatchSearch { watches, machine, rules, answer_bytes_max, answers: Answers::default() };
             (self.long_job, self.are_watches_away) = (Some(LongJob::Search(Box::new(search))), true);
         }
         self.are_watches_away

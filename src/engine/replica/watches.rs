@@ -5,11 +5,15 @@
 //! the answer has all changes of its keys that were applied in the same turn. Writes of other keys cost a waiting watch
 //! nothing. It waits for a limited time, and only while this node knows a leader: clients of a node that is cut off
 //! must go to another one.
+//!
+//! Thousands of clients may watch the same keys. A turn answers only some of them; the others share a copy of their
+//! changes until their turn comes, so it does not matter what the history drops meanwhile.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
-use super::answers::Answers;
+use super::answers::{Answers, cost_bytes};
 use crate::api::{
     Answer, ClientId, KEY_SIZE_MAX, KeyChange, Keys, Refused, State, WATCH_BYTES_MAX, WATCH_CHANGES_MAX, WATCH_WAIT_MAX,
 };
@@ -26,8 +30,7 @@ const LEADERLESS: &str = "this node has no contact with a leader";
 /// Maximum size of all watched keys together, in bytes.
 const KEY_BYTES_MAX: usize = 64 << 20;
 
-/// Maximum size of the previous values that a watch reports for one revision, in bytes. The node closes the connection
-/// to a client that leaves more than this unread.
+/// Maximum size of the previous values that a watch reports for one revision, in bytes.
 const PREVIOUS_BYTES_MAX: usize = 32 << 20;
 
 /// Maximum size of the changes of one revision in an answer, in bytes; a client takes 160 MiB. Each change and each
@@ -50,11 +53,27 @@ pub(super) struct Watch {
     pub(super) previous: bool,
 }
 
+/// A watch whose keys have changed, and that a later turn answers.
+#[derive(Clone, Debug)]
+struct DueWatch {
+    watch: Watch,
+    /// All changes of its keys from the first one that it lacks up to `up_to`, and perhaps earlier ones.
+    changes: Arc<[Change]>,
+    up_to: Index,
+}
+
+/// Watches of the same keys, and changes of these keys in order.
+struct Group<'a> {
+    watches: Vec<u64>,
+    changes: Vec<&'a Change>,
+}
+
 /// All watches that wait.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Watches {
     /// New watches that no turn has looked at yet, each with the end of its wait.
     arriving: VecDeque<(Time, Watch)>,
+    due: VecDeque<DueWatch>,
     by_number: BTreeMap<u64, (Time, Watch)>,
     keys: WatchedKeys<u64>,
     by_end: BTreeSet<(Time, u64)>,
@@ -67,7 +86,7 @@ pub(super) struct Watches {
 
 impl Watches {
     fn len(&self) -> usize {
-        self.by_number.len() + self.arriving.len()
+        self.by_number.len() + self.arriving.len() + self.due.len()
     }
 
     /// Whether no watch waits for a change.
@@ -83,12 +102,20 @@ impl Watches {
 
     /// Whether `serve` may look through more changes than these for one watch.
     pub(super) fn would_search_more_than(&self, history: &History, changes: usize) -> bool {
+        if self.has_due_with_more_than(changes) {
+            return true;
+        }
         if history.len() <= changes {
             return false;
         }
         let new = self.arriving.iter().map(|(_, watch)| watch.after.0).filter(|after| *after >= history.dropped_to());
         let oldest = new.chain((!self.is_empty()).then_some(self.reported_to)).min();
         oldest.is_some_and(|after| history.count_after(after) > changes)
+    }
+
+    /// Whether an earlier turn has left a watch with more changes than these.
+    pub(super) fn has_due_with_more_than(&self, changes: usize) -> bool {
+        self.due.iter().any(|due| due.changes.len() > changes)
     }
 
     /// Takes the watches of `other`, none of which waits yet.
@@ -121,12 +148,14 @@ impl Watches {
             self.remove(number);
         }
         self.arriving.retain(|(_, watch)| watch.client != client);
+        self.due.retain(|due| due.watch.client != client);
     }
 
     fn take_all(&mut self) -> Vec<Watch> {
         let numbers: Vec<u64> = self.by_number.keys().copied().collect();
         let mut all: Vec<Watch> = numbers.into_iter().filter_map(|number| self.remove(number)).collect();
         all.extend(self.arriving.drain(..).map(|(_, watch)| watch));
+        all.extend(self.due.drain(..).map(|due| due.watch));
         all
     }
 
@@ -136,17 +165,16 @@ impl Watches {
         numbers.into_iter().filter_map(|number| self.remove(number)).collect()
     }
 
-    /// Finds the watches that `changes` concern, each with its own changes in order.
-    fn find<'a>(&self, changes: impl Iterator<Item = &'a Change>) -> BTreeMap<u64, Vec<&'a Change>> {
-        let mut found: BTreeMap<u64, Vec<&Change>> = BTreeMap::new();
+    /// Finds the watches whose keys are among `changes`.
+    fn find<'a>(&self, changes: impl Iterator<Item = &'a Change>) -> Vec<Group<'a>> {
+        let mut found = BTreeMap::new();
         for change in changes {
-            for number in self.keys.watching(change.key()) {
-                if self.by_number.get(&number).is_some_and(|(_, watch)| watch.after.0 < change.revision) {
-                    found.entry(number).or_default().push(change);
-                }
+            for watches in self.keys.groups_watching(change.key()) {
+                let new = || Group { watches: watches.iter().copied().collect(), changes: Vec::new() };
+                found.entry(watches.first()).or_insert_with(new).changes.push(change);
             }
         }
-        found
+        found.into_values().collect()
     }
 }
 
@@ -165,21 +193,44 @@ impl Watches {
         answers.refuse(watch.client, watch.request, because);
     }
 
-    /// Answers the watches that have changes. Returns whether new ones are left for the next turn.
-    pub(super) fn serve(&mut self, machine: &StateMachine, rules: Rules, answers: &mut Answers) -> bool {
+    /// Answers the watches that have changes: waiting ones until their answers cost `bytes_max`, and new ones likewise.
+    /// Returns whether some are left for the next turn.
+    pub(super) fn serve(
+        &mut self,
+        machine: &StateMachine,
+        rules: Rules,
+        bytes_max: usize,
+        answers: &mut Answers,
+    ) -> bool {
+        let bytes_left = self.answer_due(bytes_max, answers);
         // Waiting watches come before new ones: a new watch begins after the last change that was reported to them.
-        self.report_changes(machine, answers);
-        self.answer_new(machine, rules, answers)
+        self.report_changes(machine, bytes_left, answers);
+        self.answer_new(machine, rules, bytes_max, answers);
+        !self.due.is_empty() || !self.arriving.is_empty()
     }
 
-    /// Answers new watches from the history, or lets them wait. Returns whether some are left for the next turn.
-    fn answer_new(&mut self, machine: &StateMachine, rules: Rules, answers: &mut Answers) -> bool {
+    /// Answers watches that earlier turns have left. Returns what remains of `bytes_left`.
+    fn answer_due(&mut self, mut bytes_left: usize, answers: &mut Answers) -> usize {
+        while bytes_left > 0
+            && let Some(DueWatch { watch, changes, up_to }) = self.due.pop_front()
+        {
+            bytes_left = bytes_left.saturating_sub(give_changes(&watch, changes.iter(), up_to, answers));
+        }
+        bytes_left
+    }
+
+    /// Answers new watches from the history, or lets them wait.
+    fn answer_new(&mut self, machine: &StateMachine, rules: Rules, mut bytes_left: usize, answers: &mut Answers) {
         let mut searched = 0;
         while searched < SEARCHED_CHANGES_MAX
+            && bytes_left > 0
             && let Some((end, watch)) = self.arriving.pop_front()
         {
             match known_changes(&watch, machine, rules, &mut searched) {
-                Some(answer) => answers.give(watch.client, watch.request, answer),
+                Some(answer) => {
+                    bytes_left = bytes_left.saturating_sub(cost_bytes(&answer));
+                    answers.give(watch.client, watch.request, answer);
+                }
                 None => {
                     if self.is_empty() {
                         self.reported_to = machine.applied();
@@ -188,11 +239,11 @@ impl Watches {
                 }
             }
         }
-        !self.arriving.is_empty()
     }
 
-    /// Answers the waiting watches with the changes of their keys since the last call.
-    pub(super) fn report_changes(&mut self, machine: &StateMachine, answers: &mut Answers) {
+    /// Answers the waiting watches with the changes of their keys since the last call, until the answers cost
+    /// `bytes_left`. The others become due.
+    pub(super) fn report_changes(&mut self, machine: &StateMachine, mut bytes_left: usize, answers: &mut Answers) {
         let applied = machine.applied();
         if self.is_empty() || self.reported_to == applied {
             return;
@@ -204,10 +255,23 @@ impl Watches {
             // keys than the history keeps.
             self.refuse_compacted(reported_to, machine, answers);
         }
-        for (number, changes) in self.find(history.after(reported_to)) {
-            let watch = self.remove(number).expect("a watch that was just found waits");
-            let answer = page(changes.into_iter(), watch.previous, Index(applied));
-            answers.give(watch.client, watch.request, answer);
+        let up_to = Index(applied);
+        for Group { watches, changes } in self.find(history.after(reported_to)) {
+            let last = changes.last().expect("a change has found the group").revision;
+            let mut copy: Option<Arc<[Change]>> = None;
+            for number in watches {
+                if self.by_number[&number].1.after.0 >= last {
+                    continue;
+                }
+                let watch = self.remove(number).expect("a watch that was just found waits");
+                let changes = changes.iter().copied();
+                if bytes_left > 0 {
+                    bytes_left = bytes_left.saturating_sub(give_changes(&watch, changes, up_to, answers));
+                } else {
+                    let changes = copy.get_or_insert_with(|| changes.cloned().collect()).clone();
+                    self.due.push_back(DueWatch { watch, changes, up_to });
+                }
+            }
         }
     }
 
@@ -284,6 +348,19 @@ impl Watches {
         let own = self.by_end.first().map(|(end, _)| *end);
         [own, leaderless].into_iter().flatten().min()
     }
+}
+
+/// Answers a watch with those of `changes` that it lacks. Returns the cost of the answer.
+fn give_changes<'a>(
+    watch: &Watch,
+    changes: impl Iterator<Item = &'a Change>,
+    up_to: Index,
+    answers: &mut Answers,
+) -> usize {
+    let answer = page(changes.skip_while(|change| change.revision <= watch.after.0), watch.previous, up_to);
+    let bytes = cost_bytes(&answer);
+    answers.give(watch.client, watch.request, answer);
+    bytes
 }
 
 /// The answer from the history; none if the watch has to wait.

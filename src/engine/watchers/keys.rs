@@ -82,10 +82,14 @@ impl<W: Copy + Ord> WatchedKeys<W> {
 
     /// The watches that this key concerns.
     pub fn watching(&self, key: &[u8]) -> impl Iterator<Item = W> {
-        let prefixes = self.prefix_lengths.keys().filter_map(|length| self.by_prefix.get(key.get(..*length)?));
-        let found = self.by_key.get(key).into_iter().chain(prefixes).flatten();
         let others = self.others.iter().filter(|(_, range)| range.contains(key)).map(|(watch, _)| watch);
-        found.chain(others).copied()
+        self.groups_watching(key).flatten().chain(others).copied()
+    }
+
+    /// The watches of this key, and those of each of its prefixes. No group is empty.
+    pub fn groups_watching(&self, key: &[u8]) -> impl Iterator<Item = &BTreeSet<W>> {
+        let prefixes = self.prefix_lengths.keys().filter_map(|length| self.by_prefix.get(key.get(..*length)?));
+        self.by_key.get(key).into_iter().chain(prefixes)
     }
 }
 

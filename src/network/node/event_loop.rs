@@ -57,6 +57,9 @@ const BYTES_PER_TURN_MAX: usize = 4 << 20;
 /// process, heartbeats of a live leader are already in the socket, and must be read first.
 const LATE_YIELDS: usize = 16;
 
+/// The network tasks run for at most the election timeout divided by this, between two turns that have left work.
+const READING_TIME_DIVISOR: u32 = 16;
+
 /// Delay from which on a turn counts as late.
 const LATE_MIN: Duration = Duration::from_millis(10);
 
@@ -185,6 +188,10 @@ impl EventLoop {
                 && (stopping.has_timed_out(self.clock.now()) || self.replica.may_stop() && self.journal.is_idle())
             {
                 return Ended::Stopped;
+            }
+            if outputs.more {
+                // The next turn would begin without waiting, and no message would leave or arrive.
+                self.transport.read_waiting_packets(self.facts.election_timeout / READING_TIME_DIVISOR).await;
             }
         }
     }

@@ -396,7 +396,7 @@ async fn connect(
         .map_err(|source| DialFailure::Resolve { address: address.to_owned(), source })?;
     let refused = |because: String| DialFailure::Refused { address, because };
     let name = node_server_name(shared.cluster, peer);
-    let config = shared.peer_config(kind);
+    let config = shared.peer_config(kind, address);
     let connecting =
         shared.endpoint.connect_with(config, address, &name).map_err(|error| refused(error.to_string()))?;
     tokio::select! {

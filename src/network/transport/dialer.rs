@@ -15,7 +15,7 @@ use super::BindError;
 use super::close::{
     CLOSE_REASON_WAIT, CloseCode, EndReason, alert, close, distrust, is_code, names_another, says_busy, says_removed,
 };
-use super::endpoint::{IDLE_MIN, client_endpoint, node_of};
+use super::endpoint::{ByPath, IDLE_MIN, client_endpoint, node_of};
 use super::host_names::addresses_of;
 use super::identity::{Identity, Subject, any_server_name, node_server_name};
 use super::outbox::Outbox;
@@ -35,7 +35,7 @@ pub struct Dialer {
     ipv4: Endpoint,
     /// None when the machine has no IPv6.
     ipv6: Option<Endpoint>,
-    config: ClientConfig,
+    config: ByPath<ClientConfig>,
 }
 
 impl Dialer {
@@ -119,7 +119,7 @@ impl Dialer {
             _ => &self.ipv4,
         };
         let connection = endpoint
-            .connect_with(self.config.clone(), address, &name)
+            .connect_with(self.config.to(address), address, &name)
             .map_err(|error| DialError::Address { address, because: error.to_string() })?
             .await
             .map_err(|error| handshake_error(address, error))?;

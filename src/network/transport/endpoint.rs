@@ -63,6 +63,10 @@ pub(super) const ACKNOWLEDGED_AT_LEAST_EVERY: u32 = 20;
 /// of a connection, and then even the reason for its end could not be sent.
 pub(super) const UDP_PAYLOAD_BYTES_MAX: u16 = 5_888;
 
+/// Smallest step of the search for that size on a loopback: more than half of the way, so that the first probe has the
+/// largest size. Small steps take nine probes, and reading their padding costs as much as the handshake.
+const LOOPBACK_PROBE_STEP_BYTES: u16 = UDP_PAYLOAD_BYTES_MAX / 2;
+
 /// Bytes that a connection may have in flight at first: what RFC 9002 recommends for such datagrams (section 7.2).
 const FIRST_WINDOW_BYTES: u64 = 14_720;
 
@@ -90,10 +94,42 @@ const PEER_WINDOW_BYTES: u32 = 2 * SOCKET_BUFFER_BYTES as u32;
 
 const CONNECTION_ID_BYTES: usize = 8;
 
-/// The configurations for dialling a peer, one for each of its two connections.
-pub(super) struct PeerConfigs {
-    pub(super) consensus: ClientConfig,
-    pub(super) bulk: ClientConfig,
+/// The configurations with which a node accepts connections, and dials each of the two connections with a peer.
+pub(super) struct NodeConfigs {
+    pub(super) accepting: ByPath<Arc<ServerConfig>>,
+    pub(super) consensus: ByPath<ClientConfig>,
+    pub(super) bulk: ByPath<ClientConfig>,
+}
+
+impl NodeConfigs {
+    /// What the endpoint uses until the listener accepts a connection.
+    pub(super) fn of_endpoint(&self) -> ServerConfig {
+        ServerConfig::clone(&self.accepting.network)
+    }
+}
+
+/// The way to the other end of a connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Path {
+    Loopback,
+    Network,
+}
+
+/// A configuration for each `Path`.
+#[derive(Clone, Debug)]
+pub(super) struct ByPath<T> {
+    loopback: T,
+    network: T,
+}
+
+impl<T: Clone> ByPath<T> {
+    fn new(config: impl Fn(Path) -> T) -> ByPath<T> {
+        ByPath { loopback: config(Path::Loopback), network: config(Path::Network) }
+    }
+
+    pub(super) fn to(&self, address: SocketAddr) -> T {
+        if address.ip().to_canonical().is_loopback() { self.loopback.clone() } else { self.network.clone() }
+    }
 }
 
 /// A node's endpoint, which accepts and dials on one UDP port.
@@ -112,31 +148,33 @@ pub(super) fn node_endpoint(
     open(config, Some((server, runtime)), listen)
 }
 
-/// The configurations with which a node accepts connections and dials its peers.
-pub(super) fn node_configs(
-    identity: &Identity,
-    election_timeout: Duration,
-) -> Result<(ServerConfig, PeerConfigs), rustls::Error> {
+pub(super) fn node_configs(identity: &Identity, election_timeout: Duration) -> Result<NodeConfigs, rustls::Error> {
     let idle = IDLE_MIN.max(election_timeout.saturating_mul(IDLE_ELECTION_TIMEOUTS));
     let idle_bulk = idle.saturating_mul(IDLE_BULK_FACTOR);
     let mut server = ServerConfig::with_crypto(Arc::new(server_tls(identity)?));
-    // QUIC uses the shorter idle time of both ends, so the dialling side decides.
-    let mut transport = transport_config(idle_bulk, None);
-    // Narrow until the listener knows whether a client or a peer has dialled.
-    transport.receive_window(client_window(usize::MAX));
-    server.transport_config(Arc::new(transport));
     server.max_incoming(INCOMING_MAX);
     server.incoming_buffer_size(INCOMING_BYTES_MAX);
     server.incoming_buffer_size_total(INCOMING_TOTAL_BYTES_MAX);
-    let tls = Arc::new(client_tls(identity, PEER_ALPN)?);
-    let (consensus, bulk) = (dialling(tls.clone(), idle), dialling(tls, idle_bulk));
-    Ok((server, PeerConfigs { consensus, bulk }))
+    let accepting = ByPath::new(|path| {
+        // QUIC uses the shorter idle time of both ends, so the dialling side decides.
+        let mut transport = transport_config(path, idle_bulk, None);
+        // Narrow until the listener knows whether a client or a peer has dialled.
+        transport.receive_window(client_window(usize::MAX));
+        let mut server = server.clone();
+        server.transport_config(Arc::new(transport));
+        Arc::new(server)
+    });
+    let tls = client_tls(identity, PEER_ALPN).map(Arc::new)?;
+    Ok(NodeConfigs { accepting, consensus: dialling(&tls, idle), bulk: dialling(&tls, idle_bulk) })
 }
 
 /// An endpoint that only dials, and the configuration for dialling nodes as a client.
-pub(super) fn client_endpoint(identity: &Identity, bind: SocketAddr) -> Result<(Endpoint, ClientConfig), BindError> {
+pub(super) fn client_endpoint(
+    identity: &Identity,
+    bind: SocketAddr,
+) -> Result<(Endpoint, ByPath<ClientConfig>), BindError> {
     let endpoint = open(EndpointConfig::default(), None, bind)?;
-    Ok((endpoint, dialling(Arc::new(client_tls(identity, CLIENT_ALPN)?), IDLE_MIN)))
+    Ok((endpoint, dialling(&Arc::new(client_tls(identity, CLIENT_ALPN)?), IDLE_MIN)))
 }
 
 /// An endpoint that only dials, and the configuration for dialling nodes without a certificate: `verifier` checks the
@@ -144,10 +182,10 @@ pub(super) fn client_endpoint(identity: &Identity, bind: SocketAddr) -> Result<(
 pub(super) fn joiner_endpoint(
     verifier: Arc<dyn ServerCertVerifier>,
     bind: SocketAddr,
-) -> Result<(Endpoint, ClientConfig), BindError> {
+) -> Result<(Endpoint, ByPath<ClientConfig>), BindError> {
     let tls = client_builder()?.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth();
     let endpoint = open(EndpointConfig::default(), None, bind)?;
-    Ok((endpoint, dialling(Arc::new(finish_client(tls, JOIN_ALPN)), IDLE_MIN)))
+    Ok((endpoint, dialling(&Arc::new(finish_client(tls, JOIN_ALPN)), IDLE_MIN)))
 }
 
 /// Bytes that one client may have in flight while there are this many clients.
@@ -213,7 +251,7 @@ fn open(
     endpoint.map_err(failed)
 }
 
-fn transport_config(idle: Duration, keep_alive: Option<Duration>) -> TransportConfig {
+fn transport_config(path: Path, idle: Duration, keep_alive: Option<Duration>) -> TransportConfig {
     let mut config = TransportConfig::default();
     config.max_idle_timeout(Some(IdleTimeout::try_from(idle).unwrap_or(VarInt::MAX.into())));
     config.keep_alive_interval(keep_alive);
@@ -225,6 +263,9 @@ fn transport_config(idle: Duration, keep_alive: Option<Duration>) -> TransportCo
     config.ack_frequency_config(Some(acknowledgements));
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(UDP_PAYLOAD_BYTES_MAX);
+    if path == Path::Loopback {
+        discovery.minimum_change(LOOPBACK_PROBE_STEP_BYTES);
+    }
     config.mtu_discovery_config(Some(discovery));
     let mut congestion = CubicConfig::default();
     congestion.initial_window(FIRST_WINDOW_BYTES);
@@ -232,10 +273,12 @@ fn transport_config(idle: Duration, keep_alive: Option<Duration>) -> TransportCo
     config
 }
 
-fn dialling(tls: Arc<QuicClientConfig>, idle: Duration) -> ClientConfig {
-    let mut client = ClientConfig::new(tls);
-    client.transport_config(Arc::new(transport_config(idle, Some(idle / KEEP_ALIVES_PER_IDLE))));
-    client
+fn dialling(tls: &Arc<QuicClientConfig>, idle: Duration) -> ByPath<ClientConfig> {
+    ByPath::new(|path| {
+        let mut client = ClientConfig::new(tls.clone());
+        client.transport_config(Arc::new(transport_config(path, idle, Some(idle / KEEP_ALIVES_PER_IDLE))));
+        client
+    })
 }
 
 fn server_tls(identity: &Identity) -> Result<QuicServerConfig, rustls::Error> {

@@ -190,8 +190,9 @@ async fn connect(
     let (endpoint, config) = joiner_endpoint(verifier, any)?;
     let refused = |because: String| JoinError::Refused { address, because };
     // The verifier checks the name that the authority implies, so this name has no meaning.
-    let connecting =
-        endpoint.connect_with(config, address, "join.raftctl.internal").map_err(|error| refused(error.to_string()))?;
+    let connecting = endpoint
+        .connect_with(config.to(address), address, "join.raftctl.internal")
+        .map_err(|error| refused(error.to_string()))?;
     let connected = tokio::select! {
         connected = timeout(time, connecting) => connected,
         () = probe::until_refused(address) => return Err(JoinError::Nobody { address }),

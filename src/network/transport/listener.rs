@@ -1,8 +1,9 @@
 //! The accepting side: handshakes, hellos, and one session per client connection. `join` serves joiners.
 //!
 //! A client has one stream. All requests that arrive with one read become one event. Answers wait in an outbox and
-//! leave at the end of the event loop's turn. When a client sends requests faster than it reads answers, the node first
-//! stops reading from it, then closes the connection.
+//! leave at the end of the event loop's turn. When a client sends requests faster than it reads answers, the node stops
+//! reading from it, and refuses its open reads and watches as busy, which the client repeats. Only if other answers
+//! pile up, too, does the node close the connection.
 
 use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +26,7 @@ use super::roster::PeerRejection;
 use super::shared::Shared;
 use super::stream::{StreamReader, send_hello};
 use super::{TransportEvent, join};
-use crate::api::{Answer, ClientId, RequestBody, Response};
+use crate::api::{Answer, ClientId, Refused, RequestBody, Response};
 use crate::codec::client::{Arrived, RequestReader, WireAnswer, WireAsk, WireRequest, WireResponse, encode_response};
 use crate::codec::frame::{Chunks, ConnectionKind, FrameError, Hello, PROTOCOL_VERSION};
 use crate::raft::{NodeId, Registration, StorageId};
@@ -36,6 +37,10 @@ const CHANGES_MAX: usize = 10_000;
 
 /// The same for the size of their keys, in bytes.
 const CHANGED_KEY_BYTES_MAX: usize = 4 << 20;
+
+/// Bytes of unread answers that all clients share, and the smallest share.
+const UNREAD_BYTES_SHARED: usize = 256 << 20;
+const UNREAD_SHARE_BYTES_MIN: usize = 1 << 20;
 
 /// Maximum number of handshakes and hellos under way; more are refused. From half of it on, clients must first prove
 /// that they can be reached at their address.
@@ -100,6 +105,7 @@ impl ClientSlot {
             run_aside("large-answer", move || slot.send_large(&shared, response));
             return false;
         }
+        let response = self.refused_if_behind(shared, response);
         self.queue(shared, id, |out| out.put(|out| encode_response(response, self.messages, out)));
         !self.dirty.swap(true, Ordering::Relaxed)
     }
@@ -107,10 +113,24 @@ impl ClientSlot {
     /// Encodes before it takes the lock of the outbox, for which the event loop would wait.
     fn send_large(&self, shared: &Shared, response: WireResponse) {
         let (id, mut bytes) = (response.id, BytesMut::new());
-        encode_response(response, self.messages, &mut bytes);
+        encode_response(self.refused_if_behind(shared, response), self.messages, &mut bytes);
         self.large_bytes.fetch_max(bytes.len(), Ordering::Relaxed);
         self.queue(shared, id, |out| out.push(bytes.freeze()));
         self.outbox.wake();
+    }
+
+    /// Replaces what was read by a refusal if the client has too much to read already.
+    fn refused_if_behind(&self, shared: &Shared, response: WireResponse) -> WireResponse {
+        match is_read(&response.answer) && self.is_behind(shared) {
+            true => Response { id: response.id, answer: Answer::Refused(Refused::Busy) }.into(),
+            false => response,
+        }
+    }
+
+    /// Whether the client has left more than its share of answers unread.
+    fn is_behind(&self, shared: &Shared) -> bool {
+        let share = (UNREAD_BYTES_SHARED / shared.client_count().max(1)).max(UNREAD_SHARE_BYTES_MIN);
+        self.outbox.held_bytes() > share.min(shared.limits.answer_bytes_max / 2)
     }
 
     fn queue(&self, shared: &Shared, id: u64, put: impl FnOnce(&mut Chunks)) {
@@ -134,9 +154,14 @@ impl ClientSlot {
     }
 
     fn may_read(&self, shared: &Shared) -> bool {
-        self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max
-            && self.outbox.held_bytes() <= shared.limits.answer_bytes_max / 2
+        self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max && !self.is_behind(shared)
     }
+}
+
+/// Whether the request has only read data, so that the client may send it again.
+fn is_read(answer: &WireAnswer) -> bool {
+    use Answer::{Changes, Items, Value};
+    matches!(answer, WireAnswer::Plain(Value { .. } | Items { .. } | Changes { .. }) | WireAnswer::Found { .. })
 }
 
 /// Only the answer to a watch can be large: it never ends within a revision.
@@ -235,7 +260,8 @@ struct Client {
 async fn greet(shared: &Arc<Shared>, incoming: Incoming) -> Option<AcceptedConnection> {
     let address = incoming.remote_address();
     let limit = shared.limits.hello_time_max;
-    let connection = match timeout(limit, incoming).await {
+    let connection = match timeout(limit, async { incoming.accept_with(shared.accepting_config(address))?.await }).await
+    {
         Ok(Ok(connection)) => connection,
         Ok(Err(error)) => {
             if let Some(because) = handshake_refusal(&error) {
@@ -425,8 +451,7 @@ async fn read_requests(shared: &Shared, id: ClientId, slot: &ClientSlot, mut rea
     let mut requests = RequestReader::new(shared.max_value_size.load(Ordering::Relaxed));
     let mut window = None;
     loop {
-        let clients = shared.limits.client_connections_max - shared.client_room.available_permits();
-        let share = client_window(clients);
+        let share = client_window(shared.client_count());
         if window.replace(share) != Some(share) {
             slot.connection.set_receive_window(share);
         }

@@ -150,8 +150,9 @@ pub struct Limits {
     /// Maximum number of requests of one client connection that wait for an answer; beyond, the node stops reading from
     /// it.
     pub open_requests_max: usize,
-    /// Maximum size of the answers that wait for one client, in bytes. Beyond half of it the node stops reading from
-    /// the client, beyond it the node closes the connection.
+    /// Maximum size of the answers that wait for one client, in bytes. Beyond half of it, or beyond the client's
+    /// share of what all clients may leave unread, the node stops reading from the client and refuses its reads. Beyond
+    /// all of it, the node closes the connection.
     pub answer_bytes_max: usize,
     /// Longest time for which a client may leave its answers unread; then the node closes the connection.
     pub unread_time_max: Duration,
@@ -306,17 +307,17 @@ impl Transport {
     /// Binds the port and starts the tasks. Must be called inside a tokio runtime. The receiver of the events should be
     /// a spawned task: waking the future that a current-thread runtime blocks on costs a system call each time.
     pub fn start(setup: TransportSetup, events: mpsc::Sender<TransportEvent>) -> Result<Transport, BindError> {
-        let (server, peer_configs) = endpoint::node_configs(&setup.identity, setup.election_timeout)?;
+        let configs = endpoint::node_configs(&setup.identity, setup.election_timeout)?;
         let unusable = |source| BindError::Bind { address: setup.listen, source };
         let timers = Arc::new(Timers::start().map_err(unusable)?);
-        let endpoint = endpoint::node_endpoint(&setup.identity, setup.listen, server, timers.clone())?;
+        let endpoint = endpoint::node_endpoint(&setup.identity, setup.listen, configs.of_endpoint(), timers.clone())?;
         let local_addr = endpoint.local_addr().map_err(unusable)?;
         let exits = exit_notice::listen(local_addr.ip()).ok();
         let (exits, exit_port) = exits.unzip();
         let shared = Arc::new(Shared {
             endpoint,
             timers,
-            peer_configs: Mutex::new(peer_configs),
+            configs: Mutex::new(configs),
             local: setup.local,
             cluster: setup.cluster,
             storage: setup.storage,
@@ -414,9 +415,9 @@ impl Transport {
     }
 
     fn configure(&self, identity: &Identity, election_timeout: Duration) -> Result<(), BindError> {
-        let (server, peer_configs) = endpoint::node_configs(identity, election_timeout)?;
-        self.shared.endpoint.set_server_config(Some(server));
-        *self.shared.peer_configs.lock().expect("no holder of this lock panics") = peer_configs;
+        let configs = endpoint::node_configs(identity, election_timeout)?;
+        self.shared.endpoint.set_server_config(Some(configs.of_endpoint()));
+        *self.shared.configs.lock().expect("no holder of this lock panics") = configs;
         Ok(())
     }
 
@@ -461,6 +462,17 @@ impl Transport {
     /// timer.
     pub async fn sleep_until(&self, due: Instant) {
         self.shared.timers.sleep_until(due).await;
+    }
+
+    /// Lets the network tasks run until they have read the packets that wait, or for `time_max`. QUIC reads for only
+    /// 50 µs each time that its task runs. So a caller that works for milliseconds in between would let the socket fill
+    /// up, and the messages of peers would wait there behind the packets of all clients.
+    pub async fn read_waiting_packets(&self, time_max: Duration) {
+        let end = Instant::now() + time_max;
+        tokio::task::yield_now().await;
+        while self.shared.timers.socket().is_some_and(|socket| socket.may_have_more()) && Instant::now() < end {
+            tokio::task::yield_now().await;
+        }
     }
 
     /// Delays or drops packets between this node and the peers that `faults` names. Replaces all earlier packet faults.

@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use bytes::Bytes;
-use quinn::{ClientConfig, Endpoint};
+use quinn::{ClientConfig, Endpoint, ServerConfig};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use super::endpoint::PeerConfigs;
+use super::endpoint::NodeConfigs;
 use super::identity::{CertificateFacts, Revocations};
 use super::listener::ClientSlot;
 use super::local::LocalClients;
@@ -36,7 +36,7 @@ pub(super) struct Shared {
     pub(super) endpoint: Endpoint,
     pub(super) timers: Arc<Timers>,
     /// Changes with the identity.
-    pub(super) peer_configs: Mutex<PeerConfigs>,
+    pub(super) configs: Mutex<NodeConfigs>,
     pub(super) local: NodeId,
     pub(super) cluster: ClusterId,
     pub(super) storage: StorageId,
@@ -112,14 +112,24 @@ impl Shared {
         self.next_client.fetch_add(1, Ordering::Relaxed)
     }
 
+    /// Number of client connections.
+    pub(super) fn client_count(&self) -> usize {
+        self.limits.client_connections_max - self.client_room.available_permits()
+    }
+
     pub(super) fn roster(&self) -> MutexGuard<'_, Roster> {
         self.roster.lock().expect("no holder of this lock panics")
     }
 
     /// The configuration for dialling a peer, with the present certificate of this node.
-    pub(super) fn peer_config(&self, kind: ConnectionKind) -> ClientConfig {
-        let configs = self.peer_configs.lock().expect("no holder of this lock panics");
-        if kind == ConnectionKind::Bulk { configs.bulk.clone() } else { configs.consensus.clone() }
+    pub(super) fn peer_config(&self, kind: ConnectionKind, address: SocketAddr) -> ClientConfig {
+        let configs = self.configs.lock().expect("no holder of this lock panics");
+        if kind == ConnectionKind::Bulk { configs.bulk.to(address) } else { configs.consensus.to(address) }
+    }
+
+    /// The configuration for accepting a connection from `address`.
+    pub(super) fn accepting_config(&self, address: SocketAddr) -> Arc<ServerConfig> {
+        self.configs.lock().expect("no holder of this lock panics").accepting.to(address)
     }
 
     /// Whether a client's certificate was revoked.

@@ -29,6 +29,8 @@ pub(super) struct Socket {
     state: UdpSocketState,
     /// The last packet could not be sent.
     is_full: AtomicBool,
+    /// The last read has filled all buffers.
+    may_have_more: AtomicBool,
     faults: Arc<PacketFaults>,
 }
 
@@ -40,12 +42,17 @@ impl Socket {
         let _ = drop_short_datagrams(&socket, PACKET_BYTES_MIN);
         let state = UdpSocketState::new((&socket).into())?;
         let readable = watch(socket, Interest::READABLE)?;
-        Ok(Socket { readable, state, is_full: AtomicBool::new(false), faults })
+        Ok(Socket { readable, state, is_full: AtomicBool::new(false), may_have_more: AtomicBool::new(false), faults })
     }
 
     /// Sends a packet that an injected fault has delayed. If there is no room, it is lost, as on a network.
     pub(super) fn send_late(&self, transmit: &Transmit<'_>) {
         let _ = self.state.send(self.readable.get_ref().into(), transmit);
+    }
+
+    /// Whether packets may wait that the last read had no room for.
+    pub(super) fn may_have_more(&self) -> bool {
+        self.may_have_more.load(Ordering::Relaxed)
     }
 
     fn poll_kernel(
@@ -54,9 +61,12 @@ impl Socket {
         buffers: &mut [IoSliceMut<'_>],
         meta: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
+        self.may_have_more.store(false, Ordering::Relaxed);
         loop {
             let mut ready = ready!(self.readable.poll_read_ready(context))?;
             if let Ok(received) = ready.try_io(|socket| self.state.recv(socket.get_ref().into(), buffers, meta)) {
+                let is_filled = received.as_ref().is_ok_and(|count| *count == buffers.len());
+                self.may_have_more.store(is_filled, Ordering::Relaxed);
                 return Poll::Ready(received);
             }
         }

@@ -11,7 +11,7 @@ use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::io;
 use std::net::UdpSocket;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Instant;
 
 use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime};
@@ -37,6 +37,7 @@ pub(super) struct Timers {
     waking_task: AbortHandle,
     /// Faults of the endpoint's socket.
     packet_faults: Arc<PacketFaults>,
+    socket: OnceLock<Weak<Socket>>,
 }
 
 #[derive(Debug)]
@@ -70,11 +71,16 @@ impl Timers {
     pub(super) fn start() -> io::Result<Timers> {
         let queue = Arc::new(Queue { alarm: Alarm::new()?, too_early: Notify::new(), state: Mutex::default() });
         let waking_task = tokio::spawn(wake_due_tasks(queue.clone())).abort_handle();
-        Ok(Timers { queue, waking_task, packet_faults: Arc::default() })
+        Ok(Timers { queue, waking_task, packet_faults: Arc::default(), socket: OnceLock::new() })
     }
 
     pub(super) fn packet_faults(&self) -> &Arc<PacketFaults> {
         &self.packet_faults
+    }
+
+    /// The endpoint's socket, while it is open.
+    pub(super) fn socket(&self) -> Option<Arc<Socket>> {
+        self.socket.get()?.upgrade()
     }
 
     /// Waits until `due`, and at most a millisecond longer.
@@ -105,6 +111,7 @@ impl Runtime for Timers {
     fn wrap_udp_socket(&self, socket: UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
         let socket = Arc::new(Socket::new(socket, self.packet_faults.clone())?);
         self.packet_faults.use_socket(&socket);
+        self.socket.get_or_init(|| Arc::downgrade(&socket));
         Ok(socket)
     }
 }

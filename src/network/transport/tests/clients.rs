@@ -148,6 +148,65 @@ async fn a_watch_gets_a_revision_that_is_larger_than_the_limit_of_unread_answers
 }
 
 #[tokio::test]
+async fn a_client_is_closed_when_answers_pile_up_that_the_node_cannot_refuse() {
+    let authority = authority();
+    let limits = Limits { answer_bytes_max: 64 << 10, ..Limits::default() };
+    let mut node = Node::start(TransportSetup { limits, ..setup(&authority, 2, loopback(0), Vec::new()) });
+    let connection = connect(&dialer(&authority), &node).await;
+    connection.send([1, 2].map(|id| Request { id, ask: RequestBody::Metrics })).expect("the connection is there");
+    let (client, requests) = node.wait_requests().await;
+    for WireRequest { id, .. } in requests {
+        node.transport.answer(client, Response { id, answer: Answer::Metrics("m".repeat(40 << 10)) });
+    }
+    let because = "too many answers were left unread".to_owned();
+    assert_eq!(timeout(TIMEOUT, connection.closed()).await, Ok(ConnectionLost::ClosedByNode { because }));
+}
+
+#[tokio::test]
+async fn on_a_loopback_the_first_probe_of_each_side_finds_the_largest_datagram() {
+    let authority = authority();
+    let mut node = lone_node(&authority);
+    let (endpoint, config) = client_endpoint(&client(&authority, "test"), loopback(0)).expect("a port is free");
+    let dialled = endpoint.connect_with(config.to(node.address()), node.address(), &any_server_name(CLUSTER));
+    let dialled = dialled.expect("it can be dialled").await.expect("it is let in");
+    let (mut send, _receive) = dialled.open_bi().await.expect("it is open");
+    assert!(send_hello(&mut send, &hello(0, ConnectionKind::Client)).await);
+    node.wait("client opened", |event| matches!(event, TransportEvent::ClientOpened { .. }).then_some(())).await;
+    let accepted = node.transport.shared.clients.lock().unwrap().values().next().unwrap().connection.clone();
+    for connection in [dialled, accepted] {
+        let has_grown = async {
+            while connection.stats().path.current_mtu == 1_200 {
+                tokio::task::yield_now().await;
+            }
+        };
+        timeout(TIMEOUT, has_grown).await.expect("a probe arrives");
+        let path = connection.stats().path;
+        assert_eq!((path.current_mtu, path.sent_plpmtud_probes), (UDP_PAYLOAD_BYTES_MAX, 1));
+    }
+}
+
+#[tokio::test]
+async fn a_caller_that_has_more_work_first_lets_the_transport_read_all_packets() {
+    let node = lone_node(&authority());
+    let sender = UdpSocket::bind(loopback(0)).expect("a loopback port is free");
+    for _ in 0..5_000 {
+        sender.send_to(&[0; 20], node.address()).expect("loopback takes it");
+    }
+    let socket = node.transport.shared.timers.socket().expect("it is open");
+    // A task that wakes itself runs in turns with that of QUIC.
+    let caller = tokio::spawn(async move {
+        core::future::poll_fn(|context| {
+            context.waker().wake_by_ref();
+            if socket.may_have_more() { core::task::Poll::Ready(()) } else { core::task::Poll::Pending }
+        })
+        .await;
+        node.transport.read_waiting_packets(TIMEOUT).await;
+        socket.may_have_more()
+    });
+    assert!(!timeout(TIMEOUT, caller).await.expect("QUIC reads a part first").expect("it does not panic"));
+}
+
+#[tokio::test]
 async fn a_client_that_does_not_read_is_closed_and_memory_stays_bounded() {
     let authority = authority();
     let limits =

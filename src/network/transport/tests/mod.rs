@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
 use super::close::CloseCode;
-use super::endpoint::{client_endpoint, node_configs, node_endpoint};
+use super::endpoint::{UDP_PAYLOAD_BYTES_MAX, client_endpoint, node_configs, node_endpoint};
 use super::identity::{Authority, ClientRole, Identity, any_server_name, node_server_name};
 use super::stream::{StreamReader, send_hello};
 use super::*;
@@ -243,11 +243,11 @@ fn hello(node: u64, kind: ConnectionKind) -> Hello {
 
 /// A hostile or broken peer: a bare QUIC endpoint with any identity.
 fn stranger(identity: &Identity) -> (Endpoint, ClientConfig) {
-    let (server, configs) =
-        node_configs(identity, Duration::from_millis(500)).expect("the identity has a certificate and a key");
+    let configs = node_configs(identity, Duration::from_millis(500)).expect("the identity has a certificate and a key");
     (
-        node_endpoint(identity, loopback(0), server, Arc::new(quinn::TokioRuntime)).expect("a loopback port is free"),
-        configs.consensus,
+        node_endpoint(identity, loopback(0), configs.of_endpoint(), Arc::new(quinn::TokioRuntime))
+            .expect("a loopback port is free"),
+        configs.consensus.to(loopback(0)),
     )
 }
 

@@ -27,7 +27,9 @@ async fn requests_and_answers_of_a_client_of_version_0_1_keep_their_form() {
     let authority = authority();
     let mut node = lone_node(&authority);
     let (endpoint, config) = client_endpoint(&client(&authority, "test"), loopback(0)).expect("a port is free");
-    let dialled = endpoint.connect_with(config, node.address(), &any_server_name(CLUSTER)).expect("it can be dialled");
+    let dialled = endpoint
+        .connect_with(config.to(node.address()), node.address(), &any_server_name(CLUSTER))
+        .expect("it can be dialled");
     let (mut send, receive) = dialled.await.expect("it is let in").open_bi().await.expect("it is open");
     let hello = Hello { messages: released::VERSION, ..hello(0, ConnectionKind::Client) };
     assert!(send_hello(&mut send, &hello).await);
