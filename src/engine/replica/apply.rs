@@ -138,13 +138,11 @@ impl Replica {
                 }
                 rest = remainder;
                 records_left = records_left.saturating_sub(1);
-                // The next entry may drop changes from the history that no watch has got yet.
-                if self.watches.may_miss(self.machine.map().history().dropped_to()) {
-                    if self.hand_watches_over() {
+                if self.may_watches_miss_changes() {
+                    self.save_changes_for_watches();
+                    if self.is_waiting_for_long_job() {
                         return self.keep_for_later(piece.slice_ref(rest));
                     }
-                    // They become due, and the end of the turn decides how many it answers.
-                    self.watches.report_changes(&self.machine, 0, &mut self.answers);
                 }
             }
             bytes_left = bytes_left.saturating_sub(piece.len());
@@ -152,8 +150,9 @@ impl Replica {
         false
     }
 
-    pub(super) fn is_waiting_for_long_job(&self) -> bool {
-        self.large_entries.is_waiting() || self.are_watches_away
+    fn is_waiting_for_long_job(&self) -> bool {
+        let is_ahead_of_watches = self.meanwhile.as_ref().is_some_and(|kept| kept.lacks_some_of(&self.machine));
+        self.large_entries.is_waiting() || is_ahead_of_watches
     }
 
     /// Puts back the records of a piece that wait for a long job. Returns false, as `apply_some` does then.

@@ -223,8 +223,8 @@ pub struct Outputs {
     pub fetch: Vec<Fetch>,
     /// Work on snapshot files, in this order.
     pub snapshots: Vec<SnapshotJob>,
-    /// The replica applies no entry until the caller has carried this out.
-    pub long_job: Option<LongJob>,
+    /// Work for other threads, in any order. At most one job of each kind is open at a time.
+    pub long_jobs: Vec<LongJob>,
     /// Values that nothing needs any more, and that may take long to free.
     pub garbage: Vec<Box<dyn Any + Send>>,
     /// Work for the user's program, in this order.
@@ -306,7 +306,7 @@ impl Outputs {
         self.send.clear();
         self.fetch.clear();
         self.snapshots.clear();
-        self.long_job = None;
+        self.long_jobs.clear();
         self.garbage.clear();
         self.calls.clear();
         self.program_fetch = None;

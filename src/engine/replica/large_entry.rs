@@ -99,7 +99,8 @@ impl Replica {
         let Some(mut entry) = large.applied.take() else {
             let (is_tick, payload) = (header.kind == Kind::Tick, Bytes::copy_from_slice(payload));
             let entry = LargeEntry { id, is_tick, payload, machine: self.machine.clone(), result: None };
-            (large.awaited, self.long_job) = (Some(id), Some(LongJob::Apply(Box::new(entry))));
+            large.awaited = Some(id);
+            self.long_jobs.push(LongJob::Apply(Box::new(entry)));
             return Poll::Pending;
         };
         assert_eq!(entry.id, id, "nothing is applied while a large entry is awaited");

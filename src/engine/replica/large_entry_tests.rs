@@ -106,7 +106,7 @@ fn ranges_and_leases_with_many_keys_go_to_another_thread_and_give_the_same_state
                 Some(request) => drop(ask(&mut world, leader, request)),
                 None => world.pass(2 * LEASE_TIME),
             }
-            let is_large = (1..=3).all(|id| world.node(id).long_job.is_some());
+            let is_large = (1..=3).all(|id| !world.node(id).long_jobs.is_empty());
             set_slow(&mut world, false);
             world.assert_all_equal();
             let replica = world.replica(leader);
@@ -164,7 +164,7 @@ fn a_large_entry_that_a_snapshot_has_overtaken_is_dropped() {
     let follower = leader % 3 + 1;
     world.node(follower).is_worker_slow = true;
     ask(&mut world, leader, &txn(vec![deletion()]));
-    let late = world.node(follower).long_job.take().expect("the follower has asked for it");
+    let late = world.node(follower).long_jobs.pop_front().expect("the follower has asked for it");
     world.node(follower).is_worker_slow = false;
     world.cut_off(follower);
     for number in 0..40 {
@@ -202,22 +202,48 @@ fn changes(world: &mut World, node: u64, watch: u64) -> Option<usize> {
 }
 
 #[test]
-fn watches_miss_nothing_and_the_leader_stays_while_another_thread_compares_them_with_many_changes() {
-    let limits = Limits { apply_keys_max: usize::MAX, search_changes_max: KEYS_MAX, ..limits() };
-    let (mut world, leader) = filled(limits, 8);
-    let (term, before) = (world.replica(leader).core().term(), world.replica(leader).machine().applied());
-    let [deleted, other] = ["k", "other"].map(|prefix| watch(&mut world, leader, prefix, before));
+fn watches_miss_nothing_and_writes_go_on_while_another_thread_compares_the_watches_with_many_changes() {
+    // More than the history holds.
+    const KEPT: usize = 7;
+    for writes in [0, KEPT, KEPT + 3] {
+        let (mut world, leader) =
+            filled(Limits { apply_keys_max: usize::MAX, search_changes_max: KEPT, ..limits() }, 8);
+        let (term, before) = (world.replica(leader).core().term(), world.replica(leader).machine().applied());
+        let [deleted, other] = ["k", "other"].map(|prefix| watch(&mut world, leader, prefix, before));
+        world.node(leader).is_worker_slow = true;
+        ask(&mut world, leader, &txn(vec![deletion()]));
+        assert!(matches!(world.node(leader).long_jobs.front(), Some(LongJob::Search(_))));
+        let late = watch(&mut world, leader, "other", before + 1);
+        let puts: Vec<u64> = (0..writes).map(|_| world.put(leader, "other", "new")).collect();
+        world.pass(Duration::from_secs(5));
+        assert!([deleted, other, late].iter().all(|watch| world.answer(leader, *watch).is_none()));
+        let written = puts.iter().filter(|put| world.answer(leader, **put).is_some()).count();
+        assert_eq!(written, writes.min(KEPT + 1), "the history still has the last one");
+        set_slow(&mut world, false);
+        let kept = Some(writes.min(KEPT)).filter(|kept| *kept > 0);
+        assert_eq!([deleted, other, late].map(|watch| changes(&mut world, leader, watch)), [Some(8), kept, kept]);
+        assert_eq!(world.replica(leader).core().term(), term);
+        world.assert_all_equal();
+    }
+}
+
+#[test]
+fn a_watch_gets_a_large_entry_that_was_applied_while_another_thread_had_the_watch() {
+    let (mut world, leader) =
+        filled(Limits { apply_keys_max: usize::MAX, search_changes_max: KEYS_MAX, ..limits() }, 8);
+    for number in 0..8 {
+        world.put(leader, &format!("m{number}"), "v");
+    }
+    world.settle();
+    let before = world.replica(leader).machine().applied();
+    let second = watch(&mut world, leader, "m", before);
     world.node(leader).is_worker_slow = true;
-    ask(&mut world, leader, &txn(vec![deletion()]));
-    assert!(matches!(world.node(leader).long_job, Some(LongJob::Search(_))));
-    // It would push the deletion out of the history.
-    let put = world.put(leader, "other", "new");
-    let late = watch(&mut world, leader, "other", before + 1);
-    world.pass(Duration::from_secs(5));
-    assert!([deleted, other, late, put].iter().all(|request| world.answer(leader, *request).is_none()));
+    for prefix in ["k", "m", "other"] {
+        ask(&mut world, leader, &txn(vec![TxnStep::DeleteRange(DeleteRange::new(KeyRange::prefix(prefix)))]));
+    }
+    assert_eq!(world.replica(leader).map().len(), 1, "the third one would drop the second from the history");
     set_slow(&mut world, false);
-    assert_eq!([deleted, other, late].map(|watch| changes(&mut world, leader, watch)), [Some(8), Some(1), Some(1)]);
-    assert_eq!(world.replica(leader).core().term(), term);
+    assert_eq!(changes(&mut world, leader, second), Some(8));
     world.assert_all_equal();
 }
 
@@ -235,7 +261,7 @@ fn another_thread_makes_each_answer_with_many_changes_also_if_a_large_entry_foll
         ask(&mut world, leader, &txn(vec![TxnStep::DeleteRange(DeleteRange::new(KeyRange::prefix(prefix)))]));
     }
     let mut searches = 0;
-    while let Some(job) = world.node(leader).long_job.take() {
+    while let Some(job) = world.node(leader).long_jobs.pop_front() {
         searches += usize::from(matches!(job, LongJob::Search(_)));
         world.step(leader, job.carry_out());
         world.turn(leader);
@@ -253,7 +279,7 @@ fn a_new_watch_goes_to_another_thread_only_if_it_begins_before_many_changes() {
     ask(&mut world, leader, &txn(vec![deletion()]));
     world.node(leader).is_worker_slow = true;
     let behind = watch(&mut world, leader, "k", before + 1);
-    assert!(world.node(leader).long_job.is_none());
+    assert!(world.node(leader).long_jobs.is_empty());
     let early = watch(&mut world, leader, "k", before);
     assert_eq!(changes(&mut world, leader, early), None);
     set_slow(&mut world, false);

@@ -33,6 +33,7 @@ use super::stopping::Stopping;
 use super::submit::{Proposals, Submissions};
 use super::traces::Traces;
 use super::waiting::{Reads, Writes};
+use super::watch_search::ChangesMeanwhile;
 use super::watches::Watches;
 use crate::api::{Answer, ClientId, Refused};
 use crate::codec::{DirectoryMeta, Loaded, PeerMessage, RecordHeader, Recovered, Settings};
@@ -58,10 +59,10 @@ pub struct Replica {
     pub(super) machine: StateMachine,
     pub(super) applier: Applier,
     pub(super) large_entries: LargeEntries,
-    /// Whether the caller has the waiting watches. `watches` then collects new ones.
-    pub(super) are_watches_away: bool,
+    /// Exists while the caller has the waiting watches. `watches` then collects new ones.
+    pub(super) meanwhile: Option<ChangesMeanwhile>,
     /// What this turn asks the caller to do.
-    pub(super) long_job: Option<LongJob>,
+    pub(super) long_jobs: Vec<LongJob>,
     /// Number of entries applied since the start, without those that a snapshot has brought.
     pub(super) entries_applied: u64,
     pub(super) received: Received,
@@ -144,8 +145,8 @@ impl Replica {
             received: Received::default(),
             submissions: Submissions::default(),
             large_entries: LargeEntries::default(),
-            are_watches_away: false,
-            long_job: None,
+            meanwhile: None,
+            long_jobs: Vec::new(),
             proposals: Proposals::default(),
             writes: Writes::default(),
             reads: Reads::default(),
@@ -495,7 +496,7 @@ impl Replica {
             self.sends.move_to(&mut out.send);
             move_all(&mut self.fetches, &mut out.fetch);
             self.snapshots.move_to(&mut out.snapshots);
-            out.long_job = self.long_job.take();
+            move_all(&mut self.long_jobs, &mut out.long_jobs);
             self.large_entries.move_to(self.machine.map().history(), out);
             move_all(&mut self.calls.out, &mut out.calls);
             (out.program_fetch, out.program_report) = self.calls.copy.take_outputs();

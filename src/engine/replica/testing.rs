@@ -71,7 +71,7 @@ pub(super) struct Node {
     unwritten: VecDeque<WriteBatch>,
     unfetched: VecDeque<Fetch>,
     pub(super) jobs: VecDeque<SnapshotJob>,
-    pub(super) long_job: Option<LongJob>,
+    pub(super) long_jobs: VecDeque<LongJob>,
     /// Number of values that the replica has left to be freed.
     pub(super) garbage: usize,
     images: Images,
@@ -211,7 +211,7 @@ impl World {
         node.unwritten.clear();
         node.unfetched.clear();
         node.jobs.clear();
-        node.long_job = None;
+        node.long_jobs.clear();
     }
 
     pub(super) fn cut_off(&mut self, id: u64) {
@@ -240,7 +240,7 @@ impl World {
         node.fetches += node.out.fetch.len();
         node.unfetched.extend(node.out.fetch.drain(..));
         node.jobs.extend(node.out.snapshots.drain(..));
-        node.long_job = node.out.long_job.take().or(node.long_job.take());
+        node.long_jobs.extend(node.out.long_jobs.drain(..));
         node.garbage += node.out.garbage.len();
         node.answers.extend(node.out.answers.drain(..).map(|(_, response)| response));
         node.changes.append(&mut node.out.changes);
@@ -261,7 +261,7 @@ impl World {
         }
         if !node.is_worker_slow {
             node.finish_jobs(now, usize::MAX);
-            if let (Some(job), Some(replica)) = (node.long_job.take(), &mut node.replica) {
+            while let (Some(job), Some(replica)) = (node.long_jobs.pop_front(), &mut node.replica) {
                 replica.step(now, 0, job.carry_out());
                 node.out.more = true;
             }
@@ -394,7 +394,7 @@ impl Node {
             disk,
             unwritten: VecDeque::new(),
             unfetched: VecDeque::new(),
-            long_job: None,
+            long_jobs: VecDeque::new(),
             garbage: 0,
             jobs: VecDeque::new(),
             images,

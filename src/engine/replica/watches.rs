@@ -102,7 +102,7 @@ impl Watches {
 
     /// Whether `serve` may look through more changes than these for one watch.
     pub(super) fn would_search_more_than(&self, history: &History, changes: usize) -> bool {
-        if self.has_due_with_more_than(changes) {
+        if self.due.iter().any(|due| due.changes.len() > changes) {
             return true;
         }
         if history.len() <= changes {
@@ -113,15 +113,17 @@ impl Watches {
         oldest.is_some_and(|after| history.count_after(after) > changes)
     }
 
-    /// Whether an earlier turn has left a watch with more changes than these.
-    pub(super) fn has_due_with_more_than(&self, changes: usize) -> bool {
-        self.due.iter().any(|due| due.changes.len() > changes)
-    }
-
-    /// Takes the watches of `other`, none of which waits yet.
-    pub(super) fn add_new(&mut self, mut other: Watches) {
+    /// Takes the watches of `other`, none of which waits yet. Those that begin at `reported_to` or later wait at once,
+    /// as all others do that know the changes up to there.
+    pub(super) fn add_new(&mut self, other: Watches, reported_to: u64) {
         assert!(other.is_empty(), "no turn has looked at them");
-        self.arriving.append(&mut other.arriving);
+        self.reported_to = reported_to;
+        for (end, watch) in other.arriving {
+            match watch.after.0 >= reported_to {
+                true => self.push(end, watch),
+                false => self.arriving.push_back((end, watch)),
+            }
+        }
     }
 
     fn push(&mut self, end: Time, watch: Watch) {
@@ -243,20 +245,32 @@ impl Watches {
 
     /// Answers the waiting watches with the changes of their keys since the last call, until the answers cost
     /// `bytes_left`. The others become due.
-    pub(super) fn report_changes(&mut self, machine: &StateMachine, mut bytes_left: usize, answers: &mut Answers) {
+    pub(super) fn report_changes(&mut self, machine: &StateMachine, bytes_left: usize, answers: &mut Answers) {
         let applied = machine.applied();
         if self.is_empty() || self.reported_to == applied {
             return;
         }
         let history = machine.map().history();
-        let reported_to = core::mem::replace(&mut self.reported_to, applied);
+        let reported_to = self.reported_to;
         if reported_to < history.dropped_to() {
             // A snapshot has taken the place of entries that were never applied here, or one entry has changed more
             // keys than the history keeps.
             self.refuse_compacted(reported_to, machine, answers);
         }
-        let up_to = Index(applied);
-        for Group { watches, changes } in self.find(history.after(reported_to)) {
+        self.report(history.after(reported_to), applied, bytes_left, answers);
+    }
+
+    /// As `report_changes`, for all `changes` since the last call up to the revision `up_to`.
+    pub(super) fn report<'a>(
+        &mut self,
+        changes: impl Iterator<Item = &'a Change>,
+        up_to: u64,
+        mut bytes_left: usize,
+        answers: &mut Answers,
+    ) {
+        self.reported_to = up_to;
+        let up_to = Index(up_to);
+        for Group { watches, changes } in self.find(changes) {
             let last = changes.last().expect("a change has found the group").revision;
             let mut copy: Option<Arc<[Change]>> = None;
             for number in watches {

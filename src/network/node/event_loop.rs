@@ -563,7 +563,7 @@ impl EventLoop {
             false => worker.submit(job),
         });
         let refused = fetches.filter_map(|fetch| worker.fetch(fetch)).chain(jobs);
-        for answer in refused.chain(outputs.long_job.take().and_then(|job| worker.begin(job))) {
+        for answer in refused.chain(outputs.long_jobs.drain(..).filter_map(|job| worker.begin(job))) {
             self.replica.step(self.clock.now(), wall_ms(), answer);
         }
         if !outputs.garbage.is_empty() {

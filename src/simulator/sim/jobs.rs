@@ -88,8 +88,7 @@ impl SimulatedCluster {
         self.input(at, Input::Fetched { id: fetch.id, result })
     }
 
-    pub(super) fn plan_long_job(&mut self, at: usize, job: Option<LongJob>) {
-        let Some(job) = job else { return };
+    pub(super) fn plan_long_job(&mut self, at: usize, job: LongJob) {
         let incarnation = self.machines[at].incarnation;
         let due = self.now + self.disk_rng.span(Duration::from_micros(10), self.plan.disk.latency_max * 4);
         self.queue.push(due, SimEvent::LongJobDone { at, incarnation, job });

@@ -161,10 +161,10 @@ impl Restored {
             if let Some(write) = out.write.take() {
                 let written = process.journal.write_group(&[write]).map_err(broken)?;
                 process.replica.step(*now, *wall_ms, Input::Persisted(written));
-            } else if !out.more && out.long_job.is_none() {
+            } else if !out.more && out.long_jobs.is_empty() {
                 *now = process.replica.next_deadline().map_or(*now, |due| due.max(*now));
             }
-            if let Some(job) = out.long_job.take() {
+            for job in out.long_jobs.drain(..) {
                 process.replica.step(*now, *wall_ms, job.carry_out());
             }
             if let Some((_, response)) = out.answers.pop() {

@@ -593,7 +593,7 @@ impl SimulatedCluster {
             self.plan_fetch(at, fetch);
         }
         self.plan_jobs(at, &mut out.snapshots);
-        self.plan_long_job(at, out.long_job.take());
+        out.long_jobs.drain(..).for_each(|job| self.plan_long_job(at, job));
         self.plan_program(at, out);
         if let Some(request) = out.witness.take() {
             self.ask_witness(at, request);
