@@ -24,6 +24,9 @@ pub const ENTRY_VERSION_OF_NEWEST_CHANGE: u16 = 7;
 /// are.
 const CHANGE_BYTES: u64 = 64;
 
+/// Number of forgotten changes of one revision after which the history checks whether starting anew is quicker.
+const FORGOTTEN_SINGLY_MAX: usize = 1_024;
+
 /// Factor by which the byte limit is higher for clients that compact the history themselves, and the highest limit that
 /// results. These clients may ask for everything since their last compaction.
 const UNCOMPACTED_FACTOR: u64 = 32;
@@ -388,6 +391,7 @@ impl History {
     fn forget_revision(&mut self) {
         let Some(revision) = self.oldest_revision() else { return };
         self.dropped_to = revision;
+        let mut forgotten = 0_usize;
         while let Some(oldest) = self.changes.oldest().filter(|oldest| oldest.revision == revision) {
             self.changes.prefetch_oldest();
             self.bytes -= oldest.bytes();
@@ -402,7 +406,26 @@ impl History {
                 deletions.push(revision, oldest.key(), &self.limits);
             }
             self.changes.remove_oldest();
+            forgotten += 1;
+            if forgotten.is_multiple_of(FORGOTTEN_SINGLY_MAX) && self.try_to_keep_only_after(revision) {
+                return;
+            }
         }
+    }
+
+    /// Forgets the rest of the oldest revision without reading it, if it has most of the changes and none of them is
+    /// needed for the record of deletions. Reading the sizes of ten million changes takes a quarter of a second.
+    #[cold]
+    fn try_to_keep_only_after(&mut self, revision: u64) -> bool {
+        let is_recorded = self.deletions.as_ref().is_some_and(|known| revision > known.complete_after());
+        if is_recorded || self.count_after(revision) > self.len() / 4 {
+            return false;
+        }
+        let all = core::mem::take(&mut self.changes);
+        (self.bytes, self.held_bytes) = (0, 0);
+        all.after(revision).for_each(|change| self.push(change.clone()));
+        self.held_compacted_bytes = self.held_between(0, self.compacted_to);
+        true
     }
 
     /// Newest revision that new readers and watchers can no longer ask for.
@@ -584,6 +607,28 @@ mod tests {
             change.revision
         };
         changes.map(revision).collect()
+    }
+
+    #[test]
+    fn a_large_revision_that_is_forgotten_leaves_the_sizes_and_deletions_that_small_ones_would() {
+        let large = 5 * FORGOTTEN_SINGLY_MAX;
+        // The record of deletions has room for all of them only with the second limit.
+        for (changes_max, recorded) in [(10, 0), (large + 1, large)] {
+            let limits = HistoryLimits { changes_max, bytes_max: 1 << 30 };
+            let [mut history, mut expected] = [(); 2].map(|()| History::new(limits, 0));
+            history.keep_deletions();
+            let deletion = |revision| Change { revision, current: None, previous: change(1, b"value").current };
+            (0..large).for_each(|_| history.push(deletion(2)));
+            for one in [&mut history, &mut expected] {
+                (3..=5).for_each(|revision| one.push(deletion(revision)));
+                one.compacted_to = 3;
+                one.held_compacted_bytes = one.held_between(0, 3);
+                one.trim();
+            }
+            let sizes = |one: &History| (revisions(one.iter()), one.bytes, one.held_bytes, one.held_compacted_bytes);
+            assert_eq!((sizes(&history), history.dropped_to), (sizes(&expected), 2));
+            assert_eq!(history.deletions.map(|known| known.len()), Some(recorded));
+        }
     }
 
     proptest! {
