@@ -20,7 +20,7 @@ use crate::codec::entry::{LoggedWrite, configure, decode_command, decode_config,
 use crate::codec::record::LINK_ORIGIN;
 use crate::codec::{EntryError, Kind, RECORD_HEADER_BYTES, RecordHeader, Settings};
 use crate::raft::{Fault, Index, LogId, Rule, SnapshotMeta, Term};
-use crate::state_machine::{Applied as AppliedWrite, Written};
+use crate::state_machine::{Applied as AppliedWrite, Written, answer_bytes};
 
 /// Maximum number of pages of old records in memory, including one that is being read.
 const PAGES_MAX: usize = 2;
@@ -37,6 +37,8 @@ pub(super) struct Applier {
     /// Checksum of the entry at `read_to`.
     read_check: u32,
     fetch: Option<FetchId>,
+    /// Size of the answers to the writes of this turn, in bytes. A short entry may read a large value.
+    answered_bytes: u64,
     pub(super) applied: Applied,
     /// Settings stored with the newest configuration that was applied.
     pub(super) settings: Settings,
@@ -57,6 +59,7 @@ impl Applier {
             read_to: meta.last.index,
             read_check: meta.link,
             fetch: None,
+            answered_bytes: 0,
             applied: Applied::of(meta),
             settings: settings.clone(),
         };
@@ -118,6 +121,7 @@ impl Replica {
     fn apply_some(&mut self) -> bool {
         let mut bytes_left = self.limits.apply_bytes_max;
         let mut records_left = self.limits.apply_records_max;
+        self.applier.answered_bytes = 0;
         while self.machine.applied() < self.applier.to.0 && !self.is_waiting_for_long_job() {
             if bytes_left == 0 || records_left == 0 {
                 return true;
@@ -134,15 +138,21 @@ impl Replica {
                     return false;
                 }
                 if self.large_entries.is_waiting() {
-                    return self.keep_for_later(piece.slice_ref(rest));
+                    self.keep_for_later(piece.slice_ref(rest));
+                    return false;
                 }
                 rest = remainder;
                 records_left = records_left.saturating_sub(1);
                 if self.may_watches_miss_changes() {
                     self.save_changes_for_watches();
                     if self.is_waiting_for_long_job() {
-                        return self.keep_for_later(piece.slice_ref(rest));
+                        self.keep_for_later(piece.slice_ref(rest));
+                        return false;
                     }
+                }
+                if self.applier.answered_bytes >= self.limits.answer_bytes_max as u64 {
+                    self.keep_for_later(piece.slice_ref(rest));
+                    return true;
                 }
             }
             bytes_left = bytes_left.saturating_sub(piece.len());
@@ -155,13 +165,12 @@ impl Replica {
         self.large_entries.is_waiting() || is_ahead_of_watches
     }
 
-    /// Puts back the records of a piece that wait for a long job. Returns false, as `apply_some` does then.
+    /// Puts back the records of a piece that a later turn applies.
     #[cold]
-    fn keep_for_later(&mut self, records: Bytes) -> bool {
+    fn keep_for_later(&mut self, records: Bytes) {
         if !records.is_empty() && Index(self.machine.applied()).next() < self.tail.first() {
             self.applier.pages.push_front(records);
         }
-        false
     }
 
     /// The records to apply next: those in one slice that fit the limits, but at least one. None if they must be read
@@ -237,6 +246,9 @@ impl Replica {
                 } else {
                     write.apply(&mut self.machine, revision, term, payload)
                 };
+                if let AppliedWrite::Written(written) = &applied {
+                    self.applier.answered_bytes += answer_bytes(written);
+                }
                 if let Some(decision) = decision {
                     self.apply_decision(decision);
                 }

@@ -1,12 +1,12 @@
-//! Tests of reads and watches whose answers are more than one turn may make: later turns answer them, in order.
+//! Tests of requests whose answers are more than one turn may make: later turns answer them, in order.
 
 use core::time::Duration;
 
 use super::Limits;
-use super::testing::World;
+use super::testing::{World, encoded};
 use crate::api::{Answer, Consistency, Keys, Refused, RequestBody};
 use crate::raft::Index;
-use crate::state_machine::HistoryLimits;
+use crate::state_machine::{Command, Expect, HistoryLimits, Operation};
 
 const VALUE_BYTES: usize = 10_000;
 
@@ -69,6 +69,24 @@ fn each_turn_answers_a_part_of_many_large_reads_and_later_reads_wait_behind_them
         assert!(!world.node(leader).out.more);
         assert!(reads.iter().all(|read| world.value(leader, *read).is_some_and(|value| value.len() == VALUE_BYTES)));
     }
+}
+
+#[test]
+fn each_turn_applies_a_part_of_many_short_writes_whose_answers_have_a_large_value() {
+    let (mut world, leader) = world(HistoryLimits::default());
+    let operation = Operation::Cas { expect: Expect::Absent, value: Vec::new() };
+    let refused = RequestBody::Write(encoded(&Command { key: b"k".to_vec(), operation }));
+    let writes: Vec<u64> = (0..5).map(|_| world.ask(leader, refused.clone())).collect();
+    while answered(&mut world, leader, &writes) == 0 {
+        round(&mut world);
+    }
+    for expected in [2, 4, 5] {
+        assert_eq!(answered(&mut world, leader, &writes), expected);
+        assert_eq!(world.node(leader).out.more, expected < 5);
+        world.turn(leader);
+    }
+    world.settle();
+    world.assert_all_equal();
 }
 
 #[test]

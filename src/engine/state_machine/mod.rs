@@ -42,6 +42,7 @@ pub use requests::{
     RangeQuery, Relation, StoreRequest, StoreRequestError, Txn, TxnPart, TxnStep,
 };
 pub use responses::{RangeResponse, StepResponse, StoreError, StoreResponse, StoreResult, TxnResponse};
+pub(crate) use sessions::answer_bytes;
 pub use sessions::{Applied, SessionId, SessionLimits, SessionTag, Sessions, Written};
 pub use transaction::{
     Branch, Condition, Step, StepOutcome, Test, Transaction, TransactionError, TransactionOutcome, TransactionRejection,

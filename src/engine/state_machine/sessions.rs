@@ -407,7 +407,8 @@ fn has_ended(limits: &SessionLimits, active_ms: u64, now_ms: u64) -> bool {
     active_ms.saturating_add(limits.lifetime_ms) <= now_ms
 }
 
-fn answer_bytes(written: &Written) -> u64 {
+/// Size of an answer with its overhead, in bytes.
+pub(crate) fn answer_bytes(written: &Written) -> u64 {
     let more_bytes = match &written.outcome {
         Outcome::ConditionFailed { current } => value_bytes(current.as_ref()),
         Outcome::Transaction(outcome) => outcome.results.iter().map(step_bytes).sum(),
