@@ -2,8 +2,8 @@
 //!
 //! One entry may change millions of keys, and a new watch may begin far back. To look through those changes takes
 //! longer than an election timeout. So the caller gets all watches with a copy of the state, does for them what a turn
-//! would do, and brings them back. Meanwhile the replica goes on, and keeps the changes that it applies for these watches,
-//! because the history may drop them. If those changes become too many, it applies no more until the watches are back.
+//! would do, and brings them back. Meanwhile the replica applies later entries, and keeps their changes for these
+//! watches, because the history may drop them. If they become too many, it applies no more until the watches are back.
 
 use core::mem;
 

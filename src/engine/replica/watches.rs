@@ -113,8 +113,8 @@ impl Watches {
         oldest.is_some_and(|after| history.count_after(after) > changes)
     }
 
-    /// Takes the watches of `other`, none of which waits yet. Those that begin at `reported_to` or later wait at once,
-    /// as all others do that know the changes up to there.
+    /// Takes the watches of `other`, none of which waits yet. The caller reports the changes after `reported_to`
+    /// next, so watches that need no earlier ones begin to wait now.
     pub(super) fn add_new(&mut self, other: Watches, reported_to: u64) {
         assert!(other.is_empty(), "no turn has looked at them");
         self.reported_to = reported_to;
