@@ -20,7 +20,7 @@ longest_ms() { sed -n '/"max_ms"/{s/[^0-9]*\([0-9]*\).*/\1/p;q;}' "$RAFTCTL_HOME
 fill "$keys" >/dev/null
 before=$(term)
 for node in n1 n2 n3; do
-    "$raftctl" watch --prefix "${2:-other/}" --node "$node" --timeout "$((6 + keys / 1000000))s" -q >/dev/null &
+    "$raftctl" watch --prefix "${2:-other/}" --node "$node" --timeout "$((6 + keys / 200000))s" -q >/dev/null &
 done
 beside writer --mix put &
 beside reader --mix get --consistency stale --rate 200 &
