@@ -9,12 +9,10 @@ set -euo pipefail
 keys=${1:-2000000}
 [[ $keys =~ ^[0-9]+$ ]] || { sed -n '2,/^set/s/^# \{0,1\}//p' "$0"; exit 2; }
 . "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-term() { "$raftctl" submit put term x --timeout 60s | sed 's/.*term \([0-9]*\).*/\1/'; }
 beside() { # NAME OPTION...
     "$raftctl" bench --cluster bench --prefix "$1/" --connections 1 --in-flight 1 --keys 10 --warm-up 0ms --timeout 60s \
         --duration "$((6 + keys / 1000000))s" -o json "${@:2}" >"$RAFTCTL_HOME/$1"
 }
-longest_ms() { sed -n '/"max_ms"/{s/[^0-9]*\([0-9]*\).*/\1/p;q;}' "$RAFTCTL_HOME/$1"; }
 
 "$raftctl" cluster up --nodes 3 --name bench --detach -q
 fill "$keys" >/dev/null

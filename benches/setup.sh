@@ -26,6 +26,10 @@ load() {
 }
 fill() { load --connections 20 --in-flight 50 --distribution sequential --keys "$1" --count "$1" "${@:2}"; }
 field() { sed -n "s/.*\"$1\":\([0-9.]*\).*/\1/p"; }
+# The present term, which a write reports.
+term() { "$raftctl" submit put term x --timeout 60s | sed 's/.*term \([0-9]*\).*/\1/'; }
+# The longest latency in a report of `raftctl bench` that was saved in the home under this name.
+longest_ms() { sed -n '/"max_ms"/{s/[^0-9]*\([0-9]*\).*/\1/p;q;}' "$RAFTCTL_HOME/$1"; }
 # The time from a SIGKILL of the leader to the next acknowledged write, in ms, KILLS times; `ready` waits until the
 # cluster can bear the next one.
 failovers() {

@@ -8,7 +8,6 @@ set -euo pipefail
 watches=${1:-10000} clients=100
 [[ $watches =~ ^[0-9]+00$ ]] || { sed -n '2,/^set/s/^# \{0,1\}//p' "$0"; exit 2; }
 . "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-term() { "$raftctl" submit put term x --timeout 60s | sed 's/.*term \([0-9]*\).*/\1/'; }
 # One client: says when its watches are open, and how many lines follow until each watch has had EVENTS.
 watch() { # EVENTS
     local own=$((watches / clients)) line
@@ -38,7 +37,7 @@ measure() { # WHAT EVENTS COMMAND...
     wait "$writer" || true
     pid=$(field pid < <(tr -d ' \n' <"$RAFTCTL_HOME/bench/nodes/$leader/run.json"))
     echo "$1: $(awk '{ sum += $1 } END { print sum }' "$RAFTCTL_HOME/events") of $((watches * $2)) events in $took_ms ms;" \
-        "longest put $(sed -n '/"max_ms"/{s/[^0-9]*\([0-9]*\).*/\1/p;q;}' "$RAFTCTL_HOME/writer") ms," \
+        "longest put $(longest_ms writer) ms," \
         "$(($(term) - before)) elections, the leader had $(awk '/VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status") MiB"
 }
 

@@ -223,7 +223,7 @@ pub struct Outputs {
     pub fetch: Vec<Fetch>,
     /// Work on snapshot files, in this order.
     pub snapshots: Vec<SnapshotJob>,
-    /// Work for other threads, in any order. At most one job of each kind is open at a time.
+    /// Work for other threads, in any order.
     pub long_jobs: Vec<LongJob>,
     /// Values that nothing needs any more, and that may take long to free.
     pub garbage: Vec<Box<dyn Any + Send>>,

@@ -64,7 +64,7 @@ pub(super) const ACKNOWLEDGED_AT_LEAST_EVERY: u32 = 20;
 pub(super) const UDP_PAYLOAD_BYTES_MAX: u16 = 5_888;
 
 /// Smallest step of the search for that size on a loopback: more than half of the way, so that the first probe has the
-/// largest size. Small steps take nine probes, and reading their padding costs as much as the handshake.
+/// largest size. Small steps take eight probes, and reading their padding costs as much as the handshake.
 const LOOPBACK_PROBE_STEP_BYTES: u16 = UDP_PAYLOAD_BYTES_MAX / 2;
 
 /// Bytes that a connection may have in flight at first: what RFC 9002 recommends for such datagrams (section 7.2).

@@ -86,6 +86,11 @@ impl PacketFaults {
         assert!(is_first, "a node has one socket");
     }
 
+    /// That socket, while it is open.
+    pub(super) fn socket(&self) -> Option<Arc<Socket>> {
+        self.socket.get()?.upgrade()
+    }
+
     /// Replaces all faults. They apply to packets that come from the addresses `from` or go to the addresses `to`. Must
     /// be called inside a tokio runtime.
     pub(super) fn set(self: &Arc<Self>, faults: &InjectedFaults, from: &[SocketAddr], to: &[SocketAddr]) {
@@ -180,7 +185,7 @@ impl PacketFaults {
     /// Passes on the packets that are due. Returns the time at which the next one is due, `Some(None)` if no packet is
     /// held, and `None` once there are neither faults nor packets.
     fn pass_on(&self) -> Option<Option<Instant>> {
-        let socket = self.socket.get().and_then(Weak::upgrade);
+        let socket = self.socket();
         let (mut state, now) = (self.lock(), Instant::now());
         while let Some(entry) = state.held.first_entry().filter(|entry| entry.key().0 <= now) {
             let packet = entry.remove();

@@ -11,7 +11,7 @@ use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::io;
 use std::net::UdpSocket;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime};
@@ -37,7 +37,6 @@ pub(super) struct Timers {
     waking_task: AbortHandle,
     /// Faults of the endpoint's socket.
     packet_faults: Arc<PacketFaults>,
-    socket: OnceLock<Weak<Socket>>,
 }
 
 #[derive(Debug)]
@@ -71,7 +70,7 @@ impl Timers {
     pub(super) fn start() -> io::Result<Timers> {
         let queue = Arc::new(Queue { alarm: Alarm::new()?, too_early: Notify::new(), state: Mutex::default() });
         let waking_task = tokio::spawn(wake_due_tasks(queue.clone())).abort_handle();
-        Ok(Timers { queue, waking_task, packet_faults: Arc::default(), socket: OnceLock::new() })
+        Ok(Timers { queue, waking_task, packet_faults: Arc::default() })
     }
 
     pub(super) fn packet_faults(&self) -> &Arc<PacketFaults> {
@@ -80,7 +79,7 @@ impl Timers {
 
     /// The endpoint's socket, while it is open.
     pub(super) fn socket(&self) -> Option<Arc<Socket>> {
-        self.socket.get()?.upgrade()
+        self.packet_faults.socket()
     }
 
     /// Waits until `due`, and at most a millisecond longer.
@@ -111,7 +110,6 @@ impl Runtime for Timers {
     fn wrap_udp_socket(&self, socket: UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
         let socket = Arc::new(Socket::new(socket, self.packet_faults.clone())?);
         self.packet_faults.use_socket(&socket);
-        self.socket.get_or_init(|| Arc::downgrade(&socket));
         Ok(socket)
     }
 }
