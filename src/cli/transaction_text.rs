@@ -30,6 +30,13 @@ pub(super) fn parse(text: &str, base64: bool) -> Result<Transaction, String> {
             |Mistake { place, what, hint }| format!("line {}, column {}: {what}; {hint}", place.line, place.column),
         )
     })?;
+    if let Some(place) = mistakes::tag(text) {
+        return Err(format!(
+            "line {}, column {}: tags such as `!!binary` are not supported; put a text that begins with `!` in quotes, and \
+             use --base64 for bytes",
+            place.line, place.column
+        ));
+    }
     if read == TransactionText::default() && !has_fields(text) {
         return Err("it is empty, perhaps because an export failed".to_owned());
     }
@@ -76,6 +83,43 @@ mod tests {
         assert_eq!(transaction.then[1], Step::Write(Command { key: b"a".to_vec(), operation: lease }));
         let binary = parse(r#"{"then":[{"op":"put","key":"/w==","value":"AA=="}]}"#, true).unwrap();
         assert_eq!(binary.then[0].key(), [0xff]);
+    }
+
+    #[test]
+    fn a_field_that_is_left_empty_is_refused() {
+        for empty in ["", "null", "~"] {
+            for (name, text) in [
+                ("by", "then:\n- op: incr\n  key: a\n  by: $"),
+                ("key", "then:\n- op: delete\n  key: $"),
+                ("value", "then:\n- op: put\n  key: a\n  value: $"),
+                ("ttl_ms", "then:\n- op: put\n  key: a\n  value: b\n  ttl_ms: $"),
+                ("key", "if:\n- exists: false\n  key: $"),
+                ("revision", "if:\n- key: a\n  exists: true\n  revision: $"),
+                ("version", "if:\n- key: a\n  exists: true\n  version: $"),
+                ("value", "if:\n- key: a\n  exists: true\n  value: $"),
+                ("exists", "if:\n- key: a\n  version: 1\n  exists: $"),
+                ("if", "if: $\nthen: [{op: delete, key: a}]"),
+                ("then", "if: [{key: a, exists: true}]\nthen: $"),
+            ] {
+                let error = wrong(&text.replace('$', empty));
+                assert!(error.contains(&format!("`{name}`")) && error.contains("empty or null"), "{text}: {error}");
+            }
+        }
+        assert!(parse(r#"{"then":[{"op":"get","key":"null","value":null,"by":null}]}"#, false).is_ok());
+    }
+
+    #[test]
+    fn a_tag_is_refused_and_other_exclamation_marks_are_text() {
+        let put = |value: &str| parse(&format!("then: # wow!\n- op: put\n  key: a\n  value: {value}\n"), false);
+        for tagged in ["!!binary |\n    iVBO", "!env HOME", "!<tag:yaml.org,2002:binary> iVBO", "!!string x"] {
+            assert!(put(tagged).unwrap_err().starts_with("line 4, column 10: tags"), "{tagged}");
+        }
+        for (typed, value) in
+            [("'!a'", "!a"), ("a !b", "a !b"), ("|\n    !!binary x", "!!binary x\n"), ("!!str 5", "5")]
+        {
+            let operation = Operation::Put { value: value.into() };
+            assert_eq!(put(typed).unwrap().then, [Step::Write(Command { key: b"a".to_vec(), operation })]);
+        }
     }
 
     #[test]

@@ -30,6 +30,28 @@ pub fn near(text: &str, line: usize) -> Option<Mistake> {
     })
 }
 
+/// Tags that only name the type that a value has anyway.
+const PLAIN_TAGS: [&str; 7] = ["!!str", "!!int", "!!float", "!!bool", "!!null", "!!seq", "!!map"];
+
+/// The place of the first tag that changes the meaning of a value, such as `!!binary` or `!env`, in a text that is valid
+/// YAML. The parser drops such tags without an error.
+pub fn tag(text: &str) -> Option<Place> {
+    // `@` may stand wherever `!` is a plain character, but not where `!` begins a tag. So the parser finds the tag.
+    let (mut changed, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(at) = rest.find('!') {
+        let word_ends =
+            |tag: &&str| rest[at..].strip_prefix(*tag).is_some_and(|end| end.starts_with(char::is_whitespace));
+        let plain = PLAIN_TAGS.into_iter().find(word_ends);
+        changed.extend([&rest[..at], plain.unwrap_or("@")]);
+        rest = &rest[at + plain.map_or(1, str::len)..];
+    }
+    if changed.is_empty() {
+        return None;
+    }
+    let found = serde_yaml::from_str::<serde::de::IgnoredAny>(&(changed + rest)).err()?.location()?;
+    Some(Place { line: found.line(), column: found.column(), width: 1 })
+}
+
 /// Description, byte offset, width, and the corrected line. If the latter is empty, the line should be removed.
 type Found = (&'static str, usize, usize, String);
 

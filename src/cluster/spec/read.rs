@@ -115,6 +115,15 @@ pub(super) fn parse_with(
 ) -> Result<Spec, SpecError> {
     refuse_brackets(origin, text)?;
     let mut value = tree::read(text).map_err(|(refusal, error)| tree_error(origin, text, refusal, &error))?;
+    // The parser keeps tags such as `!env`, and `walk` refuses them outside of extensions.
+    let is_dropped = |place: &Place| {
+        let mut tag = text.lines().nth(place.line - 1).unwrap_or_default().chars().skip(place.column);
+        matches!(tag.next(), Some('!' | '<'))
+    };
+    if let Some(place) = super::mistakes::tag(text).filter(is_dropped) {
+        let what = "a tagged value is not supported here";
+        return Err(SpecError::at(origin, text, place, what).hint("remove the tag, or put the value in quotes"));
+    }
     if let Value::Mapping(top) = &mut value {
         top.retain(|key, _| !key.as_str().is_some_and(|key| key.starts_with(EXTENSION)));
     }

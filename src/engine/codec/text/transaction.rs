@@ -1,10 +1,12 @@
 //! Transactions and their results as JSON. Programs write them with `if`, `then` and `else`.
 //!
-//! Unknown and repeated fields are refused, never ignored: a misspelt condition must not disappear.
+//! Unknown and repeated fields are refused, never ignored: a misspelt condition must not disappear. Neither is a
+//! field that is left empty, as by a template whose variable is not set.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
 use super::values::{as_text, mark_base64};
@@ -15,9 +17,9 @@ use crate::state_machine::{
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransactionText {
-    #[serde(rename = "if", default)]
+    #[serde(rename = "if", default, deserialize_with = "list")]
     pub conditions: Vec<ConditionText>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "list")]
     pub then: Vec<StepText>,
     #[serde(rename = "else", default)]
     pub otherwise: Vec<StepText>,
@@ -27,11 +29,55 @@ pub struct TransactionText {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConditionText {
-    key: String,
-    value: Option<String>,
-    revision: Option<u64>,
-    version: Option<u64>,
-    exists: Option<bool>,
+    #[serde(default)]
+    key: Field<String>,
+    #[serde(default)]
+    value: Field<String>,
+    #[serde(default)]
+    revision: Field<u64>,
+    #[serde(default)]
+    version: Field<u64>,
+    #[serde(default)]
+    exists: Field<bool>,
+}
+
+/// A field of a condition or step. Unlike an `Option`, it tells an empty field from a missing one.
+#[derive(Clone, Debug, Default, PartialEq)]
+enum Field<T> {
+    #[default]
+    Missing,
+    Empty,
+    Given(T),
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Field<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Field<T>, D::Error> {
+        Ok(Option::deserialize(deserializer)?.map_or(Field::Empty, Field::Given))
+    }
+}
+
+impl<T> Field<T> {
+    fn optional(self, name: &str) -> Result<Option<T>, String> {
+        match self {
+            Field::Missing => Ok(None),
+            Field::Empty => Err(format!("`{name}` is empty or null")),
+            Field::Given(value) => Ok(Some(value)),
+        }
+    }
+
+    fn required(self, name: &str) -> Result<T, String> {
+        self.optional(name)?.ok_or_else(|| format!("`{name}` is missing"))
+    }
+
+    fn is_given(&self) -> bool {
+        matches!(self, Field::Given(_))
+    }
+}
+
+/// Reads a list that is not left empty: without its conditions, a transaction would always write.
+fn list<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
+    let list = Option::deserialize(deserializer)?;
+    list.ok_or_else(|| D::Error::custom("`if` or `then` is empty or null; write `[]` for a list without items"))
 }
 
 /// Operations that a step may have.
@@ -41,10 +87,14 @@ const OPERATIONS: [&str; 6] = ["get", "put", "delete", "append", "incr", "lease"
 #[serde(deny_unknown_fields)]
 pub struct StepText {
     op: String,
-    key: String,
-    value: Option<String>,
-    by: Option<i64>,
-    ttl_ms: Option<u64>,
+    #[serde(default)]
+    key: Field<String>,
+    #[serde(default)]
+    value: Field<String>,
+    #[serde(default)]
+    by: Field<i64>,
+    #[serde(default)]
+    ttl_ms: Field<u64>,
 }
 
 impl TransactionText {
@@ -70,15 +120,16 @@ impl TransactionText {
 
 impl ConditionText {
     fn read(self, base64: bool) -> Result<Condition, String> {
-        let value = self.value.map(|text| decode("value", text, base64)).transpose()?;
-        let test = match (value, self.revision, self.version, self.exists) {
+        let value = self.value.optional("value")?.map(|text| decode("value", text, base64)).transpose()?;
+        let (revision, version) = (self.revision.optional("revision")?, self.version.optional("version")?);
+        let test = match (value, revision, version, self.exists.optional("exists")?) {
             (Some(value), None, None, None) => Test::Value(value),
             (None, Some(revision), None, None) => Test::Revision(revision),
             (None, None, Some(version), None) => Test::Version(version),
             (None, None, None, Some(exists)) => Test::Exists(exists),
             _ => return Err("it needs exactly one of `value`, `revision`, `version` and `exists`".to_owned()),
         };
-        Ok(Condition { key: decode("key", self.key, base64)?, test })
+        Ok(Condition { key: decode("key", self.key.required("key")?, base64)?, test })
     }
 }
 
@@ -88,10 +139,10 @@ impl StepText {
         if !OPERATIONS.contains(&op.as_str()) && op != "cas" {
             return Err(format!("unknown op {op}; use one of: {}", OPERATIONS.join(" ")));
         }
-        let key = decode("key", key, base64)?;
-        let value = value.map(|text| decode("value", text, base64)).transpose()?;
-        let needs_value = |value: Option<Vec<u8>>| value.ok_or_else(|| "`value` is missing".to_owned());
-        let has = [(value.is_some(), "value"), (by.is_some(), "by"), (ttl_ms.is_some(), "ttl_ms")];
+        let key = decode("key", key.required("key")?, base64)?;
+        let needs_value = |value: Field<String>| decode("value", value.required("value")?, base64);
+        // Programs with one type for all steps send null for the fields that a step does not have.
+        let has = [(value.is_given(), "value"), (by.is_given(), "by"), (ttl_ms.is_given(), "ttl_ms")];
         let may_have = match op.as_str() {
             "put" | "append" => "value",
             "incr" => "by",
@@ -104,13 +155,16 @@ impl StepText {
             let fix = if needs_step { "; add a `lease` step for this key after it" } else { "" };
             return Err(format!("`{name}` is not a field of {op} here{fix}"));
         }
+        if ttl_ms == Field::Empty && ["put", "append", "incr"].contains(&op.as_str()) {
+            return Err("`ttl_ms` is empty or null".to_owned());
+        }
         let operation = match op.as_str() {
             "get" => return Ok(Step::Get { key }),
             "put" => Operation::Put { value: needs_value(value)? },
             "append" => Operation::Append { value: needs_value(value)? },
             "delete" => Operation::Delete,
-            "incr" => Operation::Incr { by: by.unwrap_or(1) },
-            "lease" => Operation::Lease { ttl_ms: ttl_ms.ok_or("`ttl_ms` is missing")? },
+            "incr" => Operation::Incr { by: by.optional("by")?.unwrap_or(1) },
+            "lease" => Operation::Lease { ttl_ms: ttl_ms.required("ttl_ms")? },
             _ => return Err("cas is not allowed as a step; put its condition under `if`".to_owned()),
         };
         Ok(Step::Write(Command { key, operation }))
