@@ -117,7 +117,9 @@ impl ProgramCopy {
         let arguments = ["sh", "-c", &command.command].map(OsString::from);
         let mut process = child_step(&arguments, "judge", &[]);
         process.current_dir(&command.directory).envs(ENVIRONMENT);
-        let started = ProgramCopy::start(process, context.timeout_or(ANSWER_TIMEOUT));
+        let entered =
+            crate::node::program::check_directory(command).map_err(|error| Trouble::CannotStart(error.to_string()));
+        let started = entered.and_then(|()| ProgramCopy::start(process, context.timeout_or(ANSWER_TIMEOUT)));
         let mut copy = started.map_err(|trouble| trouble.failure("its start"))?;
         let Some(state) = state else { return Ok(copy) };
         let place = place_for_copies()?;

@@ -428,3 +428,35 @@ fn the_example_with_sqlite_takes_an_index_of_days() {
     let said = String::from_utf8(child.wait_with_output().expect("it ends").stdout).expect("it is text");
     assert!(!said.contains("error") && said.ends_with("[[\"1970-01-01\"]]}\n"), "{said}");
 }
+
+#[test]
+fn what_a_program_lacks_is_named() {
+    let home = Home::new();
+    let shop = home.0.path().join("shop");
+    std::fs::create_dir(&shop).expect("it can be made");
+    // Answers each line with its id. It needs a file of its directory.
+    let program = r#"while read -r line; do
+        file=$(echo "$line" | sed -n 's/.*"save":"\([^"]*\)".*/\1/p'); [ -z "$file" ] || echo state >"$file"
+        echo "${line%%,*},\"answer\":1}"
+    done"#;
+    std::fs::write(shop.join("program"), program).expect("it can be written");
+    let in_shop = |line: &str| home.follow(&format!("cd '{}'; {line}", shop.display()));
+    let checked = in_shop("echo 1 | raftctl program check --calls - --count 2 -- sh -c '. ./program'");
+    assert!(checked.stdout.contains("not checked: a copy in an empty directory"), "{checked:?}");
+
+    let restored = in_shop(
+        "raftctl cluster up -d --nodes 1 --program '. ./program' -q; raftctl call 1; raftctl snapshot save backup -q; \
+         raftctl cluster up -d --name again --nodes 1 --restore backup",
+    );
+    let advice = restored.stderr.lines().find_map(|line| line.split_once("until you type: "));
+    let advice = advice.unwrap_or_else(|| panic!("{restored:?}")).1.replace("COMMAND", "'. ./program'");
+    let called = in_shop(&format!("{advice}; raftctl call 1 --cluster again --timeout 180s"));
+    assert!(called.stdout.ends_with("1\n"), "{called:?}");
+
+    std::fs::remove_dir_all(&shop).expect("it can be deleted");
+    home.run(&["cluster", "restart", "--cluster", "demo"]);
+    let directory = format!("its directory {}", shop.display());
+    wait_until("status names the directory", || {
+        home.run(&["status", "--cluster", "demo", "-o", "json"]).stdout.contains(&directory)
+    });
+}

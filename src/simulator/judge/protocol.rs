@@ -217,7 +217,9 @@ pub fn read(text: &str, at: usize, count: usize) -> Result<NodeLine, Complaint> 
     match kind.as_deref() {
         Some("store") => {
             fields.remove("type");
-            read_as("store", fields).map(NodeLine::Store)
+            let stored: Stored = read_as("store", fields)?;
+            refuse_dummy("store", &stored.log)?;
+            Ok(NodeLine::Store(stored))
         }
         Some("answer" | "redirect" | "done") => read_reply(fields, at, count),
         Some(kind) if TYPES.contains(&kind) => {
@@ -226,7 +228,11 @@ pub fn read(text: &str, at: usize, count: usize) -> Result<NodeLine, Complaint> 
             let to = node(to.as_ref(), "to", at, count)?.ok_or_else(|| {
                 complain(format!("the `{kind}` names no receiver"), "add `to`, such as \"to\": \"n2\"")
             })?;
-            Ok(NodeLine::Send { to, message: read_as(kind, fields)?, extra })
+            let message = read_as(kind, fields)?;
+            if let Message::AppendEntries { entries, .. } = &message {
+                refuse_dummy(kind, entries)?;
+            }
+            Ok(NodeLine::Send { to, message, extra })
         }
         Some(other) => {
             let near = TYPES.iter().find(|known| known.eq_ignore_ascii_case(other));
@@ -234,6 +240,17 @@ pub fn read(text: &str, at: usize, count: usize) -> Result<NodeLine, Complaint> 
             Err(complain(format!("the unknown type `{other}`"), fix))
         }
         None => Err(complain("no `type`", format!("the types are {}", TYPES.join(" ")))),
+    }
+}
+
+/// Many courses keep a dummy entry at index 0. Among the real entries, it would shift every index by one.
+fn refuse_dummy(kind: &str, entries: &[Entry]) -> Result<(), Complaint> {
+    match entries.iter().any(|entry| entry.term == 0) {
+        true => Err(complain(
+            format!("a `{kind}` with an entry of term 0, in which no node leads"),
+            "if that is a dummy entry at index 0, keep it in memory only: the first entry of a log has index 1",
+        )),
+        false => Ok(()),
     }
 }
 
@@ -342,6 +359,18 @@ mod tests {
             read(r#"{"type":"redirect","id":4,"leader":null}"#, 0, 3),
             Ok(NodeLine::Redirect { id: 4, leader: None })
         );
+    }
+
+    #[test]
+    fn a_dummy_entry_is_named() {
+        let dummy = r#"[{"term":0,"command":null}]"#;
+        let append = r#""type":"AppendEntries","to":"n2","term":1,"leaderId":"n1","prevLogIndex":0,"prevLogTerm":0"#;
+        for line in [
+            format!(r#"{{"type":"store","currentTerm":0,"votedFor":null,"log":{dummy}}}"#),
+            format!(r#"{{{append},"leaderCommit":0,"entries":{dummy}}}"#),
+        ] {
+            assert!(complaint(&line).contains("dummy entry"), "{line}");
+        }
     }
 
     #[test]

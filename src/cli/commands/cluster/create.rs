@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use super::check::addresses;
 use super::desired_state::{Request, given_name};
 use crate::Context;
+use crate::api::advice::raftctl;
 use crate::cluster::make::{self, Backup, NewCluster};
 use crate::cluster::spec::Spec;
 use crate::cluster::steps::{Description, Steps};
@@ -20,9 +21,10 @@ use crate::storage::layout::NodeFile;
 pub(super) fn describe_backup(backup: &Backup) -> String {
     let Backup { cluster_id, loaded } = backup;
     let (keys, last) = (loaded.image.map().len(), loaded.meta.last);
+    let program = if loaded.image.program().is_some() { " and the state of a program," } else { "" };
     match backup.is_of_etcd() {
         true => format!("{keys} keys as of revision {} of etcd", last.index),
-        false => format!("{keys} keys as of entry {last} of cluster {cluster_id}"),
+        false => format!("{keys} keys{program} as of entry {last} of cluster {cluster_id}"),
     }
 }
 
@@ -60,6 +62,14 @@ pub(super) fn create(
     }
     if let Some(backup) = backup {
         printer.note(format_args!("{name}: restored with {}", describe_backup(backup)));
+        let runs_program = context.program.is_some() || spec.nodes.iter().any(|node| node.own.program.is_some());
+        if backup.loaded.image.program().is_some() && !runs_program {
+            let start = raftctl("cluster up").with(format!("-d --name {name} --yes --program COMMAND"));
+            printer.next_step((
+                format!("{name}: no node runs the program yet; its state is kept until you type: "),
+                start,
+            ));
+        }
         for changed in settings_differences(&backup.loaded.settings, &spec.settings) {
             printer.note(format_args!("{name}: other than in the backup: {changed}"));
         }

@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 use super::copy::Surroundings;
 use super::difference::{CopyAnswer, cause};
 use super::search::{Check, Comparison};
+use super::situation::Situation;
 use super::times::{TimedCall, timed};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -72,6 +73,8 @@ struct CheckedView<'a> {
     equal: bool,
     calls: u32,
     seed: u64,
+    /// Copies that could not run, and were not compared.
+    unchecked: Vec<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     difference: Option<DifferenceView<'a>>,
 }
@@ -165,13 +168,21 @@ fn report(context: &Context, arguments: &Args, compared: &Comparison) -> Result<
             read: found.read.as_deref(),
             answers: found.answers.each_ref().map(CopyAnswer::json),
         });
-        let checked = CheckedView { equal: found.is_none(), calls: arguments.count, seed, difference };
+        let unchecked = compared.unchecked.iter().map(|situation| situation.what()).collect();
+        let checked = CheckedView { equal: found.is_none(), calls: arguments.count, seed, unchecked, difference };
         printer.document("raftctl.program-check/v1", &checked)?;
         return Ok(exit);
     }
     let Some(found) = found else {
         let count = arguments.count;
         printer.line(format_args!("no difference: {copies} copies answered {count} calls alike (seed {seed})"))?;
+        for situation in &compared.unchecked {
+            let why = match situation {
+                Situation::Asked => "it ended when it got a call as a read; give examples with --reads",
+                _ => "it needs the files of the current directory, so they must be the same on all nodes",
+            };
+            printer.line(format_args!("not checked: {} could not run: {why}", situation.what()))?;
+        }
         return Ok(exit);
     };
     let (what, count) = (found.situation.what(), found.calls.len());

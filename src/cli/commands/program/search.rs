@@ -49,6 +49,8 @@ pub(super) struct Comparison {
     /// The simplest difference, with as few calls as possible.
     pub difference: Option<Box<Difference>>,
     pub copies: usize,
+    /// The situations in which the program could not run, so that nothing was compared.
+    pub unchecked: Vec<Situation>,
 }
 
 /// Data that all comparisons use.
@@ -84,13 +86,17 @@ impl Check<'_> {
             situations.into_iter().filter(|one| self.surroundings.allow(*one)).collect();
         situations.dedup();
         let (next, found) = (AtomicUsize::new(1), Mutex::new(BTreeMap::new()));
+        let unable = Mutex::new(BTreeMap::new());
         thread::scope(|scope| {
             let work = || {
                 // The copy for the first situation must run after the moment between both runs. So it runs last, when that
                 // moment has probably passed.
                 while let Some(at) = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|at| *at <= situations.len()) {
                     let at = at % situations.len();
-                    if let Some(difference) = self.compare(situations[at], lines, &expected) {
+                    let ran = self.run_in(situations[at], lines);
+                    if ran.is_unable {
+                        unable.lock().unwrap_or_else(PoisonError::into_inner).insert(at, situations[at]);
+                    } else if let Some(difference) = self.compare(situations[at], lines, &expected, &ran) {
                         found.lock().unwrap_or_else(PoisonError::into_inner).insert(at, difference);
                     }
                 }
@@ -102,7 +108,9 @@ impl Check<'_> {
         });
         let simplest = found.into_inner().unwrap_or_else(PoisonError::into_inner).pop_first();
         let difference = simplest.map(|(_, difference)| self.shorten(difference));
-        Ok(Comparison { difference, copies: situations.len() + 1 })
+        let unchecked: Vec<Situation> =
+            unable.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect();
+        Ok(Comparison { difference, copies: situations.len() + 1 - unchecked.len(), unchecked })
     }
 
     /// The answers of a copy that runs without interruption, and the lines that it got. It runs before their moment.
@@ -127,12 +135,23 @@ impl Check<'_> {
         }
     }
 
-    /// Compares a copy in this situation with the one that ran without interruption.
-    fn compare(&self, situation: Situation, lines: Lines<'_>, expected: &CopyRun) -> Option<Box<Difference>> {
+    /// The answers of a copy in this situation.
+    fn run_in(&self, situation: Situation, lines: Lines<'_>) -> CopyRun {
         if situation == Situation::Again {
             wait_until(lines.moment_ms + 1_000);
         }
-        let (calls, ran) = (lines.calls, self.run(Some(situation), lines));
+        self.run(Some(situation), lines)
+    }
+
+    /// Compares a copy that ran in this situation with the one that ran without interruption.
+    fn compare(
+        &self,
+        situation: Situation,
+        lines: Lines<'_>,
+        expected: &CopyRun,
+        ran: &CopyRun,
+    ) -> Option<Box<Difference>> {
+        let calls = lines.calls;
         if ran.is_unable {
             return None;
         }
@@ -156,7 +175,8 @@ impl Check<'_> {
         let until = Instant::now() + SHORTEN_TIME_MAX;
         let again = |situation: Situation, calls: &[TimedCall]| {
             let (lines, expected) = self.expected(calls).ok()?;
-            self.compare(situation.within(calls.len()), lines, &expected)
+            let situation = situation.within(calls.len());
+            self.compare(situation, lines, &expected, &self.run_in(situation, lines))
         };
         // Often the last call is enough, or the last two: one sets something that the other depends on.
         for count in 1..=found.calls.len().min(2) {

@@ -46,7 +46,7 @@ mod open_call;
 mod running;
 mod state_file;
 
-pub use running::{MakeProcess, ProgramSource};
+pub use running::{MakeProcess, ProgramSource, check_directory};
 
 /// Maximum number of messages that wait for the event loop. A message holds all answers that the program has printed at
 /// once.

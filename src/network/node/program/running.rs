@@ -74,11 +74,27 @@ impl ProgramSource {
     }
 }
 
+/// Checks the directory in which a program runs. If that is missing, the system reports the same error as for a missing
+/// command.
+///
+/// # Errors
+/// The directory cannot be entered.
+pub fn check_directory(command: &ProgramCommand) -> io::Result<()> {
+    std::fs::metadata(command.directory.join(".")).map(drop).map_err(|error| {
+        let directory = command.directory.display();
+        let what = format!(
+            "its directory {directory} cannot be entered: {error}; create it again, or a link to its new place"
+        );
+        io::Error::new(error.kind(), what)
+    })
+}
+
 fn start_process(
     command: &ProgramCommand,
     make: MakeProcess,
     listener: impl Write + Send + 'static,
 ) -> io::Result<Started> {
+    check_directory(command)?;
     let mut process = make(&command.command);
     // With a process group of its own, the program can be killed together with all processes that it starts, and does
     // not get the signal of Ctrl-C.
