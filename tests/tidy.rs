@@ -128,7 +128,6 @@ const CLI_LAYERS: &[(&str, &[&str])] = &[
             "transaction_text",
             "setting",
             "private_file",
-            "held_locks",
             "disk_status",
             "catalogue",
         ],
@@ -149,6 +148,7 @@ const CLI_LAYERS: &[(&str, &[&str])] = &[
             "plan",
             "store",
             "signals",
+            "held_locks",
             "interrupt",
             "child_process",
             "program_copy",
@@ -340,6 +340,18 @@ fn only_one_package_knows_the_operating_system() {
         }
     }
     assert_none("questions to one operating system outside src/system/", &wrong);
+}
+
+/// Only that file checks whether a signal is ignored. `lock` also waits for SIGCHLD.
+#[test]
+fn commands_handle_signals_in_one_file() {
+    let allowed = ["src/cli/signals.rs", "src/cli/commands/lock/family.rs"].map(Path::new);
+    let handles = |source: &Source| source.module == "cli" && production(&source.text).contains("tokio::signal");
+    let wrong = sources().into_iter().filter(|source| handles(source) && !allowed.contains(&&*source.path));
+    assert_none(
+        "signal handlers outside signals.rs",
+        &wrong.map(|source| source.path.display().to_string()).collect::<Vec<_>>(),
+    );
 }
 
 #[test]

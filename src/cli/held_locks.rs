@@ -1,14 +1,20 @@
-//! Locks that `pipe` and `shell` hold for their users, each in a task with a client of its own.
+//! Locks that `pipe` and `shell` hold for their users, each in a task with a client of its own. The tasks have their own
+//! thread, so that renewals go on while the command waits for the reader of its output.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use crate::client::{ClientOptions, Lock, LockError, LockOptions};
+use crate::api::Consistency;
+use crate::client::{Client, ClientOptions, Lock, LockError, LockOptions};
+use crate::failure::Failure;
+use crate::inspect::text::printable;
 use crate::raft::Index;
-use crate::state_machine::LeaseId;
+use crate::state_machine::{Entry, KeyRange, LeaseId, Order, QueryResponse, RangeQuery, StoreQuery};
+use crate::threads;
 
 /// Maximum number of locks that are held or waited for at the same time.
 pub(super) const LOCKS_MAX: usize = 64;
@@ -16,7 +22,14 @@ pub(super) const LOCKS_MAX: usize = 64;
 /// Time for the release of all locks when the command ends.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Maximum number of keys that are searched for an obstacle, and the time limit of that search.
+const QUEUE_KEYS_MAX: u64 = 1_000;
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
+
 pub(super) struct HeldLocks {
+    runtime: Handle,
+    /// Dropping it ends the thread.
+    _running: oneshot::Sender<()>,
     /// The locks by the number that the caller chose. Dropping a sender releases its lock.
     open: BTreeMap<u64, oneshot::Sender<()>>,
     sender: mpsc::Sender<(u64, LockChange)>,
@@ -39,14 +52,44 @@ pub(super) enum LockEnd {
     /// The caller has released it, whether or not it was held.
     Released,
     /// The lock was not free in time.
-    NotFree,
+    NotFree(Option<Obstacle>),
     Lost(LockError),
 }
 
+/// The key for which a client of a lock waits.
+#[derive(Debug)]
+pub(super) enum Obstacle {
+    Holder(Vec<u8>),
+    /// A key with the prefix of the lock that no client of a lock has written. It counts like a holder, as in etcd.
+    PlainKey(Vec<u8>),
+}
+
+impl std::fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Obstacle::Holder(key) => write!(f, "the client with the key {} holds it", printable(key, true)),
+            Obstacle::PlainKey(key) => {
+                write!(f, "the key {} is no lock, but blocks this one as long as it exists", printable(key, true))
+            }
+        }
+    }
+}
+
 impl HeldLocks {
-    pub(super) fn new() -> HeldLocks {
-        let (sender, changes) = mpsc::channel(LOCKS_MAX);
-        HeldLocks { open: BTreeMap::new(), sender, changes }
+    /// # Errors
+    /// The system provides no thread.
+    pub(super) fn start() -> Result<HeldLocks, Failure> {
+        let (started, runtime) = std::sync::mpsc::channel();
+        let (running, ended) = oneshot::channel::<()>();
+        // This function waits for the result, so it is always received.
+        threads::start(move || match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+            Ok(runtime) => drop((started.send(Ok(runtime.handle().clone())), runtime.block_on(ended))),
+            Err(error) => drop(started.send(Err(error))),
+        })?;
+        let runtime = runtime.recv().expect("the thread reports").map_err(|error| threads::unavailable(&error))?;
+        // Each lock reports at most twice, so no task ever waits for room.
+        let (sender, changes) = mpsc::channel(2 * LOCKS_MAX);
+        Ok(HeldLocks { runtime, _running: running, open: BTreeMap::new(), sender, changes })
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -62,7 +105,7 @@ impl HeldLocks {
         let (sender, mut released) = oneshot::channel();
         self.open.insert(number, sender);
         let changes = self.sender.clone();
-        tokio::spawn(async move {
+        self.runtime.spawn(async move {
             let end = hold(client, &options, wait, &mut released, |held| changes.send((number, held))).await;
             // The send fails only if the receiver is gone.
             let _ = changes.send((number, LockChange::Ended(end))).await;
@@ -119,7 +162,7 @@ async fn hold<T: Future>(
     report: impl FnOnce(LockChange) -> T,
 ) -> LockEnd {
     let queued = tokio::select! {
-        queued = Lock::queue(client, options) => queued,
+        queued = Lock::queue(client.clone(), options) => queued,
         _ = &mut *released => return LockEnd::Released,
     };
     let mut lock = match queued {
@@ -128,7 +171,7 @@ async fn hold<T: Future>(
     };
     let end = tokio::select! {
         held = held_within(&mut lock, wait) => match held {
-            Ok(is_held) => (!is_held).then_some(LockEnd::NotFree),
+            Ok(is_held) => (!is_held).then_some(LockEnd::NotFree(None)),
             Err(error) => Some(LockEnd::Lost(error)),
         },
         _ = &mut *released => Some(LockEnd::Released),
@@ -143,11 +186,33 @@ async fn hold<T: Future>(
             }
         }
     };
+    let token = lock.token();
     if !matches!(end, LockEnd::Lost(_)) {
         // If the release fails, the lock is free when its lease ends.
         let _ = lock.release().await;
     }
-    end
+    match end {
+        LockEnd::NotFree(_) => LockEnd::NotFree(obstacle(client, &options.name, Some(token)).await),
+        end => end,
+    }
+}
+
+/// Finds out what is before the place with this token in the queue of a lock, or before a new place. Returns none if
+/// nothing is, or if the cluster does not answer.
+pub(super) async fn obstacle(client: ClientOptions, name: &[u8], token: Option<Index>) -> Option<Obstacle> {
+    let mut query = RangeQuery::new(KeyRange::of_lock(name));
+    (query.order, query.limit, query.keys_only) = (Order::Created, QUEUE_KEYS_MAX, true);
+    query.created = (0, token.map_or(0, |token| token.prev().0));
+    let mut client = Client::start(client).ok()?;
+    let query = StoreQuery::Range { query, skip: 0 };
+    let found = client.query(query, Consistency::Linearizable, Index(0), SEARCH_TIMEOUT).await;
+    client.close().await;
+    let Ok(QueryResponse::Range(queue)) = found.ok()?.result else { return None };
+    let is_plain = |entry: &&Entry| entry.lease().0 == 0 || !entry.key().ends_with(&entry.lease().lock_key(b""));
+    match queue.entries.iter().find(is_plain) {
+        Some(plain) => Some(Obstacle::PlainKey(plain.key().to_vec())),
+        None => queue.entries.first().map(|holder| Obstacle::Holder(holder.key().to_vec())),
+    }
 }
 
 /// Waits for the lock, for at most `wait` if that is set. Returns whether the lock is held.

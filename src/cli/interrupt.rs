@@ -4,10 +4,11 @@
 use std::sync::mpsc;
 use std::time::Duration;
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use rustix::process::Signal;
 use tokio::sync::watch;
 
 use crate::failure::{Exit, Failure};
+use crate::signals::Signals;
 use crate::threads;
 
 /// Whether an interrupt has come. Cheap to clone; each clone can be awaited in another runtime.
@@ -28,8 +29,7 @@ impl Interrupt {
             // `listen` waits for this result, so it is always received.
             Err(error) => drop(ready.send(Err(error))),
         })?;
-        let failed = |error: std::io::Error| Failure::new("E0512", "cannot install a signal handler").because(&error);
-        listening.recv().map_err(|error| failed(std::io::Error::other(error)))?.map_err(failed)?;
+        listening.recv().map_err(|error| no_handler(&std::io::Error::other(error)))??;
         Ok(Interrupt(receiver))
     }
 
@@ -73,9 +73,8 @@ impl Interrupt {
 ///
 /// # Errors
 /// The operating system refused a signal handler.
-pub(super) fn ctrl_c() -> Result<Signal, Failure> {
-    signal(SignalKind::interrupt())
-        .map_err(|error| Failure::new("E0512", "cannot install a signal handler").because(&error))
+pub(super) fn ctrl_c() -> Result<Signals, Failure> {
+    Signals::of(&[Signal::INT])
 }
 
 /// Waits until `timeout` has passed; without a timeout, forever.
@@ -87,22 +86,20 @@ pub(super) async fn ended(timeout: Option<Duration>) {
 }
 
 /// Returns after the second interrupt.
-fn listen(sender: &watch::Sender<bool>, ready: &mpsc::Sender<std::io::Result<()>>) -> std::io::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async {
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut hangup = signal(SignalKind::hangup())?;
+fn listen(sender: &watch::Sender<bool>, ready: &mpsc::Sender<Result<(), Failure>>) -> Result<(), Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(|error| no_handler(&error))?.block_on(async {
+        let mut signals = Signals::of(&[Signal::INT, Signal::TERM, Signal::HUP])?;
         // `Interrupt::listen` has started this thread and still waits, so the message is always received.
         let _ = ready.send(Ok(()));
         for _ in 0..2 {
-            tokio::select! {
-                _ = interrupt.recv() => {}
-                _ = terminate.recv() => {}
-                _ = hangup.recv() => {}
-            }
+            signals.next().await;
             sender.send_replace(true);
         }
         Ok(())
     })
+}
+
+fn no_handler(error: &std::io::Error) -> Failure {
+    Failure::new("E0512", "cannot install a signal handler").because(error)
 }

@@ -1,5 +1,6 @@
 //! For commands that run while they hold a lock of the cluster: takes, prints and releases this lock.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -7,7 +8,7 @@ use serde::Serialize;
 use crate::client::{ClientOptions, LOCK_TTL_MIN, Lock, LockError, LockOptions};
 use crate::cluster::spec::duration_text;
 use crate::failure::{Exit, Failure};
-use crate::held_locks::held_within;
+use crate::held_locks::{Obstacle, held_within, obstacle};
 use crate::raft::Index;
 use crate::signals::Signals;
 use crate::state_machine::LeaseId;
@@ -17,6 +18,12 @@ use crate::{Context, arguments, remote, store};
 
 /// Maximum number of processes above this one that are looked at.
 const PROCESSES_ABOVE_MAX: usize = 100;
+
+/// Advice for a lock that a plain key blocks.
+const OTHER_NAME: &str = "give the lock a name that no keys begin with";
+
+/// Time after which a command says what it waits for.
+const EXPLAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// The lease duration of a lock.
 pub fn ttl(text: &str) -> Result<Duration, String> {
@@ -68,21 +75,40 @@ pub async fn take(
         warn_if_inside(context, client_options.clone(), &options.name).await;
     }
     let mut lock = tokio::select! {
-        queued = Lock::queue(client_options, &options) => queued.map_err(|error| failure("taking the lock", error))?,
+        queued = Lock::queue(client_options.clone(), &options) => queued.map_err(|error| failure("taking the lock", error))?,
         () = signals.end() => return Ok(None),
     };
+    let token = Some(lock.token());
     let held = tokio::select! {
         held = held_within(&mut lock, wait) => held.map(Some),
+        never = explain_wait(context, client_options.clone(), &options.name, token) => match never {},
         () = signals.end() => Ok(None),
     };
     match held {
         Ok(Some(true)) => Ok(Some(lock)),
         Ok(given_up) => {
             release(context, lock, &options).await;
-            if given_up.is_some() { Err(not_free()) } else { Ok(None) }
+            match given_up {
+                Some(_) => Err(not_free(obstacle(client_options, &options.name, token).await)),
+                None => Ok(None),
+            }
         }
         Err(error) => Err(failure("taking the lock", error)),
     }
+}
+
+/// Says after a while what the place with this token waits for. Waiting for a holder is normal, so only users at a
+/// terminal are told about that.
+pub async fn explain_wait(context: &Context, client: ClientOptions, name: &[u8], token: Option<Index>) -> Infallible {
+    tokio::time::sleep(EXPLAIN_AFTER).await;
+    match obstacle(client, name, token).await {
+        Some(plain @ Obstacle::PlainKey(_)) => context.printer.warning(format_args!("{plain}; {OTHER_NAME}")),
+        Some(holder) if context.printer.may_draw() => {
+            context.printer.note(format_args!("waiting for the lock: {holder}"))
+        }
+        _ => {}
+    }
+    std::future::pending().await
 }
 
 /// Warns about a lock that is held for the command to which this process belongs: if that command waits for this
@@ -122,10 +148,11 @@ fn locks_above() -> Vec<(u32, Vec<u8>)> {
     found
 }
 
-pub fn not_free() -> Failure {
-    Failure::new("E0521", "the lock was not free in time")
-        .cause("another client holds it, or has waited longer")
-        .fix("use a longer --wait")
+pub fn not_free(obstacle: Option<Obstacle>) -> Failure {
+    let fix = if matches!(obstacle, Some(Obstacle::PlainKey(_))) { OTHER_NAME } else { "use a longer --wait" };
+    let cause =
+        obstacle.map_or_else(|| "another client holds it, or has waited longer".to_owned(), |one| one.to_string());
+    Failure::new("E0521", "the lock was not free in time").cause(cause).fix(fix)
 }
 
 pub fn print(context: &Context, view: &LockView) -> Result<(), Failure> {

@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tokio::signal::unix::{SignalKind, signal};
+use rustix::process::Signal;
 
 use crate::api::advice::raftctl;
 use crate::api::{Administration, MemberChange, RequestBody};
@@ -24,6 +24,7 @@ use crate::files::{is_free, refuse_used, unusable};
 use crate::progress::with_spinner;
 use crate::raft::{NodeId, StorageId};
 use crate::remote::clocks_differ;
+use crate::signals::Signals;
 use crate::storage::layout::{self, HTTP_DEFAULT, NodeFile, StorageSection};
 use crate::storage::{restore, snapshot_file};
 use crate::transport::free_port;
@@ -222,13 +223,9 @@ async fn make_directory(
 }
 
 /// Returns when the user or the system wants this command to end: after Ctrl-C, SIGTERM or the end of the terminal.
-async fn interrupted() -> io::Result<()> {
-    let (mut terminate, mut hangup) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
-    tokio::select! {
-        interrupted = tokio::signal::ctrl_c() => interrupted,
-        _ = terminate.recv() => Ok(()),
-        _ = hangup.recv() => Ok(()),
-    }
+async fn interrupted() -> Result<(), Failure> {
+    Signals::of(&[Signal::INT, Signal::TERM, Signal::HUP])?.end().await;
+    Ok(())
 }
 
 /// Asks the cluster to remove the node again.

@@ -10,6 +10,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use anstream::AutoStream;
 use anstream::adapter::strip_str;
@@ -24,9 +25,13 @@ use super::yaml::to_yaml;
 use crate::api::advice::Advice;
 use crate::codec::text::json::in_one_line;
 pub use crate::inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
+use crate::system::terminal::is_reader_gone;
 
 /// Number of bytes of stdout that are buffered.
 const OUTPUT_BUFFER_BYTES: usize = 64 * 1024;
+
+/// Interval between two checks whether stdout still has a reader.
+const READER_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Spaces between two columns of a table, and the same for a narrow terminal.
 const COLUMN_GAP: usize = 2;
@@ -203,6 +208,24 @@ impl Printer {
     pub fn flush(&self) -> Result<(), Failure> {
         self.lock().flush()?;
         Ok(())
+    }
+
+    /// For commands that follow something, and may write nothing for a long time.
+    ///
+    /// # Errors
+    /// The reader of stdout is gone.
+    pub fn check_reader(&self) -> Result<(), Failure> {
+        if is_reader_gone() { Err(Failure::closed_output()) } else { Ok(()) }
+    }
+
+    /// Waits until `check_reader` fails.
+    pub async fn until_reader_is_gone(&self) -> Failure {
+        loop {
+            if let Err(closed) = self.check_reader() {
+                return closed;
+            }
+            tokio::time::sleep(READER_CHECK_INTERVAL).await;
+        }
     }
 
     /// Prints a note about a finished step or a wait. Silent with `--quiet` and, unless `--verbose` is set, with `-o

@@ -24,6 +24,7 @@ use crate::cluster::local::{LocalCluster, LocalNode, original};
 use crate::cluster::make::CLIENT_DIRECTORY;
 use crate::cluster::{check, place, renew, supervisor};
 use crate::raft::{Index, NodeId};
+use crate::signals::until_ctrl_c;
 use crate::state_machine::{Command, Operation};
 use crate::system::sockets::is_udp_address_used;
 use crate::transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
@@ -93,7 +94,7 @@ fn block_unless_interrupted<'a, T: 'a>(
     block_on(async {
         tokio::select! {
             result = work => result,
-            _ = tokio::signal::ctrl_c() => Err(interrupted()),
+            () = until_ctrl_c() => Err(interrupted()),
         }
     })
 }

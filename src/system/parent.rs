@@ -85,6 +85,8 @@ pub fn signal_after_parent(parent: u32, signal: Signal) -> io::Result<()> {
     let look =
         format!("trap '' HUP INT QUIT TERM; while {is_child}; do sleep {CHECK_INTERVAL}; done; kill -{signal} {own}");
     let mut shell = Command::new("/bin/sh");
+    // With the variable of `Orphans`, this shell would count as a process of the command.
+    shell.env_clear();
     shell.arg("-c").arg(format!("({look}) &")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     shell.status().map(drop)
 }

@@ -173,6 +173,56 @@ fn a_lost_lock_ends_also_processes_whose_parents_have_exited() {
 }
 
 #[test]
+fn all_processes_of_a_command_have_ended_before_the_next_holder_begins() {
+    let home = Home::alone(&[]);
+    // The step takes a moment to end, and its shell does not wait for it.
+    let job = "sh -c 'trap \"sleep 0.2; exit\" TERM; echo $$; while :; do sleep 0.05; done' & read line";
+    for signal in [None, Some(Signal::TERM), Some(Signal::HUP), Some(Signal::KILL)] {
+        let ttl = if signal == Some(Signal::KILL) { "4s" } else { "180s" };
+        let mut holder = Running::start(&home, &["lock", "job", "--ttl", ttl, "--", "sh", "-c", job]);
+        let step = holder.number();
+        match signal {
+            Some(signal) => holder.signal(signal),
+            None => assert_eq!(holder.finish(), 0),
+        }
+        let state = home.run(&["lock", "job", "--", "cat", &format!("/proc/{step}/stat")]);
+        assert!(state.exit == 1 || state.stdout.contains(") Z "), "{signal:?}: {state:?}");
+    }
+}
+
+#[test]
+fn locks_are_renewed_while_nobody_reads_the_output() {
+    let home = Home::alone(&[]);
+    home.ok(&["submit", "put", "large", &"v".repeat(100_000)]);
+    let mut pipe = pipe(&home, &[]);
+    assert_eq!(pipe.ask(&json!({"id": 0, "op": "lock", "name": "job/pipe", "ttl_ms": 6000}))["ok"], true);
+    (1..=30).for_each(|id| pipe.send(&json!({"id": id, "op": "get", "key": "large"})));
+    let mut shell = Running::start(&home, &["shell"]);
+    let lines = b"lock job/shell --ttl 6s\nget large\nget large\n";
+    shell.child.stdin.as_mut().expect("it is piped").write_all(lines).expect("it is read");
+    wait_until("both hold their locks", || count(&home, "job/") == 2);
+    home.ok(&["submit", "put", "clock", "v", "--ttl", "6500ms"]);
+    wait_until("a lease of their length has ended", || home.run(&["get", "clock"]).exit == 3);
+    assert_eq!(count(&home, "job/"), 2);
+    assert!((1..=30).all(|_| pipe.line()["found"] == true));
+}
+
+#[test]
+fn a_plain_key_that_blocks_a_lock_is_named() {
+    let home = Home::alone(&[]);
+    home.ok(&["submit", "put", "deploy/version", "7"]);
+    let mut waiting = raftctl(home.0.path(), &["lock", "deploy"]);
+    let mut waiting = Running::of(waiting.stderr(Stdio::piped()));
+    let mut notes = BufReader::new(waiting.child.stderr.take().expect("it is piped")).lines();
+    assert!(notes.any(|line| line.expect("it is text").contains("deploy/version")));
+    // These wait directly behind a real client of the lock.
+    let late = home.run(&["lock", "deploy", "--wait", "0s", "--", "true"]);
+    assert!(late.exit == 5 && late.stderr.contains("deploy/version"), "{late:?}");
+    let late = pipe(&home, &[]).ask(&json!({"id": 1, "op": "lock", "name": "deploy", "timeout_ms": 1500}));
+    assert!(late["message"].to_string().contains("deploy/version"), "{late}");
+}
+
+#[test]
 fn who_waits_for_a_lock_under_which_it_runs_is_told() {
     let home = Home::alone(&[]);
     let inner = env!("CARGO_BIN_EXE_raftctl");

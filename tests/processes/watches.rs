@@ -93,6 +93,7 @@ fn initial_keys_and_later_changes_make_the_same_map_although_clients_write_meanw
     assert_eq!((&first["ok"], &last["end"]), (&json!(true), &json!("input")));
     let events = &lines[1..lines.len() - 1];
     assert!(events.iter().all(|event| event["initial"] == json!(true)));
+    assert_eq!(events.iter().position(|event| event["initial_done"] == true), Some(events.len() - 1));
     let keys: Vec<&str> = events.iter().map(|event| event["key"].as_str().expect("it is a text")).collect();
     assert_eq!(keys, there.keys().collect::<Vec<_>>());
 }
@@ -103,6 +104,7 @@ fn a_watch_in_a_pipe_begins_with_what_is_there() {
     home.ok(&["cluster", "up", "-d", "--nodes", "1"]);
     let mut pipe = pipe(&home, &[]);
     pipe.ask(&json!({"id": 1, "op": "put", "key": "a", "value": "old"}));
+    assert_eq!(pipe.ask(&json!({"id": 9, "op": "watch", "key": "none", "initial": true}))["initial_done"], true);
     assert_eq!(pipe.ask(&json!({"id": 2, "op": "watch", "key": "a", "initial": true}))["ok"], json!(true));
     let there = pipe.events(1);
     assert_eq!((&there[0]["value"], &there[0]["initial"]), (&json!("old"), &json!(true)));

@@ -16,7 +16,7 @@ use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::locks;
 use crate::output::printable;
-use crate::signals::Signals;
+use crate::signals::{Signals, until_ctrl_c};
 use crate::values::as_text;
 use crate::{remote, selection, store};
 
@@ -80,7 +80,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         None => remote::block_on(remote::with_client(context, None, async |client| {
             tokio::select! {
                 outcome = print_leaders(context, &name, arguments.observe, client) => outcome,
-                _ = tokio::signal::ctrl_c() => Ok(Exit::Interrupted),
+                closed = context.printer.until_reader_is_gone(), if arguments.observe => Err(closed),
+                () = until_ctrl_c() => Ok(Exit::Interrupted),
             }
         })),
     }

@@ -3,6 +3,7 @@
 use crate::failure::{Exit, Failure};
 pub use crate::requests::leases::Command;
 use crate::requests::leases::run_with_client;
+use crate::signals::until_ctrl_c;
 use crate::{Context, remote, selection};
 
 pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
@@ -18,7 +19,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         true => remote::block_on(async {
             tokio::select! {
                 outcome = work => outcome,
-                _ = tokio::signal::ctrl_c() => Ok(Exit::Interrupted),
+                () = until_ctrl_c() => Ok(Exit::Interrupted),
             }
         }),
     }

@@ -3,6 +3,7 @@
 use crate::failure::{Exit, Failure};
 pub use crate::requests::watch::Args;
 use crate::requests::watch::follow_until_finished;
+use crate::signals::until_ctrl_c;
 use crate::{Context, remote};
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
@@ -10,7 +11,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         tokio::select! {
             outcome = follow_until_finished(context, &arguments, client) => outcome,
             // The normal end of a watch needs no message.
-            _ = tokio::signal::ctrl_c() => Ok(Exit::Interrupted),
+            () = until_ctrl_c() => Ok(Exit::Interrupted),
         }
     }))
 }

@@ -108,6 +108,7 @@ pub async fn follow_until_finished(context: &Context, arguments: &Args, client: 
     let left = context.global.timeout.map(|timeout| timeout.saturating_sub(started.elapsed()));
     tokio::select! {
         outcome = follow(context, arguments, client, keys, beginning) => outcome,
+        closed = context.printer.until_reader_is_gone() => Err(closed),
         () = ended(left) => {
             // Silence means that nothing has changed only if a node still answers.
             client.abandon();

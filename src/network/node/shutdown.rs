@@ -17,22 +17,27 @@ const ELECTION_TIMEOUTS_MAX: u32 = 3;
 #[cfg(not(test))]
 pub struct Shutdown {
     terminate: Signal,
-    interrupt: Signal,
+    /// None if the process ignores SIGINT.
+    interrupt: Option<Signal>,
 }
 
 #[cfg(not(test))]
 impl Shutdown {
+    /// An ignored SIGINT stays ignored. A detached node gets no Ctrl-C, so for it SIGINT is always meant.
+    ///
     /// # Errors
     /// The operating system refused to install a handler.
-    pub fn install() -> std::io::Result<Shutdown> {
-        Ok(Shutdown { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
+    pub fn install(is_detached: bool) -> std::io::Result<Shutdown> {
+        let is_handled = is_detached || !crate::system::terminal::ignores(rustix::process::Signal::INT);
+        let interrupt = is_handled.then(|| signal(SignalKind::interrupt())).transpose()?;
+        Ok(Shutdown { terminate: signal(SignalKind::terminate())?, interrupt })
     }
 
     /// Completes with the name of the next signal.
     pub async fn signal(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",
-            _ = self.interrupt.recv() => "SIGINT",
+            Some(()) = async { self.interrupt.as_mut()?.recv().await } => "SIGINT",
         }
     }
 }

@@ -15,6 +15,7 @@ pub struct Home(pub tempfile::TempDir);
 
 impl Home {
     pub fn new() -> Home {
+        super::signals::keep_from_children();
         Home(tempfile::tempdir().expect("a temporary directory can be made"))
     }
 

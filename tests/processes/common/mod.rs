@@ -17,6 +17,7 @@ mod pipe;
 mod ports;
 mod ran;
 mod relay;
+mod signals;
 mod wait;
 mod writer;
 
@@ -32,6 +33,7 @@ pub use writer::Writer;
 
 /// The binary in `home`, without the environment variables of the caller that it would read.
 pub fn raftctl(home: &Path, words: &[&str]) -> Command {
+    signals::keep_from_children();
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftctl"));
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("RAFTCTL_")) {
         command.env_remove(name);

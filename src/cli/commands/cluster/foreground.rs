@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anstyle::Style;
-use tokio::signal::unix::{SignalKind, signal};
+use rustix::process::Signal;
 use tokio::time::timeout;
 
 use super::log_lines::{node_style, print_line};
@@ -28,6 +28,7 @@ use crate::failure::{Exit, Failure};
 use crate::files::unusable;
 use crate::remote;
 use crate::selection::{self, LocalCluster, LocalNode};
+use crate::signals::Signals;
 use crate::storage::layout;
 use crate::system;
 use crate::threads;
@@ -133,7 +134,7 @@ async fn watch(
             by = end.wait() => {
                 // After Ctrl-C, `cluster up --all` does not start the cluster again. Other signals may come from a
                 // shutdown of the machine.
-                if by == SignalKind::interrupt() {
+                if by == Signal::INT {
                     keep_running::forget(&cluster.directory).map_err(|error| unusable(&cluster.directory, &error))?;
                 }
                 break;
@@ -196,33 +197,25 @@ pub(super) fn pause_text(pause: Duration) -> String {
 
 /// The signals that end a supervisor gracefully.
 pub(super) struct EndSignals {
-    signals: [tokio::signal::unix::Signal; 3],
-    received: Option<SignalKind>,
+    signals: Signals,
+    received: Option<Signal>,
 }
 
 impl EndSignals {
     /// # Errors
     /// The operating system refused a signal handler.
     pub(super) fn listen() -> Result<EndSignals, Failure> {
-        let handler = |kind| {
-            signal(kind).map_err(|error| Failure::new("E0213", "cannot install a signal handler").because(&error))
-        };
-        let signals =
-            [handler(SignalKind::interrupt())?, handler(SignalKind::terminate())?, handler(SignalKind::hangup())?];
+        // `cluster down` ends a supervisor with SIGTERM.
+        let signals = Signals::of(&[Signal::INT, Signal::HUP])?.and(Signal::TERM)?;
         Ok(EndSignals { signals, received: None })
     }
 
     /// Waits for a signal and returns it. Later calls return the same signal at once.
-    pub(super) async fn wait(&mut self) -> SignalKind {
+    pub(super) async fn wait(&mut self) -> Signal {
         if let Some(received) = self.received {
             return received;
         }
-        let [interrupt, terminate, hangup] = &mut self.signals;
-        let received = tokio::select! {
-            _ = interrupt.recv() => SignalKind::interrupt(),
-            _ = terminate.recv() => SignalKind::terminate(),
-            _ = hangup.recv() => SignalKind::hangup(),
-        };
+        let received = self.signals.next().await;
         *self.received.insert(received)
     }
 }
@@ -230,11 +223,11 @@ impl EndSignals {
 fn kill_on_second_interrupt(dirs: &[PathBuf]) {
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
     runtime.block_on(async {
-        let Ok(mut interrupt) = signal(SignalKind::interrupt()) else { return };
-        interrupt.recv().await;
+        let Ok(mut interrupt) = Signals::of(&[Signal::INT]) else { return };
+        interrupt.next().await;
         for run in dirs.iter().filter_map(|dir| process::running(dir)) {
             // The signal fails only if the process has ended.
-            let _ = process::signal(&run, rustix::process::Signal::KILL);
+            let _ = process::signal(&run, Signal::KILL);
         }
     });
 }

@@ -124,6 +124,7 @@ fn follow(
             }
         }
         context.printer.flush()?;
+        context.printer.check_reader()?;
         std::thread::sleep(POLL_INTERVAL);
     }
 }

@@ -11,7 +11,6 @@ use std::sync::mpsc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rustix::process::Signal;
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::desired_state::overrides;
 use crate::Context;
@@ -94,9 +93,6 @@ pub enum Keep {
 
 /// First word in the names of the clusters that this command creates.
 const NAME_WORD: &str = "run";
-
-/// Signals that are passed on to the command.
-const PASSED_ON: [Signal; 6] = [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT, Signal::USR1, Signal::USR2];
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let source = match &arguments.file {
@@ -218,24 +214,18 @@ impl Signals {
             }
         })?;
         let failed = |error: io::Error| Failure::new("E0512", "cannot install a signal handler").because(&error);
-        listening.recv().map_err(|error| failed(io::Error::other(error)))?.map_err(failed)?;
+        listening.recv().map_err(|error| failed(io::Error::other(error)))??;
         Ok(signals)
     }
 
-    fn handle(&self, ready: &mpsc::Sender<io::Result<()>>) -> io::Result<()> {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(async {
-            for one in PASSED_ON {
-                let (mut stream, signals) = (signal(SignalKind::from_raw(one.as_raw()))?, self.clone());
-                tokio::spawn(async move {
-                    while stream.recv().await.is_some() {
-                        signals.take(one);
-                    }
-                });
-            }
+    fn handle(&self, ready: &mpsc::Sender<Result<(), Failure>>) -> Result<(), Failure> {
+        crate::remote::block_on(async {
+            let mut signals = crate::signals::Signals::listen()?;
             // `listen` has started this thread and still waits, so the message is always received.
             let _ = ready.send(Ok(()));
-            core::future::pending().await
+            loop {
+                self.take(signals.next().await);
+            }
         })
     }
 

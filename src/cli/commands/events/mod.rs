@@ -15,6 +15,7 @@ use crate::files::check_output_file;
 use crate::interrupt::ended;
 use crate::live::{LiveRecords, Times};
 use crate::recording::{self, Recording};
+use crate::signals::until_ctrl_c;
 use crate::story::Record;
 use crate::{Context, completions, remote, selection};
 
@@ -89,7 +90,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         listing.story.iter_mut().for_each(|story| story.set_nodes(live.nodes()));
         tokio::select! {
             outcome = listing.fill(&mut live) => outcome,
-            _ = tokio::signal::ctrl_c() => Ok(Exit::Interrupted),
+            () = until_ctrl_c() => Ok(Exit::Interrupted),
         }
     });
     let Some((path, story)) = arguments.story.as_ref().zip(listing.story) else { return outcome };
@@ -137,9 +138,10 @@ impl<'a> Listing<'a> {
             return Ok(Exit::Done);
         }
         self.context.printer.flush()?;
-        let timeout = self.context.global.timeout;
+        let (timeout, printer) = (self.context.global.timeout, &self.context.printer);
         tokio::select! {
             outcome = self.follow(live) => outcome,
+            closed = printer.until_reader_is_gone() => Err(closed),
             () = ended(timeout) => match until {
                 None => Ok(Exit::Done),
                 Some(_) => Err(Failure::new("E0806", "the event did not happen in time")

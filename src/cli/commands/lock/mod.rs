@@ -1,8 +1,8 @@
 //! `raftctl lock`: runs one command at a time, on whichever machine it is started.
 //!
 //! The lock is in the cluster (`client::Lock`). The command ends when the lock is lost, and the lock is released when
-//! the command ends. If this process is killed, the command gets SIGTERM at once, and the lock is free when its lease
-//! ends.
+//! the command and all that it has started have ended. If this process is killed, `guard` ends them, and the lock is free
+//! when its lease ends.
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -17,6 +17,8 @@ use crate::signals::Signals;
 use crate::{Context, remote, selection};
 
 mod child;
+mod family;
+mod guard;
 
 /// Run a command while holding a lock
 #[derive(Clone, Debug, clap::Args)]
@@ -60,7 +62,10 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if let Some(parent) = arguments.child_of {
-        return become_command(parent, rustix::process::Signal::TERM, &arguments.command);
+        return match arguments.name == guard::WORD {
+            true => guard::run(parent, &arguments.command, arguments.wait.unwrap_or_default()),
+            false => become_command(parent, rustix::process::Signal::TERM, &arguments.command),
+        };
     }
     selection::print_cluster_unless_named(context);
     let mut options = LockOptions::new(bytes(&arguments.name, false)?);

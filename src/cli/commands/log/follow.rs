@@ -42,6 +42,7 @@ pub(super) fn run(show: &Show<'_>, found: &Found, limit: u64) -> Result<(), Fail
     };
     while tailer.left > 0 {
         show.context.printer.flush()?;
+        show.context.printer.check_reader()?;
         let began = Instant::now();
         tailer.print_new_entries()?;
         if tailer.left > 0 {

@@ -23,9 +23,11 @@ use crate::input_lines::{Input, read_lines};
 use crate::interrupt::ctrl_c;
 use crate::status_report as status;
 use crate::{remote, selection};
+use answers::Answers;
 use protocol::{Line, PipeRequest, Refused};
 use watch::Watch;
 
+mod answers;
 pub(crate) mod protocol;
 pub(crate) mod watch;
 
@@ -86,7 +88,9 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             watches: BTreeMap::new(),
             // Locks always follow the leader.
             lock_options: ClientOptions { pinned: None, ..options },
-            locks: HeldLocks::new(),
+            locks: HeldLocks::start()?,
+            answers: Answers::start()?,
+            paused: Vec::new(),
             answered: BTreeSet::new(),
         };
         let outcome = pipe.serve(input).await;
@@ -113,6 +117,9 @@ struct Pipe<'a> {
     status_requests: Vec<(u64, StatusRequest<'a>)>,
     /// Watches by the token of the request that opened them. That request stays open as long as its watch.
     watches: BTreeMap<u64, Watch>,
+    /// Tokens of watches whose next request waits until the program has read its lines.
+    paused: Vec<u64>,
+    answers: Answers,
     /// Options for the clients of locks.
     lock_options: ClientOptions,
     /// Locks by the token of the request for them. That request stays open as long as its lock.
@@ -145,33 +152,42 @@ impl<'a> Pipe<'a> {
         let mut ended = false;
         let mut done = Vec::new();
         loop {
-            self.take(&mut waiting)?;
-            self.context.printer.flush()?;
+            self.take(&mut waiting);
+            self.answers.send();
             if ended && waiting.is_empty() && self.open.len() == self.answered.len() {
-                return self.end_watches_and_locks();
+                return self.end_watches_and_locks().await;
             }
+            // A program may rely on its locks without reading any more.
+            let only_watches = !self.watches.is_empty() && self.open.len() == self.watches.len();
             tokio::select! {
                 biased;
-                _ = interrupt.recv() => return self.interrupted(),
-                () = self.client.completions(&mut done) => {
+                _ = interrupt.next() => return self.interrupted().await,
+                written = self.answers.progress() => written?,
+                () = self.client.completions(&mut done), if !self.answers.is_full() => {
                     for completion in done.drain(..) {
-                        self.complete(completion)?;
+                        self.complete(completion);
                     }
                     self.submit();
                 }
-                (token, report) = next_report(&mut self.status_requests) => self.answer_status(token, report)?,
-                (token, change) = self.locks.next() => self.report_lock(token, change)?,
+                (token, report) = next_report(&mut self.status_requests) => self.answer_status(token, report),
+                (token, change) = self.locks.next() => self.report_lock(token, change),
                 batch = input.recv(), if !ended && waiting.is_empty() => match batch {
                     Some(lines) => waiting.extend(lines),
                     None => ended = true,
                 },
+                closed = self.context.printer.until_reader_is_gone(), if only_watches => return Err(closed),
             }
         }
     }
 
     /// Reads lines until too many requests wait for their answers, and submits them together.
-    fn take(&mut self, waiting: &mut VecDeque<Input>) -> Result<(), Failure> {
-        while self.open.len() < (self.limit + self.answered.len()).min(REQUESTS_OPEN_MAX)
+    fn take(&mut self, waiting: &mut VecDeque<Input>) {
+        if !self.answers.is_behind() {
+            let now = Instant::now();
+            self.calls.extend(self.paused.drain(..).map(|token| self.watches[&token].call(token, now)));
+        }
+        while !self.answers.is_behind()
+            && self.open.len() < (self.limit + self.answered.len()).min(REQUESTS_OPEN_MAX)
             && let Some(input) = waiting.pop_front()
         {
             self.line += 1;
@@ -180,33 +196,32 @@ impl<'a> Pipe<'a> {
                     let message = format!("the line is longer than {LINE_BYTES_MAX} bytes and was skipped");
                     let mut answer = protocol::refusal(&Value::Null, "too_large", "E0505", &message, false);
                     answer["line"] = self.line.into();
-                    self.print(&answer)?;
+                    self.print(&answer);
                 }
                 Input::Unreadable(error) => {
                     let message = format!("cannot read any further: {error}");
-                    self.print(&protocol::invalid(&Refused { id: Value::Null, message }, self.line))?;
+                    self.print(&protocol::invalid(&Refused { id: Value::Null, message }, self.line));
                 }
                 Input::Line(text) if text.trim_ascii().is_empty() => {}
                 Input::Line(text) => match protocol::parse(text::trim_line(&text)) {
-                    Ok(line) => self.begin(line)?,
+                    Ok(line) => self.begin(line),
                     Err(mut refused) => {
                         if let Some(error) = text::not_utf8(&text, usize::try_from(self.line).unwrap_or(usize::MAX)) {
                             refused.message = error.to_string();
                         }
-                        self.print(&protocol::invalid(&refused, self.line))?;
+                        self.print(&protocol::invalid(&refused, self.line));
                     }
                 },
             }
         }
         self.submit();
-        Ok(())
     }
 
     fn submit(&mut self) {
         self.client.submit(self.calls.drain(..));
     }
 
-    fn begin(&mut self, line: Line) -> Result<(), Failure> {
+    fn begin(&mut self, line: Line) {
         let key = line.id.to_string();
         if !line.id.is_null() && self.ids.contains_key(&key) {
             let refused = Refused { id: line.id, message: "this id is already in use".to_owned() };
@@ -218,17 +233,15 @@ impl<'a> Pipe<'a> {
             PipeRequest::Data { request, hides_values } => {
                 let token = self.register(Open { reply: Some(request.reply_kind()), hides_values, ..open });
                 self.calls.push(request.to_call(token, Instant::now() + timeout));
-                Ok(())
             }
             PipeRequest::Lock(options) => self.lock(open, options, timeout),
             PipeRequest::Watch { .. } if self.watches.len() >= WATCHES_MAX => {
                 let message = format!("{WATCHES_MAX} watches are already open");
-                self.print(&protocol::refusal(&open.id, "unavailable", "E0502", &message, true))
+                self.print(&protocol::refusal(&open.id, "unavailable", "E0502", &message, true));
             }
             PipeRequest::Watch { keys, start, previous } => {
                 let token = self.register(open);
                 self.continue_watch(Watch::new(keys, start, previous, timeout), token);
-                Ok(())
             }
             PipeRequest::Status => self.request_status(open.id, timeout),
             PipeRequest::Hello => self.print(&self.hello(&open.id)),
@@ -256,7 +269,7 @@ impl<'a> Pipe<'a> {
     }
 
     /// Requests the status of the cluster. The answer has what the nodes have reported within `timeout`.
-    fn request_status(&mut self, id: Value, timeout: Duration) -> Result<(), Failure> {
+    fn request_status(&mut self, id: Value, timeout: Duration) {
         if self.status_requests.len() >= STATUS_REQUESTS_MAX {
             let message = format!("{STATUS_REQUESTS_MAX} status requests are already open");
             return self.print(&protocol::refusal(&id, "unavailable", "E0502", &message, true));
@@ -264,10 +277,9 @@ impl<'a> Pipe<'a> {
         let context = self.context;
         let token = self.register(Open { id, base64: false, reply: None, hides_values: false });
         self.status_requests.push((token, Box::pin(status::view_now(context, timeout))));
-        Ok(())
     }
 
-    fn answer_status(&mut self, token: u64, report: Result<ClusterReport, Failure>) -> Result<(), Failure> {
+    fn answer_status(&mut self, token: u64, report: Result<ClusterReport, Failure>) {
         let open = self.close(token);
         let answer = match report {
             Ok(view) => json!({"id": open.id, "ok": true, "status": view}),
@@ -279,29 +291,32 @@ impl<'a> Pipe<'a> {
                 protocol::refusal(&open.id, "unavailable", failure.code, &message, true)
             }
         };
-        self.print(&answer)
+        self.print(&answer);
     }
 
     /// Cancels a request. The cancelled request gets its own answer; this answer says whether there was such a request.
-    fn cancel(&mut self, id: &Value, target: &Value) -> Result<(), Failure> {
+    fn cancel(&mut self, id: &Value, target: &Value) {
         let token = self.ids.get(&target.to_string()).copied();
-        self.print(&json!({"id": id, "ok": true, "found": token.is_some()}))?;
-        let Some(token) = token else { return Ok(()) };
+        self.print(&json!({"id": id, "ok": true, "found": token.is_some()}));
+        let Some(token) = token else { return };
         if let Some(at) = self.status_requests.iter().position(|(open, _)| *open == token) {
             drop(self.status_requests.swap_remove(at));
             return self.complete(Completion { token, result: Err(ClientError::Unavailable(Cause::Cancelled)) });
         }
+        if let Some(at) = self.paused.iter().position(|paused| *paused == token) {
+            self.paused.swap_remove(at);
+            return self.complete(Completion { token, result: Err(ClientError::Unavailable(Cause::Cancelled)) });
+        }
         if self.locks.contains(token) {
             self.locks.release(token);
-            return Ok(());
+            return;
         }
         // The client can cancel only submitted calls, and the request may be from the same batch of lines.
         self.submit();
         self.client.cancel(token);
-        Ok(())
     }
 
-    fn complete(&mut self, completion: Completion) -> Result<(), Failure> {
+    fn complete(&mut self, completion: Completion) {
         if let Some(watch) = self.watches.remove(&completion.token) {
             return self.report_changes(watch, completion);
         }
@@ -315,12 +330,12 @@ impl<'a> Pipe<'a> {
             Err(error) => return self.print(&protocol::failed(&open.id, &error)),
         };
         if let Ok(Done::Called { answer }) = &reply.result {
-            return self.context.printer.json_line(protocol::program::answered(&open.id, &reply, answer.as_ref()));
+            return self.answers.push(protocol::program::answered(&open.id, &reply, answer.as_ref()));
         }
-        self.print(&protocol::served(&open.id, reply, open.base64, open.hides_values))
+        self.print(&protocol::served(&open.id, reply, open.base64, open.hides_values));
     }
 
-    fn lock(&mut self, open: Open, mut options: LockOptions, timeout: Duration) -> Result<(), Failure> {
+    fn lock(&mut self, open: Open, mut options: LockOptions, timeout: Duration) {
         if self.locks.is_full() {
             let message = format!("{LOCKS_MAX} locks are already open");
             return self.print(&protocol::refusal(&open.id, "unavailable", "E0502", &message, true));
@@ -328,10 +343,9 @@ impl<'a> Pipe<'a> {
         let token = self.register(open);
         options.timeout = timeout;
         self.locks.begin(token, self.lock_options.clone(), options, Some(timeout));
-        Ok(())
     }
 
-    fn report_lock(&mut self, token: u64, change: LockChange) -> Result<(), Failure> {
+    fn report_lock(&mut self, token: u64, change: LockChange) {
         let line = match change {
             LockChange::Held { key, token: fence, lease } => {
                 self.answered.insert(token);
@@ -343,43 +357,44 @@ impl<'a> Pipe<'a> {
                 protocol::store::unlocked(&self.close(token).id, end, was_held)
             }
         };
-        self.print(&line)
+        self.print(&line);
     }
 
     /// Prints the new changes of a watch, and requests the next ones.
-    fn report_changes(&mut self, mut watch: Watch, completion: Completion) -> Result<(), Failure> {
+    fn report_changes(&mut self, mut watch: Watch, completion: Completion) {
         let token = completion.token;
         let open = self.open.get(&token).expect("a watch is an open request");
         match watch.take(completion, &open.id, open.base64) {
             Ok(lines) => {
-                lines.iter().try_for_each(|line| self.print(line))?;
+                lines.iter().for_each(|line| self.print(line));
                 self.continue_watch(watch, token);
-                Ok(())
             }
             Err(error) if !watch.is_open => {
                 let open = self.close(token);
-                self.print(&protocol::failed(&open.id, &error))
+                self.print(&protocol::failed(&open.id, &error));
             }
             Err(ClientError::Unavailable(Cause::Cancelled)) => {
                 let open = self.close(token);
-                self.print(&json!({"id": open.id, "end": "cancelled"}))
+                self.print(&json!({"id": open.id, "end": "cancelled"}));
             }
             Err(error) if error.may_retry() => {
                 self.continue_watch(watch, token);
-                Ok(())
             }
             Err(error) => {
                 let open = self.close(token);
                 let mut last = protocol::failed(&open.id, &error);
                 last["end"] = last["error"].clone();
-                self.print(&last)
+                self.print(&last);
             }
         }
     }
 
     /// Sends the next request of a watch.
     fn continue_watch(&mut self, watch: Watch, token: u64) {
-        self.calls.push(watch.call(token, Instant::now()));
+        match self.answers.is_behind() {
+            true => self.paused.push(token),
+            false => self.calls.push(watch.call(token, Instant::now())),
+        }
         if watch.is_following() {
             self.answered.insert(token);
         }
@@ -387,12 +402,12 @@ impl<'a> Pipe<'a> {
     }
 
     /// Ends watches and locks, after the input has ended and no other request is open.
-    fn end_watches_and_locks(&mut self) -> Result<Exit, Failure> {
+    async fn end_watches_and_locks(&mut self) -> Result<Exit, Failure> {
         for token in std::mem::take(&mut self.answered) {
             let open = self.close(token);
-            self.print(&json!({"id": open.id, "end": "input"}))?;
+            self.print(&json!({"id": open.id, "end": "input"}));
         }
-        self.context.printer.flush()?;
+        self.answers.finish().await?;
         Ok(Exit::Done)
     }
 
@@ -404,13 +419,13 @@ impl<'a> Pipe<'a> {
     }
 
     /// Answers all open requests after an interrupt: writes may or may not take effect.
-    fn interrupted(&mut self) -> Result<Exit, Failure> {
+    async fn interrupted(&mut self) -> Result<Exit, Failure> {
         let open = std::mem::take(&mut self.open);
         let writes = open.values().filter(|open| open.is_write()).count();
         for open in open.into_values() {
-            self.print(&protocol::failed(&open.id, &protocol::interrupted(open.is_write())))?;
+            self.print(&protocol::failed(&open.id, &protocol::interrupted(open.is_write())));
         }
-        self.context.printer.flush()?;
+        self.answers.finish().await?;
         let failure = Failure::new("E0513", "the pipe was interrupted");
         Err(match writes {
             0 => failure.cause("no write was open"),
@@ -420,8 +435,8 @@ impl<'a> Pipe<'a> {
         })
     }
 
-    fn print(&self, answer: &Value) -> Result<(), Failure> {
-        self.context.printer.json_line(answer.to_string())
+    fn print(&mut self, answer: &Value) {
+        self.answers.push(answer.to_string());
     }
 }
 

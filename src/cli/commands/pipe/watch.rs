@@ -19,6 +19,8 @@ pub(crate) struct Watch {
     stage: Stage,
     /// The existing keys that it has read.
     initial: Option<Initial>,
+    /// The line of the last existing key so far. It waits for the next page, which shows whether it is the last of all.
+    held_back: Option<Value>,
     /// Whether the request was answered. From then on, lines with events follow.
     pub is_open: bool,
 }
@@ -40,7 +42,7 @@ impl Watch {
             Start::From(from) => (Stage::Opening { from: Some(from) }, None),
             Start::Initial => (Stage::Reading, Some(Initial::new(keys.clone()))),
         };
-        Watch { keys, previous, timeout, stage, initial, is_open: false }
+        Watch { keys, previous, timeout, stage, initial, held_back: None, is_open: false }
     }
 
     /// Whether it has reported all existing keys.
@@ -81,12 +83,21 @@ impl Watch {
         let after = match (&self.stage, &mut self.initial) {
             (Stage::Opening { from: Some(from) }, _) => Some(from.prev()),
             (_, Some(initial)) => {
-                lines.extend(initial.take(reply)?.iter().map(|change| {
+                let existing = initial.take(reply)?;
+                lines.extend(self.held_back.take());
+                lines.extend(existing.iter().map(|change| {
                     let mut line = event(change);
                     line["initial"] = json!(true);
                     line
                 }));
-                initial.question().is_none().then(|| initial.since())
+                let is_done = initial.question().is_none();
+                match lines.last_mut() {
+                    // A field of an existing line, because programs take each further line for an event.
+                    Some(last) if is_done => last["initial_done"] = json!(true),
+                    _ if existing.is_empty() => {}
+                    _ => self.held_back = lines.pop(),
+                }
+                is_done.then(|| initial.since())
             }
             (_, None) => Some(revision_of(&reply)?),
         };

@@ -45,7 +45,7 @@ pub(super) async fn attend<T>(
     tokio::select! {
         biased;
         result = &mut work => Ok(Some(result)),
-        _ = interrupt.recv() => {
+        _ = interrupt.next() => {
             if std::io::stderr().is_terminal() {
                 // The terminal has printed `^C`, without a line feed.
                 context.printer.note("");

@@ -74,8 +74,14 @@ impl Shell<'_> {
         lock::warn_if_inside(context, client.clone(), &name).await;
         self.last_lock += 1;
         let number = self.last_lock;
-        self.locks.begin(number, client, options, arguments.wait);
-        let Some(change) = attend(context, WaitNotes::Hidden, self.next_change_of(number)).await? else {
+        self.locks.begin(number, client.clone(), options, arguments.wait);
+        let change = async {
+            tokio::select! {
+                change = self.next_change_of(number) => change,
+                never = lock::explain_wait(context, client, &name, None) => match never {},
+            }
+        };
+        let Some(change) = attend(context, WaitNotes::Hidden, change).await? else {
             self.locks.release(number);
             return Err(Failure::new("E0513", format!("waiting for {shown} was abandoned")));
         };
@@ -86,7 +92,8 @@ impl Shell<'_> {
                 Ok(Exit::Done)
             }
             LockChange::Ended(LockEnd::Lost(error)) => Err(lock::failure("taking the lock", error)),
-            LockChange::Ended(LockEnd::NotFree | LockEnd::Released) => Err(lock::not_free()),
+            LockChange::Ended(LockEnd::NotFree(obstacle)) => Err(lock::not_free(obstacle)),
+            LockChange::Ended(LockEnd::Released) => Err(lock::not_free(None)),
         }
     }
 

@@ -82,7 +82,7 @@ pub fn run(context: &Context, _arguments: Args) -> Result<Exit, Failure> {
             is_timed: false,
             source,
             first_failure: None,
-            locks: HeldLocks::new(),
+            locks: HeldLocks::start()?,
             lock_names: BTreeMap::new(),
             last_lock: 0,
             skips_rest: false,

@@ -5,7 +5,6 @@
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
 
-use tokio::signal::unix::Signal;
 use tokio::sync::mpsc;
 
 use super::editor::{Editor, Next};
@@ -17,6 +16,7 @@ use crate::input_lines::{Input, read_lines};
 use crate::interrupt::ctrl_c;
 use crate::requests::write::parse::LINE_BYTES_MAX;
 use crate::selection::{self, Target};
+use crate::signals::Signals;
 
 pub(super) enum Source {
     Terminal(Box<Editor>),
@@ -32,7 +32,7 @@ pub(super) struct Pipe {
     line: u64,
     /// Whether the remaining lines must not run.
     has_ended: bool,
-    interrupt: Signal,
+    interrupt: Signals,
 }
 
 impl Source {
@@ -115,7 +115,7 @@ impl Pipe {
                     Some(batch) => self.waiting.extend(batch),
                     None => return Ok(Next::End),
                 },
-                _ = self.interrupt.recv() => {
+                _ = self.interrupt.next() => {
                     return Err(Failure::new("E0513", format!("the shell was interrupted after line {}", self.line))
                         .cause("no request was in flight"));
                 }

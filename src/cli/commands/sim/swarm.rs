@@ -474,13 +474,11 @@ fn stop_on_interrupt(stop: std::sync::Arc<AtomicBool>) {
     let _ = threads::start(move || {
         let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
         runtime.block_on(async {
-            if tokio::signal::ctrl_c().await.is_err() {
-                return;
-            }
+            let Ok(mut interrupt) = crate::interrupt::ctrl_c() else { return };
+            interrupt.next().await;
             stop.store(true, Ordering::Relaxed);
-            if tokio::signal::ctrl_c().await.is_ok() {
-                std::process::exit(i32::from(Exit::Interrupted.code()));
-            }
+            interrupt.next().await;
+            std::process::exit(i32::from(Exit::Interrupted.code()));
         });
     });
 }

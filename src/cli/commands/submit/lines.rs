@@ -169,7 +169,7 @@ impl<'a> Run<'a> {
             }
             tokio::select! {
                 biased;
-                _ = interrupt.recv() => {
+                _ = interrupt.next() => {
                     self.interrupt();
                     return Ok(());
                 }

@@ -192,7 +192,10 @@ pub(crate) fn unlocked(id: &Value, end: LockEnd, was_held: bool) -> Value {
     match (end, was_held) {
         (LockEnd::Released, true) => json!({"id": id, "end": "cancelled"}),
         (LockEnd::Released, false) => super::failed(id, &ClientError::Unavailable(crate::client::Cause::Cancelled)),
-        (LockEnd::NotFree, _) => refusal(id, "unavailable", "E0521", "the lock was not free in time", true),
+        (LockEnd::NotFree(obstacle), _) => {
+            let why = obstacle.map_or_else(String::new, |obstacle| format!(": {obstacle}"));
+            refusal(id, "unavailable", "E0521", &format!("the lock was not free in time{why}"), true)
+        }
         (LockEnd::Lost(error), true) => {
             let mut last = refusal(id, "condition", "E0520", &format!("the lock was lost: {error}"), false);
             last["end"] = json!("lost");

@@ -1,0 +1,62 @@
+//! Conventions of Unix tools: ignored signals stay ignored, and a stream ends when its reader is gone.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::process::{Child, Command, Stdio};
+
+use crate::common::{Home, raftctl, wait_for};
+
+/// SIGHUP and SIGINT in a mask of signals.
+const HUP_AND_INT: u64 = 0b11;
+
+fn ignored_by(status: &str) -> u64 {
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).expect("Linux shows it");
+    u64::from_str_radix(mask.trim(), 16).expect("a mask") & HUP_AND_INT
+}
+
+/// Starts a command, and reads its first line. Then its stdout is closed, and its stdin stays open.
+fn after_first_line(command: &mut Command, input: &str) -> Child {
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it runs");
+    writeln!(child.stdin.as_mut().expect("it is piped"), "{input}").expect("it is taken");
+    let line = BufReader::new(child.stdout.take().expect("it is piped")).lines().next();
+    assert!(line.is_some(), "{command:?} prints a line");
+    child
+}
+
+#[test]
+fn ignored_signals_stay_ignored() {
+    let home = Home::alone(&[]);
+    home.ok(&["submit", "put", "k", "v"]);
+    for command in ["lock job", "cluster run --nodes 1"] {
+        let ran = home.follow(&format!("trap '' HUP INT; raftctl {command} -- cat /proc/self/status"));
+        assert_eq!(ignored_by(&ran.stdout), HUP_AND_INT, "{command}");
+    }
+    for (command, input) in [("elect boss me", ""), ("pipe", r#"{"op":"ping"}"#), ("shell", "get k")] {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("trap '' HUP INT; exec \"$0\" {command}"), env!("CARGO_BIN_EXE_raftctl")]);
+        let mut child = after_first_line(shell.env("RAFTCTL_HOME", home.0.path()), input);
+        let status = std::fs::read_to_string(format!("/proc/{}/status", child.id())).expect("it runs");
+        child.kill().and_then(|()| child.wait()).expect("it can be ended");
+        assert_eq!(ignored_by(&status), HUP_AND_INT, "{command}");
+    }
+}
+
+#[test]
+fn a_quiet_stream_ends_when_its_reader_is_gone() {
+    let home = Home::alone(&[]);
+    home.ok(&["submit", "put", "k", "v"]);
+    let streams = [
+        ("watch k --initial", ""),
+        ("elect boss --observe", ""),
+        ("events -f", ""),
+        ("cluster logs -f", ""),
+        ("log show n1 -f", ""),
+        ("pipe", r#"{"op":"watch","key":"k"}"#),
+        ("shell", "watch k --initial"),
+    ];
+    let start = |(command, input): (&'static str, &str)| {
+        (command, after_first_line(&mut raftctl(home.0.path(), &command.split(' ').collect::<Vec<_>>()), input))
+    };
+    for (command, mut child) in streams.map(start) {
+        assert!(wait_for(command, || child.try_wait().expect("it is ours")).success(), "{command}");
+    }
+}
