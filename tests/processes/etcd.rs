@@ -37,7 +37,7 @@ pub(super) fn served_at(dir: &Path) -> String {
 }
 
 /// Runs a script, which must succeed and call the methods that it claims to prove.
-fn client(script: &str, endpoint: &str) {
+pub(super) fn client(script: &str, endpoint: &str) {
     run_script(script, &[endpoint], &[("NODE_PATH", NODE_MODULES)]);
     assert_called(script, &page(endpoint, "GET /metrics HTTP/1.1\r\nHost: localhost"));
 }
@@ -570,10 +570,16 @@ fn garbage_at_the_port_harms_nobody_else() {
         with(&resets),
     ];
     assert!(!home.ok(&["status"]).stdout.contains("E0622"));
-    // Version 3.5.0 of etcd's Go client sends this; it gets an error, and ends.
+    // Version 3.5.0 of etcd's Go client sends this authority.
+    let mut stream = connect(&endpoint);
+    let range = frame(8, 0, 1, 1, b"\0\0\0\0\x03\x0a\x01k");
+    stream.write_all(&[call(RANGE, "#initially=[http://127.0.0.1:1]", 1), range].concat()).expect("it is taken");
+    let mut kinds = std::iter::repeat_with(|| next_frame(&mut stream).0);
+    assert_eq!(kinds.find(|kind| [0, 3].contains(kind)), Some(0), "it gets data, and no reset");
+    // A request without a path cannot be repaired; its client gets an error, and ends.
     let mut stream = TcpStream::connect(&endpoint).expect("it listens");
     stream.set_read_timeout(Some(TIMEOUT)).expect("there is a time");
-    stream.write_all(&with(&call(RANGE, "#initially=[127.0.0.1:1]", 1))).expect("it is taken");
+    stream.write_all(&with(&call("", "localhost", 1))).expect("it is taken");
     let mut answer = Vec::new();
     let reset = frame(4, 3, 0, 1, &1_u32.to_be_bytes());
     while !answer.windows(reset.len()).any(|part| part == reset) {

@@ -30,6 +30,7 @@ pub const REPORTED: &[&str] = &[
     MEMORY_SHORT,
     "E0625",
     "E0626",
+    "E0627",
     "E0716",
     "E0720",
     "E0722",

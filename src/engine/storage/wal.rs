@@ -57,8 +57,10 @@ const LATENCIES_MAX: usize = 1024;
 
 /// Upper bounds of the classes into which `SyncLatency` sorts syncs, in microseconds. One more class has all slower
 /// syncs. The classes reach from a fast drive to a disk on which an election may fail.
-pub const SYNC_CLASSES_MICROS: [u32; 13] =
-    [50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 1_000_000];
+pub const SYNC_CLASSES_MICROS: [u32; 16] = [
+    50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000,
+    10_000_000,
+];
 
 /// The last entry of a log: its id, and the checksum with which the next entry must continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -644,7 +646,7 @@ mod tests {
         let latency = SyncLatency::default();
         [50, 51, 100, 1_000_000, 1_000_001].into_iter().for_each(|micros| latency.note(micros));
         let SyncCounts { by_class, total_micros } = latency.counts();
-        assert_eq!((by_class[..3].to_vec(), by_class[12], by_class[13]), (vec![1, 2, 0], 1, 1));
+        assert_eq!((by_class[..3].to_vec(), by_class[13], by_class[14]), (vec![1, 2, 0], 1, 1));
         assert_eq!((total_micros, latency.p99_ms()), (2_000_202, Some(1_000.0)));
     }
 

@@ -12,10 +12,12 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
 use super::http::{self, Body, Connection};
+use super::limits::ROOM_WAIT_MAX;
 use super::meaning::Failure;
 use super::requests::Requests;
 use super::service::{Answer, Call, Service};
 use super::streams::Stream;
+use crate::observe::MeteredCall;
 
 /// Largest request in bytes.
 pub const REQUEST_BYTES_MAX: usize = 2 << 20;
@@ -34,7 +36,10 @@ pub fn is_call(headers: &HeaderMap) -> bool {
 
 /// Answers a call. A failed call has only a status.
 pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
-    let mut response = match answer(connection, request).await {
+    let mut metered = connection.service.meter_call(request.uri().path().trim_start_matches('/'));
+    let answer = answer(connection, request, &mut metered).await;
+    end_call(metered, answer.as_ref().err());
+    let mut response = match answer {
         Ok(body) => Response::new(body),
         Err(failure) => {
             connection.service.meter.count_error(failure.code.word());
@@ -47,7 +52,19 @@ pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Res
     response
 }
 
-async fn answer(connection: &Connection, request: Request<Incoming>) -> Result<Body, Failure> {
+/// Counts a call with its result.
+pub fn end_call(metered: Option<MeteredCall>, failure: Option<&Failure>) {
+    if let Some(metered) = metered {
+        metered.end(failure.map_or("OK", |failure| failure.code.word()));
+    }
+}
+
+/// A stream takes `metered`, because it ends later.
+async fn answer(
+    connection: &Connection,
+    request: Request<Incoming>,
+    metered: &mut Option<MeteredCall>,
+) -> Result<Body, Failure> {
     let Connection { service, caller, progress, new_calls } = connection;
     if request.version() != Version::HTTP_2 {
         return Err(Failure::garbled("gRPC needs HTTP/2"));
@@ -58,10 +75,12 @@ async fn answer(connection: &Connection, request: Request<Incoming>) -> Result<B
     let path = head.uri.path().trim_start_matches('/');
     let caller_right = service.admit(path, caller)?;
     let login = service.login(&head.headers, caller).await;
-    let deadline = Instant::now() + time_allowed(&head.headers, Service::time_max(path));
+    let (began, time_max) = (Instant::now(), Service::time_max(path));
+    let (mut deadline, wait_until) =
+        (began + time_allowed(&head.headers, time_max), began + time_allowed(&head.headers, ROOM_WAIT_MAX));
     if let Some(stream) = Stream::of(path) {
         let requests = Requests::of(body, None, new_calls);
-        let body = Body::stream(stream.serve(service, requests, login, needs_leader, open));
+        let body = Body::stream(stream.serve(service, requests, login, needs_leader, (open, metered.take())));
         return Ok(if stream.may_pause() { body } else { body.close_if_unread(progress) });
     }
     if needs_leader {
@@ -69,12 +88,19 @@ async fn answer(connection: &Connection, request: Request<Incoming>) -> Result<B
     }
     let message = timeout_at(deadline, http::read(body, REQUEST_BYTES_MAX + PREFIX_BYTES)).await;
     let message = message.map_err(|_| Failure::TIMED_OUT)?.ok_or(Failure::TOO_LARGE)?;
-    match service.call(Call { path, deadline, right: caller_right, login: &login }, message).await? {
-        Answer::Whole { message, is_of_write } => {
-            let room = service.room_for(message.len(), is_of_write)?;
-            Ok(Body::new(message, Some(status(None)), progress, room))
+    let mut reserved = None;
+    loop {
+        match service.call(Call { path, deadline, right: caller_right, login: &login }, message.clone()).await? {
+            Answer::Whole { message, is_of_write } => {
+                if let Some((message, room)) =
+                    service.answers.place(message, is_of_write, &mut reserved, wait_until).await?
+                {
+                    return Ok(Body::new(message, Some(status(None)), progress, room));
+                }
+            }
+            Answer::Parts(parts) => return Ok(Body::stream(parts).close_if_unread(progress)),
         }
-        Answer::Parts(parts) => Ok(Body::stream(parts).close_if_unread(progress)),
+        deadline = Instant::now() + time_max;
     }
 }
 
@@ -140,16 +166,21 @@ pub fn send_parts(
 ) -> Result<Parts, Failure> {
     let length: usize = parts.clone().map(|part| part.encoded_len()).sum();
     let length = i32::try_from(length).map_err(|_| Failure::answer_too_large(i32::MAX as usize))?;
+    let prefix = [&[0], &length.to_be_bytes()[..]].concat();
+    Ok(send_lazily(core::iter::once(prefix).chain(parts.map(|part| part.encode_to_vec())).map(Bytes::from)))
+}
+
+/// Makes each piece only when the client has taken the one before.
+pub fn send_lazily(pieces: impl Iterator<Item = Bytes> + Send + 'static) -> Parts {
     let (sender, sent) = mpsc::channel(1);
     tokio::spawn(async move {
-        let prefix = [&[0], &length.to_be_bytes()[..]].concat();
-        for bytes in core::iter::once(prefix).chain(parts.map(|part| part.encode_to_vec())) {
-            if sender.send(Ok(bytes.into())).await.is_err() {
+        for bytes in pieces {
+            if sender.send(Ok(bytes)).await.is_err() {
                 return;
             }
         }
     });
-    Ok(sent)
+    sent
 }
 
 /// Adds the prefix to an encoded message.

@@ -9,11 +9,13 @@ use tokio::time::{Instant, timeout_at};
 
 use super::grpc::{self, PREFIX_BYTES, REQUEST_BYTES_MAX};
 use super::http::{self, Body, Connection};
+use super::limits::ROOM_WAIT_MAX;
 use super::meaning::{self, ANSWER_BYTES_MAX, Code, Failure, METHODS, SHORT_BYTES_MAX, Shape, to_json, to_message};
 use super::requests::Requests;
 use super::service::{Answer, Call, Service};
 use super::streams::Stream;
 use crate::codec::text::json::in_one_line;
+use crate::observe::MeteredCall;
 
 /// Largest request in bytes: a gRPC request of the largest size, with its values in base64.
 const JSON_BYTES_MAX: usize = REQUEST_BYTES_MAX / 3 * 4 + 64 * 1024;
@@ -39,7 +41,10 @@ pub fn method(path: &str) -> Option<&'static str> {
 
 /// Answers a request for `method`.
 pub async fn respond(connection: &Connection, method: &'static str, request: Request<Incoming>) -> Response<Body> {
-    let mut response = match answer(connection, method, request).await {
+    let mut metered = connection.service.meter_call(method);
+    let answer = answer(connection, method, request, &mut metered).await;
+    grpc::end_call(metered, answer.as_ref().err());
+    let mut response = match answer {
         Ok(body) => Response::new(body),
         Err(failure) => {
             connection.service.meter.count_error(failure.code.word());
@@ -58,36 +63,53 @@ pub async fn respond(connection: &Connection, method: &'static str, request: Req
     response
 }
 
-async fn answer(connection: &Connection, method: &'static str, request: Request<Incoming>) -> Result<Body, Failure> {
+async fn answer(
+    connection: &Connection,
+    method: &'static str,
+    request: Request<Incoming>,
+    metered: &mut Option<MeteredCall>,
+) -> Result<Body, Failure> {
     let Connection { service, caller, progress, new_calls } = connection;
     let open = service.open_call()?;
     let caller_right = service.admit(method, caller)?;
     let login = service.login(request.headers(), caller).await;
+    // etcd's gateway passes headers with this prefix on to gRPC.
+    let needs_leader = request.headers().get("grpc-metadata-hasleader").is_some_and(|value| value == "true");
     let body = request.into_body();
     let described = meaning::method(method)?;
     let (request_shape, answer_shape) = ((described.request)(), (described.answer)());
     if let Some(stream) = Stream::of(method) {
         let requests = Requests::of(body, Some(request_shape), new_calls);
-        let body = Body::lines(stream.serve(service, requests, login, false, open), answer_shape);
+        let body =
+            Body::lines(stream.serve(service, requests, login, needs_leader, (open, metered.take())), answer_shape);
         return Ok(if stream.may_pause() { body } else { body.close_if_unread(progress) });
     }
-    let deadline = Instant::now() + Service::time_max(method);
-    let answer = async {
-        let text = http::read(body, JSON_BYTES_MAX).await.ok_or(Failure::TOO_LARGE)?;
-        // A client that sets no field may send an empty body.
-        let json = if text.trim_ascii().is_empty() { Ok(json!({})) } else { serde_json::from_slice::<Value>(&text) };
-        let json = json.map_err(|error| Failure::garbled(&error.to_string()))?;
-        let message = grpc::framed(&to_message(request_shape, &json)?);
-        match service.call(Call { path: method, deadline, right: caller_right, login: &login }, message).await? {
-            Answer::Whole { message, is_of_write } => Ok((message, is_of_write)),
-            Answer::Parts(_) => Err(Failure::answer_too_large(ANSWER_BYTES_MAX)),
+    let (mut deadline, wait_until) = (Instant::now() + Service::time_max(method), Instant::now() + ROOM_WAIT_MAX);
+    let request = timeout_at(deadline, read_request(request_shape, body)).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+    let mut reserved = None;
+    loop {
+        let call = Call { path: method, deadline, right: caller_right, login: &login };
+        let answer =
+            timeout_at(deadline, service.call(call, request.clone())).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+        let Answer::Whole { message, is_of_write } = answer else {
+            return Err(Failure::answer_too_large(ANSWER_BYTES_MAX));
+        };
+        let is_long = message.len() > SHORT_BYTES_MAX;
+        let text = service.compute(is_long, move || text(answer_shape, &message)).await?;
+        if let Some((text, room)) = service.answers.place(text, is_of_write, &mut reserved, wait_until).await? {
+            return Ok(Body::new(text.into(), None, progress, room));
         }
-    };
-    let (message, is_of_write) = timeout_at(deadline, answer).await.unwrap_or(Err(Failure::TIMED_OUT))?;
-    let is_long = message.len() > SHORT_BYTES_MAX;
-    let text = service.compute(is_long, move || text(answer_shape, &message)).await?;
-    let room = service.room_for(text.len(), is_of_write)?;
-    Ok(Body::new(text.into(), None, progress, room))
+        deadline = Instant::now() + Service::time_max(method);
+    }
+}
+
+/// Reads a request, and converts it to a gRPC message.
+async fn read_request(shape: &Shape, body: Incoming) -> Result<Bytes, Failure> {
+    let text = http::read(body, JSON_BYTES_MAX).await.ok_or(Failure::TOO_LARGE)?;
+    // A client that sets no field may send an empty body.
+    let json = if text.trim_ascii().is_empty() { Ok(json!({})) } else { serde_json::from_slice::<Value>(&text) };
+    let json = json.map_err(|error| Failure::garbled(&error.to_string()))?;
+    Ok(grpc::framed(&to_message(shape, &json)?))
 }
 
 fn text(shape: &Shape, message: &Bytes) -> String {

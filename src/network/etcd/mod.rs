@@ -14,6 +14,7 @@
 //! (`logins`). Unsupported requests are refused, and the error names an alternative.
 
 mod access;
+mod authority;
 mod backups;
 mod browsers;
 mod calls;
@@ -21,6 +22,7 @@ mod grpc;
 mod http;
 mod json;
 mod leases;
+mod limits;
 mod logins;
 mod maintenance;
 pub mod meaning;

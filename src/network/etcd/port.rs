@@ -25,6 +25,7 @@ use super::http::{self, Connection};
 use super::progress::{HEAD_TIME_MAX, ObservedStream, Progress};
 use super::service::{CALLS_MAX, Service};
 use crate::node::StateHandle;
+use crate::observe::EtcdLimit;
 use crate::transport::open_files::is_reserved;
 
 /// Maximum number of connections at a time; further ones are refused, also when they would take descriptors that are
@@ -83,7 +84,10 @@ pub async fn run(listener: TcpListener, service: Arc<Service>, turn: StateHandle
         if is_reserved(&stream) {
             continue;
         }
-        let Ok(room) = Arc::clone(&open).try_acquire_owned() else { continue };
+        let Ok(room) = Arc::clone(&open).try_acquire_owned() else {
+            service.limits.note(EtcdLimit::Connections);
+            continue;
+        };
         let (service, turn) = (Arc::clone(&service), turn.clone());
         tokio::spawn(async move {
             serve_connection(stream, service, turn).await;

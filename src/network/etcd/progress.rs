@@ -11,6 +11,8 @@ use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use super::authority::{AuthorityRepair, PREFACE};
+
 /// Time limit for the head of a request, and for a handshake.
 pub const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -21,9 +23,6 @@ const STUCK_TIME_MAX: Duration = Duration::from_secs(30);
 /// may send thousands of short messages at once, and the HTTP/2 library closes the connection when too many of them
 /// wait.
 const READ_IN_A_ROW_BYTES: usize = 16 * 1024;
-
-/// Beginning of every HTTP/2 connection. After this many bytes the version of HTTP is known.
-const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// See the top of this file.
 #[derive(Debug)]
@@ -139,6 +138,7 @@ impl Progress {
 /// A stream of bytes that records its progress.
 pub struct ObservedStream<S> {
     stream: S,
+    repair: AuthorityRepair,
     progress: Arc<Progress>,
     /// Set while the stream takes no further bytes.
     unread: Option<Unread>,
@@ -154,7 +154,15 @@ impl<S> ObservedStream<S> {
     pub fn new(stream: S, progress: &Arc<Progress>) -> ObservedStream<S> {
         let progress = Arc::clone(progress);
         let beginning = Beginning::Preface(0);
-        ObservedStream { stream, progress, unread: None, beginning, has_request: false, in_a_row_bytes: 0 }
+        ObservedStream {
+            stream,
+            repair: AuthorityRepair::default(),
+            progress,
+            unread: None,
+            beginning,
+            has_request: false,
+            in_a_row_bytes: 0,
+        }
     }
 
     fn note(&mut self, is_blocked: bool) {
@@ -172,7 +180,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for ObservedStream<S> {
             return Poll::Pending;
         }
         let before = buf.filled().len();
-        let read = Pin::new(&mut self.stream).poll_read(cx, buf);
+        let ObservedStream { stream, repair, .. } = &mut *self;
+        let read = repair.poll_read(stream, cx, buf);
         let new = &buf.filled()[before..];
         self.in_a_row_bytes = if read.is_pending() { 0 } else { self.in_a_row_bytes + new.len() };
         self.progress.read_bytes.fetch_add(new.len() as u64, Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! Reads: get the state from this node's event loop, and try again while the leader changes.
+//! Reads: get the state from this node's event loop, and try again while the leader changes or the node is busy.
 
 use core::future::Future;
 use core::sync::atomic::{AtomicU64, Ordering};
@@ -71,7 +71,7 @@ impl Reads {
 /// The pause before a read tries again; none when it gives up.
 fn pause_after(error: StateQueryError, waited: Duration) -> Option<Duration> {
     let pause = match error {
-        StateQueryError::LeaderChanges => RETRY_AFTER,
+        StateQueryError::LeaderChanges | StateQueryError::Busy => RETRY_AFTER,
         StateQueryError::NoLeader => LEADERLESS_RETRY_AFTER,
         _ => return None,
     };
@@ -95,9 +95,9 @@ mod tests {
     #[test]
     fn a_read_waits_for_the_next_leader_as_long_as_with_etcd() {
         let is_repeated = |error, seconds| pause_after(error, Duration::from_secs(seconds)).is_some();
-        for error in [StateQueryError::LeaderChanges, StateQueryError::NoLeader] {
+        for error in [StateQueryError::LeaderChanges, StateQueryError::NoLeader, StateQueryError::Busy] {
             assert!(is_repeated(error, 0) && is_repeated(error, 6) && !is_repeated(error, 7), "{error}");
         }
-        assert!(!is_repeated(StateQueryError::Busy, 0) && !is_repeated(StateQueryError::TimedOut, 0));
+        assert!(!is_repeated(StateQueryError::TimedOut, 0));
     }
 }

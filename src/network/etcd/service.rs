@@ -15,8 +15,9 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::access::{Access, Caller};
 use super::backups::BACKUPS_MAX;
-use super::grpc::{Parts, decode, encode, encode_parts, send_parts};
+use super::grpc::{Parts, decode, encode, encode_parts, send_lazily, send_parts};
 use super::leases::Renewals;
+use super::limits::{AnswerMemory, Limits};
 use super::logins::{Login, Logins};
 use super::meaning::messages::{
     CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, Empty, HeaderOnly, HealthCheckResponse,
@@ -27,14 +28,15 @@ use super::meaning::txn;
 use super::meaning::{self, ANSWER_BYTES_MAX, Failure, RangeQuery, TxnQuery, is_long, missing, needed_user, signed};
 use super::passwords::Passwords;
 use super::reads::Reads;
+use super::streams::Stream;
 use super::users::permit_read;
 use super::watches::Watches;
 use super::writes::{Writes, Written};
 use crate::api::{Consistency, NodeStatus, Right};
 use crate::client::{encode as encode_update, encode_request};
 use crate::codec::entry::{append_user, refused_user, unpack_response_as_of};
-use crate::node::{EtcdSetup, Page, Reply, StateHandle, View};
-use crate::observe::EtcdMeter;
+use crate::node::{EtcdSetup, Page, Reply, StateHandle, View, bytes_below};
+use crate::observe::{EtcdLimit, EtcdMeter, MeteredCall};
 use crate::raft::{Index, NodeId, Term};
 use crate::state_machine::{
     self as store, ENTRY_VERSION_OF_REQUESTS, LeaseId, StateMachine, StepResponse, StoreRequest, StoreResponse, Txn,
@@ -44,11 +46,7 @@ use crate::state_machine::{
 /// Maximum number of open calls, for all connections together.
 pub const CALLS_MAX: usize = 32 * 1024;
 
-/// Maximum size of the answers that wait for their clients, in bytes.
-const ANSWERS_BYTES_MAX: usize = 256 << 20;
-
-/// Size up to which an answer does not count towards that limit: `CALLS_MAX` of them have 128 MiB.
-const SMALL_ANSWER_BYTES: usize = 4 * 1024;
+const RANGE_STREAM: &str = "etcdserverpb.KV/RangeStream";
 
 /// Maximum number of long computations at the same time: each may need some hundred megabytes.
 const LONG_WORK_MAX: usize = 2;
@@ -88,7 +86,7 @@ pub enum Answer {
         /// Whether the call may have changed something, so that the client must get the answer.
         is_of_write: bool,
     },
-    /// A message that is too long to be built as a whole: its bytes, encoded as the client takes them.
+    /// Several messages, or one that is too long to be built as a whole: their bytes, encoded as the client takes them.
     Parts(Parts),
 }
 
@@ -110,7 +108,8 @@ pub struct Service {
     /// Whether programs need a user, as far as this node knows. A refused write corrects it.
     needs_users: AtomicBool,
     calls: Arc<Semaphore>,
-    answers: Arc<Semaphore>,
+    pub limits: Limits,
+    pub answers: AnswerMemory,
     long_work: Arc<Semaphore>,
     pub backups: Arc<Semaphore>,
     /// The highest term in any answer so far.
@@ -138,11 +137,23 @@ impl Service {
             entry_version: AtomicU16::new(0),
             needs_users: AtomicBool::new(false),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
-            answers: Arc::new(Semaphore::new(ANSWERS_BYTES_MAX)),
+            limits: Limits::new(setup),
+            answers: AnswerMemory::new(Limits::new(setup)),
             long_work: Arc::new(Semaphore::new(LONG_WORK_MAX)),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
             term: AtomicU64::new(0),
         })
+    }
+
+    /// Begins to count a call in the metrics that have etcd's names; none for an unknown method.
+    pub fn meter_call(&self, path: &str) -> Option<MeteredCall> {
+        let path = meaning::method(path).ok()?.path;
+        let kind = match Stream::of(path) {
+            Some(Stream::Watch | Stream::KeepAlive) => "bidi_stream",
+            None if path != RANGE_STREAM => "unary",
+            _ => "server_stream",
+        };
+        Some(self.meter.begin_call(path, kind))
     }
 
     /// Checks a call, and returns the rights of its caller.
@@ -166,6 +177,7 @@ impl Service {
             "etcdserverpb.KV/Range" => timeout_at(call.deadline, self.range(call, decode(request))).await,
             // Boxed, because these futures are larger, and each call would take their size.
             "etcdserverpb.KV/Txn" => timeout_at(call.deadline, Box::pin(self.txn(call, decode(request)))).await,
+            RANGE_STREAM => timeout_at(call.deadline, Box::pin(self.range_stream(call, decode(request)))).await,
             path => {
                 let is_of_write = meaning::method(path)?.right >= Right::Write;
                 let answer = timeout_at(call.deadline, Box::pin(self.call_other(call, request))).await;
@@ -241,6 +253,16 @@ impl Service {
             }
         };
         self.compute(is_long, answer).await?
+    }
+
+    async fn range_stream(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
+        let query = RangeQuery::of_stream(request?)?;
+        let view = self.state_with(query.query.revision, query.is_serializable).await?;
+        let View { content, etcd_revision, term, users, .. } = view;
+        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let (header, is_long) = (self.header(etcd_revision, term), is_long(content.map(), &query.query.keys));
+        let chunks = self.compute(is_long, move || query.answer_in_chunks(content.map(), header)).await??;
+        Ok(Answer::Parts(send_lazily(chunks.map(|chunk| encode(&chunk)))))
     }
 
     /// Computes a result: here if that is quick, otherwise on another thread, so that other calls continue.
@@ -515,24 +537,10 @@ impl Service {
     /// # Errors
     /// Too many calls are open.
     pub fn open_call(&self) -> Result<OwnedSemaphorePermit, Failure> {
-        Arc::clone(&self.calls).try_acquire_owned().map_err(|_| Failure::TOO_MANY)
-    }
-
-    /// Reserves memory for an answer until the result is dropped. If too little is left, the answer to a write is sent
-    /// without a reservation: after an error, the client would send the write again, although it was applied.
-    ///
-    /// # Errors
-    /// Too many bytes of answers wait.
-    pub fn room_for(&self, answer_bytes: usize, is_of_write: bool) -> Result<Option<OwnedSemaphorePermit>, Failure> {
-        if answer_bytes <= SMALL_ANSWER_BYTES {
-            return Ok(None);
-        }
-        let bytes = u32::try_from(answer_bytes).map_err(|_| Failure::TOO_MANY)?;
-        match Arc::clone(&self.answers).try_acquire_many_owned(bytes) {
-            Ok(room) => Ok(Some(room)),
-            Err(_) if is_of_write => Ok(None),
-            Err(_) => Err(Failure::TOO_MANY),
-        }
+        Arc::clone(&self.calls).try_acquire_owned().map_err(|_| {
+            self.limits.note(EtcdLimit::Calls);
+            Failure::TOO_MANY
+        })
     }
 
     /// The highest revision of a write that this node has acknowledged to a client.
@@ -566,17 +574,6 @@ fn answered(answer: Result<impl Message, Failure>) -> Result<Bytes, Failure> {
     answer.map(|message| encode(&message))
 }
 
-/// Bytes of all files below a directory; unreadable ones count as empty.
-fn bytes_below(dir: &Path) -> u64 {
-    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let size = |entry: std::fs::DirEntry| match entry.metadata() {
-        Ok(found) if found.is_dir() => bytes_below(&entry.path()),
-        Ok(found) => found.len(),
-        Err(_) => 0,
-    };
-    entries.map(size).sum()
-}
-
 #[cfg(test)]
 mod tests {
     use std::net::SocketAddr;
@@ -584,6 +581,7 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::{TcpListener, TcpStream};
 
+    use super::super::limits::{ANSWERS_BYTES_MAX, SMALL_ANSWER_BYTES};
     use super::super::{port, testing};
     use super::*;
 
@@ -599,24 +597,37 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_write_is_answered_although_unread_answers_use_all_memory() {
+    async fn reads_wait_and_writes_are_answered_while_unread_answers_use_all_memory() {
         let (_node, setup, service) = testing::serve();
         let address = setup.listener.local_addr().expect("it has an address");
         let listener = TcpListener::from_std(setup.listener).expect("it listens");
         tokio::spawn(port::run(listener, Arc::clone(&service), setup.turn));
         let long = "v".repeat(2 * SMALL_ANSWER_BYTES);
-        for key in ["a", "b"] {
+        for key in ["a", "b", "c"] {
             assert!(answer(address, &format!("PUT /kv/{key}"), &long).await.starts_with("HTTP/1.1 200 "));
         }
-        let all = u32::try_from(ANSWERS_BYTES_MAX).expect("it is a small number");
-        let _others = service.answers.try_acquire_many(all).expect("nothing else is unread");
-        assert!(answer(address, "GET /kv/a", "").await.starts_with("HTTP/1.1 429 "), "the client may ask again");
+        let others = service.answers.try_take(ANSWERS_BYTES_MAX).expect("nothing else is unread");
+        let reads = [("GET /kv/c", ""), ("GET /kv/c?list", ""), ("POST /v3/kv/range", r#"{"key": "Yw=="}"#)];
+        let reads = reads.map(|(request, body)| tokio::spawn(answer(address, request, body)));
+        while !answer(address, "GET /metrics", "")
+            .await
+            .lines()
+            .any(|line| line.contains("limit=\"answers\"") && line.ends_with(" 3"))
+        {
+            assert!(!reads.iter().any(tokio::task::JoinHandle::is_finished), "they wait");
+        }
+        assert!(answer(address, "GET /metrics", "").await.contains(r#"raftctl_problem{code="E0627""#));
         // The key is `a`.
         let deletion = r#"{"key": "YQ==", "prev_kv": true}"#;
         let transaction = r#"{"then": [{"op": "get", "key": "b"}, {"op": "delete", "key": "b"}]}"#;
         for (request, body) in [("POST /v3/kv/deleterange", deletion), ("POST /txn", transaction)] {
             let answer = answer(address, request, body).await;
             assert!(answer.starts_with("HTTP/1.1 200 ") && answer.len() > long.len(), "{request}: {answer}");
+        }
+        drop(others);
+        for read in reads {
+            let answer = read.await.expect("it ends");
+            assert!(answer.starts_with("HTTP/1.1 200 ") && answer.len() > long.len(), "{answer}");
         }
     }
 

@@ -6,11 +6,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
+use super::grpc::end_call;
 use super::logins::Login;
 use super::meaning::{Failure, NeededUser};
 use super::requests::{Overflow, Requests};
 use super::service::Service;
 use super::watches::OpenStream;
+use crate::observe::MeteredCall;
 
 /// Channel for the messages of a stream; an error ends it.
 pub type Messages = mpsc::Sender<Result<Bytes, Failure>>;
@@ -48,7 +50,7 @@ impl Stream {
         (requests, mut overflow): (Requests, Overflow),
         login: Login,
         needs_leader: bool,
-        open: OwnedSemaphorePermit,
+        (open, metered): (OwnedSemaphorePermit, Option<MeteredCall>),
     ) -> mpsc::Receiver<Result<Bytes, Failure>> {
         let (messages, sent) = mpsc::channel(1);
         let service = Arc::clone(service);
@@ -78,10 +80,11 @@ impl Stream {
                 tokio::select! {
                     end = run => end,
                     Ok(full) = &mut overflow => Err(full),
-                    () = messages.closed() => Ok(()),
+                    () = messages.closed() => return,
                     () = turn.stopping() => Err(Failure::STOPPED),
                 }
             };
+            end_call(metered, end.as_ref().err());
             if let Err(failure) = end {
                 service.meter.count_error(failure.code.word());
                 // The client may have gone already.

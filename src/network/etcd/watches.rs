@@ -22,10 +22,11 @@ use super::streams::Messages;
 use super::users::permit_read;
 use crate::api::Consistency;
 use crate::node::{Changes, StateHandle, StateQueryError, View};
+use crate::observe::EtcdLimit;
 use crate::raft::{Index, Rules, Term};
 use crate::state_machine::{KeyRange, Users};
 use crate::watchers::{
-    EtcdChange, MessageContent, NewWatch, Next, Reached, StreamId, StreamMessage, StreamRequest, WatchFrom,
+    EtcdChange, MessageContent, NewWatch, Next, Reached, Refusal, StreamId, StreamMessage, StreamRequest, WatchFrom,
     WatchLimits, Watchers,
 };
 
@@ -301,6 +302,9 @@ impl<'a> OpenStream<'a> {
     async fn next(&self) -> Result<Next<StreamMessage>, Failure> {
         let watches = &self.service.watches;
         let next = watches.hub().watchers.next(self.id);
+        if let Next::Message(StreamMessage { news: MessageContent::Refused(Refusal::TooMany), .. }) = &next {
+            self.service.limits.note(EtcdLimit::Watches);
+        }
         if next == Next::Behind {
             let position = Index(watches.hub().watchers.position());
             match watches.turn.state(Consistency::Stale, position).await {

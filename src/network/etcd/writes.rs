@@ -11,17 +11,20 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::time::timeout_at;
 
+use super::limits::Limits;
 use super::meaning::Failure;
 use crate::api::{Answer, NodeStatus, RequestBody};
 use crate::client::{Aim, Call, Cause, Client, ClientError, ClientOptions, Endpoint, REQUESTS_OPEN_MAX, Reply};
 use crate::node::{EtcdSetup, MemberAddress};
-use crate::observe::Level;
+use crate::observe::{EtcdLimit, EtcdMeter, Level};
 use crate::raft::{Index, NodeId, Term};
 use crate::state_machine::Outcome;
 use crate::transport::{Identity, LocalNode};
 
-/// Maximum number of writes that wait for their outcome: as many as a node accepts from one client.
+/// Maximum number of writes that wait for their outcome: as many as a node accepts from one client. Further
+/// writes wait for room.
 const WRITES_MAX: usize = 4_096;
 
 /// Maximum number of open requests, including those whose callers have given up: they stay open until their deadline.
@@ -42,6 +45,8 @@ pub struct Writes {
     /// Queue of the present client, which `drive` reads.
     queue: Arc<Mutex<mpsc::Sender<QueuedRequest>>>,
     room: Semaphore,
+    limits: Limits,
+    meter: Arc<EtcdMeter>,
 }
 
 struct QueuedRequest {
@@ -49,6 +54,15 @@ struct QueuedRequest {
     aim: Aim,
     deadline: Instant,
     done: oneshot::Sender<Result<Reply, ClientError>>,
+}
+
+/// Counts a failed write when it is dropped, unless the meter was taken out.
+struct CountsAsFailed<'a>(Option<&'a EtcdMeter>);
+
+impl Drop for CountsAsFailed<'_> {
+    fn drop(&mut self) {
+        self.0.into_iter().for_each(EtcdMeter::count_failed_write);
+    }
 }
 
 type PendingReply = oneshot::Receiver<Result<Reply, ClientError>>;
@@ -77,7 +91,12 @@ impl Writes {
                 }
             }
         });
-        Ok(Writes { queue, room: Semaphore::new(WRITES_MAX) })
+        Ok(Writes {
+            queue,
+            room: Semaphore::new(WRITES_MAX),
+            limits: Limits::new(setup),
+            meter: Arc::clone(&setup.meter),
+        })
     }
 
     /// Writes, and waits for the outcome. Dropping this future does not cancel the write.
@@ -85,9 +104,15 @@ impl Writes {
     /// # Errors
     /// The write was not applied, or its outcome is unknown at the deadline.
     pub async fn write(&self, command: Bytes, deadline: Instant) -> Result<Written, Failure> {
-        let _room = self.room.try_acquire().map_err(|_| Failure::TOO_MANY)?;
+        // Counts also a write whose caller gives up at the deadline, and drops this future.
+        let mut failed = CountsAsFailed(Some(&self.meter));
+        if self.room.available_permits() == 0 {
+            self.limits.note(EtcdLimit::Writes);
+        }
+        let _room = timeout_at(deadline.into(), self.room.acquire()).await.map_err(|_| Failure::TOO_MANY)?;
         match self.begin(RequestBody::Write(command), Aim::Leader, deadline)?.await {
             Ok(Ok(Reply { answer: Answer::Written { revision, term, outcome }, .. })) => {
+                failed.0.take();
                 Ok(Written { revision, term, outcome })
             }
             Ok(Err(error)) => Err(failure(&error)),

@@ -28,6 +28,7 @@ use super::memory_monitor::MemoryMonitor;
 use super::new_witness::NewWitness;
 use super::noted_version::NotedVersion;
 use super::noted_witness::NotedWitness;
+use super::pacing::Pacing;
 use super::program::Program;
 use super::recorder::StoryRecorder;
 use super::report::{Counts, Readiness};
@@ -105,6 +106,7 @@ pub struct EventLoop {
     pub services: Services,
     pub readiness: Readiness,
     pub counts: Counts,
+    pub pacing: Pacing,
     /// Whether a file in the data directory says that this node is recovering (R64).
     pub is_recovering: bool,
     /// Peers that have reported that this node was removed, and have not accepted it as a member since.
@@ -292,7 +294,11 @@ impl EventLoop {
         let stop = stopping.map(Stopping::deadline);
         let story = self.story.deadline();
         let faults = [self.cuts.next_end(), self.faults.end()].into_iter().flatten().min();
-        [self.replica.next_deadline(), stop, faults, story, self.witness.next_check()].into_iter().flatten().min()
+        let writes = self.pacing.next_check(|| self.clock.now());
+        [self.replica.next_deadline(), stop, faults, writes, story, self.witness.next_check()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Lets a late turn read the network first, and logs a delay of more than half an election timeout.
@@ -324,6 +330,9 @@ impl EventLoop {
         }
         if self.faults.expire(now) {
             self.apply_faults();
+        }
+        for (client, request) in self.pacing.release(now, self.replica.machine().map()) {
+            self.replica.step(now, wall, Input::Client { client, request });
         }
         for event in arrived.drain(..) {
             self.take_event(now, wall, event);
@@ -362,6 +371,7 @@ impl EventLoop {
             }
             TransportEvent::ClientClosed { client } => {
                 self.story.forget(client);
+                self.pacing.forget(client);
                 self.membership.access.remove_client(client);
                 self.replica.step(now, wall, Input::ClientGone(client));
             }
@@ -485,7 +495,14 @@ impl EventLoop {
                 self.note_cuts();
                 Ok(Answer::Links(links))
             }
-            _ => return self.replica.step(now, wall, Input::Client { client, request }),
+            _ => {
+                if let Some(request) =
+                    self.pacing.admit(now, client, request, self.replica.machine().map(), &self.transport)
+                {
+                    self.replica.step(now, wall, Input::Client { client, request });
+                }
+                return;
+            }
         };
         let answer = answer.unwrap_or_else(Answer::Refused);
         self.answer(client, Response { id: request.id, answer });
@@ -499,6 +516,7 @@ impl EventLoop {
             WireAnswer::Found { .. } | WireAnswer::Story(_) => "ok",
         };
         self.counts.answers.add(outcome, 1);
+        self.pacing.note_answered(client, response.id);
         response.facts = self.facts_for(&response.answer);
         self.transport.answer(client, response);
     }
@@ -525,6 +543,7 @@ impl EventLoop {
         self.ask_witness(now, outputs.witness.take());
         self.journal.note_commit(self.replica.core().commit());
         self.update_names();
+        self.counts.note_leader(self.replica.core().leader());
         self.note_turn(now, &outputs.events);
         let (cuts, transport, core) = (&self.cuts, &mut self.transport, self.replica.core());
         let mut story = Some(&mut self.story).filter(|story| story.is_detailed());
@@ -533,8 +552,9 @@ impl EventLoop {
             if let Some(story) = &mut story {
                 story.note_sent(now, core, &message.envelope, is_cut);
             }
-            if !is_cut {
-                transport.send(message);
+            match is_cut {
+                true => transport.count_unsent(message.envelope.to),
+                false => transport.send(message),
             }
         });
         // The program gets the calls before a client gets an answer, so that the client's next read sees their effect.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::clock::wall_ms;
 use super::event_loop::EventLoop;
 use super::http::{Page, PageRequest, Reply};
+use super::resources::bytes_below;
 use crate::api::judgement::Known;
 use crate::api::problems::{self, Problem, Severity};
 use crate::api::{
@@ -16,8 +17,9 @@ use crate::api::{
 };
 use crate::codec::client::WireAnswer;
 use crate::observe::EtcdMeter;
-use crate::observe::metrics::{self, Histogram, Tally};
-use crate::raft::{Index, Time};
+use crate::observe::etcd_metrics::{self, EtcdFacts};
+use crate::observe::metrics::{self, Histogram, MetricsInput, Tally};
+use crate::raft::{Index, NodeId, Time};
 use crate::replica::Input;
 use crate::storage::{SYNC_CLASSES_MICROS, SyncCounts, layout};
 use crate::system::usage;
@@ -46,6 +48,14 @@ pub struct Counts {
     pub requests: Tally,
     pub answers: Tally,
     pub snapshots_taken: u64,
+    leader: Option<NodeId>,
+    leader_changes: u64,
+}
+
+impl Counts {
+    pub fn note_leader(&mut self, leader: Option<NodeId>) {
+        self.leader_changes += u64::from(core::mem::replace(&mut self.leader, leader) != leader && leader.is_some());
+    }
 }
 
 /// Whether this node has applied everything that was committed when it started. A linearizable read proves this: it is
@@ -171,15 +181,14 @@ impl EventLoop {
         let is_unreadable = |meter: &&Arc<EtcdMeter>| meter.was_unreadable_within(UNREADABLE_REPORTED_FOR);
         let client = self.services.etcd_meter.as_ref().filter(is_unreadable).map(|_| {
             let message = format!("a program cannot use the etcd API of {}", name.unwrap_or("a node"));
-            let fix =
-                "give etcdctl 3.4 endpoints without `http://`; update a program with version 3.5.0 of etcd's Go client";
+            let fix = "give it endpoints as HOST:PORT, or update its etcd client";
             Problem::new(ETCD_UNREADABLE, Severity::Warning, name, message, fix)
         });
         let hosts: BTreeSet<&str> = core.config().members.iter().map(|member| host_of(&member.address)).collect();
         let witness = self.witness.problem(name, hosts.len() > 1);
         let scarce = self.scarce_resources(name).into_iter().chain(witness);
         let peers = self.refused_copies().into_iter().chain(self.distrusted_peers());
-        peers.chain(http).chain(etcd).chain(client).chain(scarce).collect()
+        peers.chain(http).chain(etcd).chain(client).chain(scarce).chain(self.reached_limits(name)).collect()
     }
 
     /// The text of `/metrics`.
@@ -192,9 +201,7 @@ impl EventLoop {
         let facts = self.node_facts(now);
         let is_leader = status.state == "leader";
         let judgement = is_leader.then(|| Judgement::by_leader(&status, &facts, &Known::default()));
-        let meter = self.services.etcd_meter.as_deref();
-        let for_etcd = meter.map(|meter| metrics::render_etcd(&status.cluster, meter)).unwrap_or_default();
-        let own = metrics::render(&metrics::MetricsInput {
+        let input = MetricsInput {
             problems: self.problems(&status, &facts, judgement.as_ref()),
             judgement,
             disk_needed_bytes: facts.disk_needed_bytes,
@@ -211,8 +218,20 @@ impl EventLoop {
             resources: self.resources(),
             witness: facts.witness.as_ref().map(|witness| (witness.clone(), self.witness.requests)),
             status,
-        });
-        own + &for_etcd
+        };
+        let for_etcd = self.services.etcd_meter.as_deref().map(|meter| self.etcd_metrics(&input, meter));
+        metrics::render(&input) + &for_etcd.unwrap_or_default()
+    }
+
+    fn etcd_metrics(&self, input: &MetricsInput, meter: &EtcdMeter) -> String {
+        let links = self.transport.peer_links();
+        meter.note_round_trips(&links.iter().map(|(peer, _, round_trip)| (*peer, *round_trip)).collect());
+        let facts = EtcdFacts {
+            leader_changes: self.counts.leader_changes,
+            data_bytes: bytes_below(Path::new(&self.facts.data_dir)),
+            unsent: links.iter().map(|(peer, unsent, _)| (*peer, *unsent)).collect(),
+        };
+        metrics::render_etcd(&input.status.cluster, meter) + &etcd_metrics::render(input, &facts, meter)
     }
 
     /// Codes of all problems that this node knows: its own, and those of the cluster around it. Only a leader knows of

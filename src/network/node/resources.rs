@@ -6,7 +6,7 @@ use std::path::Path;
 use super::event_loop::EventLoop;
 use super::memory_monitor::MemoryRoom;
 use crate::api::problems::{MEMORY_SHORT, Problem, Severity};
-use crate::observe::Level;
+use crate::observe::{EtcdLimit, Level};
 use crate::storage::disk_space::INODES_MIN;
 use crate::storage::layout;
 use crate::transport::open_files::OpenFiles;
@@ -22,7 +22,21 @@ pub const INODES_LOW: &str = "E0625";
 /// compacted it.
 pub const HISTORY_LONG: &str = "E0626";
 
+/// Code of the problem that clients have reached a limit of a node.
+pub const LIMIT_REACHED: &str = "E0627";
+
 const MIB: u64 = 1 << 20;
+
+/// Bytes of all files below a directory; unreadable ones count as empty.
+pub fn bytes_below(dir: &Path) -> u64 {
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let size = |entry: std::fs::DirEntry| match entry.metadata() {
+        Ok(found) if found.is_dir() => bytes_below(&entry.path()),
+        Ok(found) => found.len(),
+        Err(_) => 0,
+    };
+    entries.map(size).sum()
+}
 
 impl EventLoop {
     /// Logs when the history becomes long, and when it is short again.
@@ -91,7 +105,19 @@ impl EventLoop {
         files.into_iter().chain(inodes).chain(memory).chain(history).collect()
     }
 
-    /// The same resources as numbers, for metrics.
+    /// A problem for each limit that has refused or delayed clients recently. `name`: the name of this node.
+    pub(super) fn reached_limits(&self, name: Option<&str>) -> Vec<Problem> {
+        let of_etcd = self.services.etcd_meter.iter().flat_map(|meter| meter.reached_limits()).map(EtcdLimit::effect);
+        let own = self.transport.has_most_clients().then_some("refuses new clients at its limit of open connections");
+        let fix = "look for a program that leaks connections or does not read its answers, or spread the clients over all nodes";
+        let message = |effect| format!("{} {effect}", name.unwrap_or("a node"));
+        of_etcd
+            .chain(own)
+            .map(|effect| Problem::new(LIMIT_REACHED, Severity::Warning, name, message(effect), fix))
+            .collect()
+    }
+
+    /// Memory, files, inodes and history as numbers, for metrics.
     pub(super) fn resources(&self) -> Vec<(&'static str, &'static str, u64)> {
         let files = OpenFiles::count().ok().into_iter().flat_map(|files| {
             [

@@ -370,6 +370,7 @@ async fn run_until_stopped(
         services,
         readiness: Readiness::default(),
         counts: Counts::default(),
+        pacing: super::pacing::Pacing::default(),
         is_recovering,
         removed_by: BTreeSet::new(),
         copies: Copies::of(lineage),

@@ -15,7 +15,7 @@ use crate::system::usage::Usage;
 
 /// Counts by word. There are only a few words, so a search through the list is faster than any map.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally(Vec<(&'static str, u64)>);
+pub struct Tally(pub(super) Vec<(&'static str, u64)>);
 
 impl Tally {
     pub fn add(&mut self, word: &'static str, count: u64) {
@@ -34,6 +34,19 @@ pub struct Histogram {
     /// Number of durations above all limits.
     pub slower: u64,
     pub total_seconds: f64,
+}
+
+impl Histogram {
+    /// Empty buckets with these upper limits, in seconds.
+    pub(super) fn of(limits: &[f64]) -> Histogram {
+        Histogram { buckets: limits.iter().map(|limit| (*limit, 0)).collect(), ..Histogram::default() }
+    }
+
+    pub(super) fn note(&mut self, duration: core::time::Duration) {
+        let seconds = duration.as_secs_f64();
+        self.total_seconds += seconds;
+        *self.buckets.iter_mut().find(|(limit, _)| seconds <= *limit).map_or(&mut self.slower, |(_, count)| count) += 1;
+    }
 }
 
 /// All facts that a node reports at one time. Counts begin when its process starts.
@@ -96,6 +109,8 @@ pub fn render_etcd(cluster: &str, meter: &EtcdMeter) -> String {
     page.gauge("raftctl_etcd_watches", "Watches of programs written for etcd.", meter.watches());
     page.tally("raftctl_etcd_calls_total", "Calls of the etcd API, by method.", "method", &meter.calls());
     page.tally("raftctl_etcd_errors_total", "Errors of the etcd API, by gRPC code.", "code", &meter.errors());
+    let help = "Times that a limit of the etcd API has refused or delayed a client.";
+    page.tally("raftctl_etcd_limit_reached_total", help, "limit", &meter.limit_counts());
     page.text
 }
 
@@ -230,29 +245,29 @@ fn seconds(millis: u64) -> f64 {
 }
 
 /// The text as it grows. Samples belong to the family that was begun last.
-struct Page {
-    text: String,
+pub(super) struct Page {
+    pub(super) text: String,
     family: &'static str,
     /// The label that all samples have, as text.
     cluster: String,
 }
 
 impl Page {
-    fn of(cluster: &str) -> Page {
+    pub(super) fn of(cluster: &str) -> Page {
         Page { text: String::new(), family: "", cluster: format!("cluster=\"{}\"", escaped(cluster)) }
     }
 
-    fn family(&mut self, name: &'static str, kind: &str, help: &str) {
+    pub(super) fn family(&mut self, name: &'static str, kind: &str, help: &str) {
         self.family = name;
         let _ = writeln!(self.text, "# HELP {name} {help}\n# TYPE {name} {kind}");
     }
 
-    fn gauge(&mut self, name: &'static str, help: &str, value: impl Display) {
+    pub(super) fn gauge(&mut self, name: &'static str, help: &str, value: impl Display) {
         self.family(name, "gauge", help);
         self.sample("", &[], value);
     }
 
-    fn counter(&mut self, name: &'static str, help: &str, value: impl Display) {
+    pub(super) fn counter(&mut self, name: &'static str, help: &str, value: impl Display) {
         self.family(name, "counter", help);
         self.sample("", &[], value);
     }
@@ -262,21 +277,25 @@ impl Page {
         tally.0.iter().for_each(|(word, count)| self.sample("", &[(label, word)], count));
     }
 
-    /// Each bucket includes all faster ones, as the format demands.
-    fn histogram(&mut self, name: &'static str, help: &str, histogram: &Histogram) {
+    pub(super) fn histogram(&mut self, name: &'static str, help: &str, histogram: &Histogram) {
         self.family(name, "histogram", help);
+        self.buckets(&[], histogram);
+    }
+
+    /// Each bucket includes all faster ones, as the format demands.
+    pub(super) fn buckets(&mut self, labels: &[(&str, &str)], histogram: &Histogram) {
         let mut count = 0;
         for (longest, in_bucket) in &histogram.buckets {
             count += in_bucket;
-            self.sample("_bucket", &[("le", &longest.to_string())], count);
+            self.sample("_bucket", &[labels, &[("le", &longest.to_string())]].concat(), count);
         }
         count += histogram.slower;
-        self.sample("_bucket", &[("le", "+Inf")], count);
-        self.sample("_sum", &[], histogram.total_seconds);
-        self.sample("_count", &[], count);
+        self.sample("_bucket", &[labels, &[("le", "+Inf")]].concat(), count);
+        self.sample("_sum", labels, histogram.total_seconds);
+        self.sample("_count", labels, count);
     }
 
-    fn sample(&mut self, suffix: &str, labels: &[(&str, &str)], value: impl Display) {
+    pub(super) fn sample(&mut self, suffix: &str, labels: &[(&str, &str)], value: impl Display) {
         let _ = write!(self.text, "{}{suffix}{{", self.family);
         for (label, word) in labels {
             let _ = write!(self.text, "{label}=\"{}\",", escaped(word));

@@ -8,6 +8,7 @@
 
 mod describe;
 mod etcd_meter;
+pub(crate) mod etcd_metrics;
 mod file;
 mod level;
 mod line;
@@ -15,7 +16,7 @@ mod log;
 pub mod metrics;
 
 pub use describe::{describe, severity};
-pub use etcd_meter::{EtcdMeter, MeteredConnection};
+pub use etcd_meter::{EtcdLimit, EtcdMeter, MeteredCall, MeteredConnection};
 pub use file::{LOG_FILE_BYTES_MAX, LogFile, old_log_file};
 pub use level::{Level, UnknownLevel};
 pub use line::{LINE_BYTES_MAX, LogLine, format_line, is_problem, read_line};

@@ -68,13 +68,49 @@ pub(super) struct ClientSlot {
     large_bytes: AtomicUsize,
     /// This client is in the list for the next flush.
     dirty: AtomicBool,
+    /// The node wants no further requests of this client for now.
+    is_paused: AtomicBool,
+}
+
+/// Flow control of a client connection, for the event loop.
+pub(crate) struct ClientFlow {
+    pub(super) slot: Arc<ClientSlot>,
+    pub(super) shared: Arc<Shared>,
+}
+
+impl ClientFlow {
+    pub(crate) fn unread_bytes(&self) -> usize {
+        self.slot.outbox.held_bytes()
+    }
+
+    /// Whether the client has left more than its share of answers unread.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.slot.is_behind(&self.shared)
+    }
+
+    /// Stops reading requests, or goes on.
+    pub(crate) fn set_paused(&self, is_paused: bool) {
+        if self.slot.is_paused.swap(is_paused, Ordering::Relaxed) && !is_paused {
+            self.slot.outbox.wake_waiter();
+        }
+    }
 }
 
 impl ClientSlot {
     fn new(connection: Connection, facts: CertificateFacts, messages: u8) -> ClientSlot {
         let (open, watches, dirty) = (AtomicUsize::new(0), Mutex::default(), AtomicBool::new(false));
         let (outbox, large_bytes) = (Outbox::default(), AtomicUsize::new(0));
-        ClientSlot { connection, facts, messages, outbox, open, watches, large_bytes, dirty }
+        ClientSlot {
+            connection,
+            facts,
+            messages,
+            outbox,
+            open,
+            watches,
+            large_bytes,
+            dirty,
+            is_paused: AtomicBool::new(false),
+        }
     }
 
     /// Closes the connection when its certificate is `unwanted`.
@@ -154,7 +190,9 @@ impl ClientSlot {
     }
 
     fn may_read(&self, shared: &Shared) -> bool {
-        self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max && !self.is_behind(shared)
+        self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max
+            && !self.is_behind(shared)
+            && !self.is_paused.load(Ordering::Relaxed)
     }
 }
 

@@ -63,6 +63,7 @@ use crate::codec::client::{WireRequest, WireResponse};
 use crate::raft::{ClusterId, Lineage, NodeId, Registration, StorageId};
 use close::CloseCode;
 use identity::{CertificateFacts, Revocations, Subject};
+pub(crate) use listener::ClientFlow;
 use listener::ClientSlot;
 use local::LocalClients;
 use shared::Shared;
@@ -489,6 +490,33 @@ impl Transport {
     /// Peers with a connection to this node.
     pub fn connected_peers(&self) -> Vec<NodeId> {
         self.shared.roster().slots().filter(|slot| slot.is_up()).map(|slot| slot.id).collect()
+    }
+
+    /// Counts a message that this node has dropped because its link is cut on purpose.
+    pub(crate) fn count_unsent(&self, peer: NodeId) {
+        if let Some(slot) = self.shared.roster().get(peer) {
+            slot.unsent.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Each peer with the number of messages that could not be sent, and the round-trip time if it is connected.
+    pub(crate) fn peer_links(&self) -> Vec<(NodeId, u64, Option<Duration>)> {
+        self.shared
+            .roster()
+            .slots()
+            .map(|slot| (slot.id, slot.unsent.load(Ordering::Relaxed), slot.round_trip()))
+            .collect()
+    }
+
+    /// Whether the next client would be refused.
+    pub(crate) fn has_most_clients(&self) -> bool {
+        self.shared.client_room.available_permits() == 0
+    }
+
+    /// The connection of a client; none if the client is gone, or in this process.
+    pub(crate) fn client_flow(&self, client: ClientId) -> Option<ClientFlow> {
+        let slot = self.shared.clients.lock().expect("no holder of this lock panics").get(&client)?.clone();
+        Some(ClientFlow { slot, shared: self.shared.clone() })
     }
 
     /// Queues an answer; it leaves at the next `flush`. Dropped when the client is gone.

@@ -7,6 +7,7 @@
 //! Two processes may show the same peer certificate when its data directory was copied: `peer_start` decides which one
 //! may speak for the peer.
 
+use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -50,6 +51,8 @@ pub(super) struct PeerSlot {
     peer_address: watch::Sender<Option<PeerAddress>>,
     registered: RegisteredStart,
     lanes: Mutex<Lanes>,
+    /// Number of messages that were dropped because there was no connection.
+    pub(super) unsent: AtomicU64,
     /// Notified by each heartbeat, which shows that the peer leads.
     pub(super) heartbeats: Notify,
     /// The TCP port at which this node notices the end of the peer's process: see `exit_notice`.
@@ -101,6 +104,7 @@ impl PeerSlot {
             peer_address: watch::Sender::new(peer_address),
             registered: RegisteredStart::of(registered),
             lanes: Mutex::default(),
+            unsent: AtomicU64::new(0),
             heartbeats: Notify::new(),
             exit_port: watch::Sender::new(None),
         }
@@ -146,6 +150,12 @@ impl PeerSlot {
         lanes.consensus.is_some() || lanes.bulk.is_some()
     }
 
+    /// None without a connection.
+    pub(super) fn round_trip(&self) -> Option<Duration> {
+        let lanes = self.lanes.lock().expect("no holder of this lock panics");
+        lanes.consensus.as_ref().map(|lanes| lanes.connection.rtt())
+    }
+
     /// The address of the peer's packets: that of its connection, or else the one in the configuration.
     pub(super) fn remote_address(&self) -> Option<SocketAddr> {
         let lanes = self.lanes.lock().expect("no holder of this lock panics");
@@ -157,6 +167,7 @@ impl PeerSlot {
     pub(super) fn send(&self, mut message: PeerMessage, limits: (usize, usize)) {
         let lanes = self.lanes.lock().expect("no holder of this lock panics");
         let Some(consensus) = &lanes.consensus else {
+            self.unsent.fetch_add(1, Ordering::Relaxed);
             return;
         };
         // The message is for the process at the end of this connection, which may be a later start than the

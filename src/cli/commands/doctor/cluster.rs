@@ -108,7 +108,7 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
         // Only problems of the port and of limits are listed here; `status` shows all.
         for problem in &facts.problems {
             let check = match problem.code {
-                "E0621" | "E0622" | "E0626" => ETCD,
+                "E0621" | "E0622" | "E0626" | "E0627" => ETCD,
                 "E0623" => OPEN_FILES,
                 "E0624" => MEMORY,
                 "E0625" => INODES,

@@ -40,11 +40,7 @@ impl Code {
 
     /// The name of the code as programs written in Go print it.
     pub fn name(self) -> String {
-        let words = self.word().split('_').map(|word| {
-            let (first, rest) = word.split_at(1);
-            format!("{first}{}", rest.to_ascii_lowercase())
-        });
-        words.collect()
+        crate::observe::etcd_metrics::go_name(self.word())
     }
 }
 

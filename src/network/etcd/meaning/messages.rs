@@ -83,6 +83,10 @@ message! { RangeResponse {
     count: int64 = 4,
 } }
 
+message! { RangeStreamResponse {
+    range_response: message optional<RangeResponse> = 1,
+} }
+
 message! { PutRequest {
     key: bytes = 1,
     value: bytes = 2,

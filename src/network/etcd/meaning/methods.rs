@@ -31,6 +31,7 @@ macro_rules! methods {
 methods! {
     "etcdserverpb.KV" {
         Range "kv/range": Read RangeRequest -> RangeResponse,
+        RangeStream: Read RangeRequest -> RangeStreamResponse,
         Put "kv/put": Write PutRequest -> PutResponse,
         DeleteRange "kv/deleterange": Write DeleteRangeRequest -> DeleteRangeResponse,
         Txn "kv/txn": Read TxnRequest -> TxnResponse,
@@ -123,7 +124,6 @@ pub fn needed_user(path: &str) -> Option<NeededUser> {
 /// Unsupported services and methods, each with an alternative. If a path begins with several entries, the first of them
 /// applies.
 pub const MISSING: &[(&str, &str)] = &[
-    ("etcdserverpb.KV/RangeStream", "ask with Range"),
     ("etcdserverpb.Cluster/MemberAdd", "a member joins with a token: `raftctl token create`"),
     ("etcdserverpb.Cluster/", "members are changed with `raftctl member`"),
     ("etcdserverpb.Maintenance/", "this is not supported; `raftctl status` shows the health of the cluster"),

@@ -1,7 +1,9 @@
 //! Reads of keys: parses a `RangeRequest`, and builds the answer from a state.
 
-use super::messages::{KeyValue, RangeRequest, RangeResponse, ResponseHeader, SortOrder, SortTarget};
-use super::{Failure, signed};
+use super::messages::{
+    KeyValue, RangeRequest, RangeResponse, RangeStreamResponse, ResponseHeader, SortOrder, SortTarget,
+};
+use super::{Code, Failure, signed};
 use crate::state_machine::{self as store, Entry, KeyRange, KeyRevisions, KeyValueMap, Order};
 
 /// Maximum size of the keys and values in an answer that is built as a whole, in bytes.
@@ -58,6 +60,30 @@ impl RangeQuery {
         Ok(RangeQuery { query, is_serializable: request.serializable })
     }
 
+    /// As `of`, for `KV.RangeStream`.
+    ///
+    /// # Errors
+    /// As `of`, or the request has options that etcd refuses in a stream.
+    pub fn of_stream(request: RangeRequest) -> Result<RangeQuery, Failure> {
+        let by_key = (SortTarget::Key as i32, SortOrder::Ascend as i32);
+        let is_sorted =
+            request.sort_order != SortOrder::None as i32 && (request.sort_target, request.sort_order) != by_key;
+        let filters = [
+            request.min_mod_revision,
+            request.max_mod_revision,
+            request.min_create_revision,
+            request.max_create_revision,
+        ];
+        let query = RangeQuery::of(request)?;
+        let refused =
+            |what| Failure { code: Code::Unimplemented, text: format!("RangeStream does not support {what}").into() };
+        match (is_sorted, filters != [0; 4]) {
+            (true, _) => Err(refused("custom sort orders")),
+            (_, true) => Err(refused("revision filters")),
+            _ => Ok(query),
+        }
+    }
+
     /// The key, if the answer needs only its newest entry.
     pub fn only_key(&self) -> Option<&[u8]> {
         let store::RangeQuery { keys, revision, modified, created, .. } = &self.query;
@@ -108,6 +134,24 @@ impl RangeQuery {
             (!kvs.is_empty()).then(|| RangeResponse { kvs, ..RangeResponse::default() })
         });
         Ok((size_bytes, core::iter::once(first).chain(keys)))
+    }
+
+    /// The messages of `KV.RangeStream`. Each has some of the keys, and only the last one has the other fields.
+    ///
+    /// # Errors
+    /// As `answer_in_parts`.
+    pub fn answer_in_chunks(
+        &self,
+        map: &KeyValueMap,
+        header: ResponseHeader,
+    ) -> Result<impl Iterator<Item = RangeStreamResponse> + Send + use<>, Failure> {
+        let mut parts = self.answer_in_parts(map, header)?.1.peekable();
+        let mut last = parts.next();
+        Ok(core::iter::from_fn(move || {
+            let kvs = parts.next().map(|part| part.kvs).unwrap_or_default();
+            let rest = if parts.peek().is_some() { RangeResponse::default() } else { last.take()? };
+            Some(RangeStreamResponse { range_response: Some(RangeResponse { kvs, ..rest }) })
+        }))
     }
 
     fn find(&self, map: &KeyValueMap) -> Result<store::RangeResponse, Failure> {

@@ -65,7 +65,25 @@ async fn send_events(
     if answer.send(result).is_err() || !has_begun {
         return Ok(());
     }
-    let mut next = first;
+    tokio::select! {
+        biased;
+        end = send_changes(&stream, first, messages) => end,
+        () = until_leaderless(service) => {
+            // The client may have gone already.
+            let _ = messages.send(Ok(Bytes::from_static(b": this node knows no leader\n\n"))).await;
+            Ok(())
+        }
+    }
+}
+
+/// Completes when this node may be cut off, so that the client should continue at another one.
+async fn until_leaderless(service: &Service) {
+    if service.check_leader().await.is_ok() {
+        service.watches.until_leaderless().await;
+    }
+}
+
+async fn send_changes(stream: &OpenStream<'_>, mut next: Option<Bytes>, messages: &Messages) -> Result<(), Failure> {
     loop {
         if let Some(text) = next
             && messages.send(Ok(text)).await.is_err()

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hyper::body::Incoming;
-use hyper::header::{ALLOW, CONTENT_TYPE, ETAG, HeaderMap, HeaderName, HeaderValue};
+use hyper::header::{ACCEPT, ALLOW, CONTENT_TYPE, ETAG, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
@@ -174,9 +174,9 @@ impl KeyRequest<'_> {
             return Err(Refusal { status: StatusCode::NOT_FOUND, body });
         };
         let is_known = is_known(&self.headers, entry.revision());
-        let value = if is_known { Bytes::new() } else { Bytes::copy_from_slice(entry.value()) };
-        let room = self.service.room_for(value.len(), false)?;
-        let mut response = Response::new(Body::new(value, None, self.progress, room));
+        let value = if is_known { &[] } else { entry.value() };
+        let room = self.service.answers.take(value.len(), self.deadline).await?;
+        let mut response = Response::new(Body::new(Bytes::copy_from_slice(value), None, self.progress, room));
         *response.status_mut() = if is_known { StatusCode::NOT_MODIFIED } else { StatusCode::OK };
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
@@ -204,13 +204,16 @@ impl KeyRequest<'_> {
         let is_long = is_long(state.map(), &query.keys);
         let found = self.service.compute(is_long, move || state.map().range_part(&part, 0, PART_BYTES_MAX)).await?;
         let found = found.map_err(|error| Failure::of_store(&error))?;
-        let items: Vec<ItemView> =
-            found.entries.iter().map(|entry| ItemView::of(&item_of(entry), !query.keys_only, false)).collect();
-        let mut body = json!({"at": view.at.0, "more": found.more, "items": items});
-        if let Some(last) = found.entries.last().filter(|_| found.more) {
-            body["next"] = json!(next_page(&self.key, last.key(), &query, is_stale, at_least));
-        }
-        self.long_response(&body, false)
+        let text = || {
+            let items: Vec<ItemView> =
+                found.entries.iter().map(|entry| ItemView::of(&item_of(entry), !query.keys_only, false)).collect();
+            let mut body = json!({"at": view.at.0, "more": found.more, "items": items});
+            if let Some(last) = found.entries.last().filter(|_| found.more) {
+                body["next"] = json!(next_page(&self.key, last.key(), &query, is_stale, at_least));
+            }
+            line(&body)
+        };
+        self.long_response(text, false).await
     }
 
     async fn put(mut self, value: Bytes) -> Answer {
@@ -223,9 +226,11 @@ impl KeyRequest<'_> {
     }
 
     async fn increment(mut self) -> Answer {
+        let is_bare = self.options.is_bare("incr");
         let by = match self.options.bytes("incr") {
             None => return Err(Refusal::invalid("a POST needs `?incr=N`; use PUT to set a value".to_owned())),
-            Some(text) if text.is_empty() => 1,
+            // `?incr=` is an amount that was left empty.
+            Some(_) if is_bare => 1,
             Some(text) => {
                 let number = core::str::from_utf8(&text).ok().and_then(|text| text.parse().ok());
                 number.ok_or_else(|| Refusal::invalid("`incr` must be an integer".to_owned()))?
@@ -298,7 +303,7 @@ impl KeyRequest<'_> {
             Outcome::Transaction(done) => {
                 let results = transaction::results(&done, base64);
                 let body = json!({"revision": revision.0, "branch": done.branch.word(), "results": results});
-                self.long_response(&body, true)
+                self.long_response(|| line(&body), true).await
             }
             Outcome::TransactionRejected(rejection) => Err(rejected(rejection.because)),
             _ => Err(Failure::TIMED_OUT.into()),
@@ -314,7 +319,15 @@ impl KeyRequest<'_> {
         };
         self.options.end()?;
         // A browser that reconnects has seen this revision already.
-        let seen = self.headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse::<u64>().ok());
+        let seen = self.headers.get("last-event-id").filter(|id| !id.is_empty()).map(|id| {
+            let revision = id.to_str().ok().and_then(|id| id.parse::<u64>().ok());
+            revision.ok_or_else(|| Refusal::invalid("Last-Event-ID must be a revision".to_owned()))
+        });
+        let seen = seen.transpose()?;
+        // A browser reconnects after a stream that ends, but never after an error.
+        if self.headers.get(ACCEPT).is_none_or(|kind| kind != "text/event-stream") {
+            self.service.check_leader().await?;
+        }
         permit_read(self.service.position(true).await?.users.as_ref(), &self.login, &keys)?;
         events::begin(self.service, keys, seen.map(|seen| seen.saturating_add(1)).or(from)).await
     }
@@ -331,10 +344,14 @@ impl KeyRequest<'_> {
         }
     }
 
-    /// An answer that may be long.
-    fn long_response(&self, body: &Value, is_of_write: bool) -> Answer {
-        let text = line(body);
-        let room = self.service.room_for(text.len(), is_of_write)?;
+    /// An answer that may be long. `text` builds it, again if it had to wait for room.
+    async fn long_response(&self, text: impl Fn() -> String, is_of_write: bool) -> Answer {
+        let mut reserved = None;
+        let (text, room) = loop {
+            if let Some(placed) = self.service.answers.place(text(), is_of_write, &mut reserved, self.deadline).await? {
+                break placed;
+            }
+        };
         let mut response = Response::new(Body::new(text.into(), None, self.progress, room));
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         Ok(response)

@@ -35,22 +35,27 @@ pub fn encoded(bytes: &[u8]) -> String {
 }
 
 /// The options in the query of a URL. Reading an option removes it, and `end` checks that none is left.
-pub struct Options(Vec<(String, Vec<u8>)>);
+pub struct Options(Vec<(String, Option<Vec<u8>>)>);
 
 impl Options {
     pub fn of(query: Option<&str>) -> Result<Options, Refusal> {
         let parts = query.unwrap_or_default().split('&').filter(|part| !part.is_empty());
         let option = |part: &str| {
-            let (name, value) = part.split_once('=').unwrap_or((part, ""));
+            let (name, value) = part.split_once('=').map_or((part, None), |(name, value)| (name, Some(value)));
             // HTML forms write spaces as `+`.
-            Ok((name.to_owned(), decoded(&value.replace('+', "%20"))?))
+            Ok((name.to_owned(), value.map(|value| decoded(&value.replace('+', "%20"))).transpose()?))
         };
         parts.map(option).collect::<Result<_, _>>().map(Options)
     }
 
     pub fn bytes(&mut self, name: &str) -> Option<Vec<u8>> {
         let at = self.0.iter().position(|(known, _)| known == name)?;
-        Some(self.0.remove(at).1)
+        Some(self.0.remove(at).1.unwrap_or_default())
+    }
+
+    /// Whether an option is there without `=`.
+    pub fn is_bare(&self, name: &str) -> bool {
+        self.0.iter().any(|(known, value)| known == name && value.is_none())
     }
 
     /// Whether an option is there. It may have the value `true` or `1`, or none.
