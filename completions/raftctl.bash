@@ -7949,7 +7949,18 @@ _raftctl() {
 }
 
 if [[ "${BASH_VERSINFO[0]}" -eq 4 && "${BASH_VERSINFO[1]}" -ge 4 || "${BASH_VERSINFO[0]}" -gt 4 ]]; then
-    complete -F _raftctl -o nosort -o bashdefault -o default raftctl
+    complete -F _raftctl_offer -o nosort -o bashdefault -o default raftctl
 else
-    complete -F _raftctl -o bashdefault -o default raftctl
+    complete -F _raftctl_offer -o bashdefault -o default raftctl
 fi
+
+_raftctl_offer() {
+    local at
+    _raftctl "$@"
+    if [[ $2 != -* ]]; then
+        for at in "${!COMPREPLY[@]}"; do
+            if [[ ${COMPREPLY[at]} == -* ]]; then unset 'COMPREPLY[at]'; fi
+        done
+        COMPREPLY=("${COMPREPLY[@]}")
+    fi
+}

@@ -21,6 +21,7 @@ use crate::client::{Client, DataRequest};
 use crate::inspect::text;
 use crate::raft::Index;
 
+mod expansion;
 mod offers;
 mod shells;
 mod typed;

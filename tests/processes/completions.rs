@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::common::{Home, Ran, TIMEOUT, has_program, is_given, pipe, raftctl, wait_until};
+use crate::common::{Home, Ran, TIMEOUT, found_cluster, has_program, is_given, pipe, raftctl, wait_until};
 
 /// Beginnings that are typed after `get`, and the key of each. No two keys begin alike.
 const KEYS: &[(&str, &str)] = &[
@@ -143,6 +143,66 @@ fn check(home: &Home, program: &str, setup: &str) {
     assert!(!shell.place.join("ran").exists(), "{program} has run what a key is called");
 }
 
+/// Each installed shell, with the setup that loads the completions and records the words.
+fn shells() -> Vec<(&'static str, String)> {
+    let note =
+        "raftctl() { printf '%s\\0' \"$@\" >PLACE/new; printf '<end>' >>PLACE/new; mv PLACE/new PLACE/words; }\n";
+    let in_fish = "function raftctl; printf '%s\\0' $argv >PLACE/new; printf '<end>' >>PLACE/new; mv PLACE/new PLACE/words; end\n";
+    let setups = [
+        ("bash", format!("source <(BINARY completions bash)\n{note}")),
+        ("zsh", format!("autoload -Uz compinit && compinit -u -D\nsource <(BINARY completions zsh)\n{note}")),
+        ("fish", format!("{in_fish}BINARY completions fish | source\n")),
+    ];
+    let installed = setups.into_iter().filter(|(program, _)| has_program(program));
+    installed.map(|(program, setup)| (program, setup + "touch PLACE/ready\n")).collect()
+}
+
+#[test]
+fn paths_below_the_home_directory_are_completed_in_every_shell() {
+    if !can_have_terminals() {
+        return;
+    }
+    let home = Home::new();
+    for (program, setup) in shells() {
+        // Within an open quote, the usual first TAB of zsh only expands the variable.
+        let setup = if program == "zsh" { format!("bindkey '^I' complete-word\n{setup}") } else { setup };
+        let mut shell = Shell::start(&home, program, &setup);
+        fs::create_dir(shell.place.join("folder")).expect("a directory can be made");
+        let [plain, odd] = ["prod.yaml", "folder/a b.yaml"].map(|name| shell.place.join(name).display().to_string());
+        [&plain, &odd].iter().for_each(|file| fs::write(file, "").expect("a file can be written"));
+        let mut starts = vec!["~/", "$HOME/", "\"$HOME\"/", "\"$HOME/"];
+        starts.extend((program != "fish").then_some("${HOME}/"));
+        for start in starts {
+            for (typed, file) in [("pro\t", &plain), ("folder/a\t", &odd)] {
+                let words = shell.enter(&format!("raftctl config check {start}{typed}"));
+                assert_eq!(words, ["config", "check", file], "{program}: {start}{typed}");
+            }
+        }
+        assert_eq!(shell.enter("raftctl inspect ~/fol\ta\t"), ["inspect", &odd], "{program}");
+        let words = shell.enter("raftctl submit --file=$HOME/pro\t");
+        assert_eq!(words, ["submit", &format!("--file={plain}")], "{program}");
+        let words = shell.enter("raftctl cluster up --set storage.syn\tn\t");
+        assert_eq!(words, ["cluster", "up", "--set", "storage.sync=none"], "{program}");
+    }
+}
+
+#[test]
+fn flags_are_offered_only_after_a_dash() {
+    let home = Home::new();
+    found_cluster(home.0.path(), "demo", 3, 0);
+    let offered = |words: &[&str]| {
+        let mut command = raftctl(home.0.path(), &[&["--", "raftctl"], words].concat());
+        let answer = Ran::from(command.env("COMPLETE", "fish").output().expect("the binary runs")).stdout;
+        answer.lines().filter_map(|line| line.split('\t').next()).map(str::to_owned).collect::<Vec<_>>()
+    };
+    assert_eq!(offered(&["cluster", "kill", ""]), ["n1", "n2", "n3", "leader"]);
+    for words in [&[""][..], &["log", ""], &["log", "show", "n1", ""]] {
+        let all = offered(words);
+        assert!(!all.is_empty() && !all.iter().any(|word| word.starts_with('-')), "{words:?}: {all:?}");
+    }
+    assert!(offered(&["cluster", "kill", "-"]).contains(&"--signal".to_owned()));
+}
+
 #[test]
 #[ignore = "thorough"]
 fn a_completed_key_is_one_word_in_every_shell() {
@@ -151,18 +211,8 @@ fn a_completed_key_is_one_word_in_every_shell() {
     }
     let home = cluster();
     a_script_of_an_earlier_version_gets_plain_keys_only(&home);
-    let note =
-        "raftctl() { printf '%s\\0' \"$@\" >PLACE/new; printf '<end>' >>PLACE/new; mv PLACE/new PLACE/words; }\n";
-    if has_program("bash") {
-        check(&home, "bash", &format!("source <(BINARY completions bash)\n{note}touch PLACE/ready\n"));
-    }
-    if has_program("zsh") {
-        let load = "autoload -Uz compinit && compinit -u -D\nsource <(BINARY completions zsh)\n";
-        check(&home, "zsh", &format!("{load}{note}touch PLACE/ready\n"));
-    }
-    if has_program("fish") {
-        let note = "function raftctl; printf '%s\\0' $argv >PLACE/new; printf '<end>' >>PLACE/new; mv PLACE/new PLACE/words; end\n";
-        check(&home, "fish", &format!("{note}BINARY completions fish | source\ntouch PLACE/ready\n"));
+    for (program, setup) in shells() {
+        check(&home, program, &setup);
     }
 }
 
@@ -190,6 +240,8 @@ fn the_fixed_script_of_bash_quotes_files() {
         "raftctl() { printf '%s\\0' \"$@\" >PLACE/new; printf '<end>' >>PLACE/new; mv PLACE/new PLACE/words; }\n";
     let mut shell = Shell::start(&home, "bash", &format!("source '{}'\n{note}touch PLACE/ready\n", script.display()));
     fs::write(shell.place.join("odd;touch ran"), "").expect("a file can be written");
+    assert_eq!(shell.enter("raftctl config check --he\t"), ["config", "check", "--help"]);
+    assert_eq!(shell.enter("raftctl log export n1 \t"), ["log", "export", "n1"], "no dash of a flag is inserted");
     shell.complete("--cluster od", &["--cluster", "odd;touch ran"]);
     shell.complete("config check od", &["config", "check", "odd;touch ran"]);
     assert!(!shell.place.join("ran").exists(), "bash has run what a file is called");

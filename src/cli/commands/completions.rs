@@ -38,6 +38,20 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
+/// The end of the static script for bash, which would otherwise offer flags in place of commands and files.
+const FLAGS_AFTER_DASH: &str = r#"
+_raftctl_offer() {
+    local at
+    _raftctl "$@"
+    if [[ $2 != -* ]]; then
+        for at in "${!COMPREPLY[@]}"; do
+            if [[ ${COMPREPLY[at]} == -* ]]; then unset 'COMPREPLY[at]'; fi
+        done
+        COMPREPLY=("${COMPREPLY[@]}")
+    fi
+}
+"#;
+
 /// The script for a file in `completions/`.
 pub fn static_script(shell: Shell) -> Vec<u8> {
     let mut script = Vec::new();
@@ -49,5 +63,6 @@ pub fn static_script(shell: Shell) -> Vec<u8> {
     // script offers nothing, bash offers the files itself, and quotes them.
     let script = String::from_utf8(script).expect("scripts are text");
     let (files, end) = ("COMPREPLY=($(compgen -f \"${cur}\"))", "\n                    return 0");
-    script.replace(&format!("{files}{end}"), &format!("COMPREPLY=(){end}")).into_bytes()
+    let script = script.replace(&format!("{files}{end}"), &format!("COMPREPLY=(){end}"));
+    (script.replace("complete -F _raftctl ", "complete -F _raftctl_offer ") + FLAGS_AFTER_DASH).into_bytes()
 }

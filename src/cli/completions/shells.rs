@@ -1,7 +1,7 @@
 //! The way in which each shell asks for completions, and the format of the answers.
 //!
-//! zsh, fish and elvish quote the offered words themselves, and use the scripts of the completion engine. Bash and
-//! PowerShell insert the answer unchanged, so this module quotes it for them.
+//! zsh, fish and elvish quote the offered words themselves. Bash and PowerShell insert the answer unchanged, so this
+//! module quotes it for them. Bash and zsh have scripts of their own; the others use those of the completion engine.
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -11,8 +11,9 @@ use clap_complete::CompletionCandidate;
 use clap_complete::engine::{PathCompleter, ValueCompleter as _};
 use clap_complete::env::{self, EnvCompleter, Shells};
 
+use super::expansion::Expansion;
 use super::offers;
-use super::typed::{self, Typed, unquoted};
+use super::typed::{self, Typed, meaning};
 use crate::inspect::text;
 use crate::words::in_quotes;
 
@@ -49,6 +50,26 @@ complete -o bashdefault -o nosort -F _raftctl_complete raftctl 2>/dev/null ||
     complete -o bashdefault -F _raftctl_complete raftctl
 "#;
 
+/// The script for zsh. `write_for_zsh` describes the answer.
+const ZSH: &str = r#"
+#compdef raftctl
+_raftctl_complete() {
+    local -a answers finished unfinished
+    answers=("${(@f)$(COMPLETE=zsh _RAFTCTL_MARKS=1 _CLAP_COMPLETE_INDEX=$((CURRENT - 1)) COMMAND -- "${words[@]}" 2>/dev/null)}")
+    if [[ ${answers[1]} == / ]]; then compset -P 1 '*/'; fi
+    finished=(${${(M)answers:#.*}#.})
+    unfinished=(${${(M)answers:#+*}#+})
+    local result=1
+    (( $#unfinished )) && _describe -V values unfinished -S '' && result=0
+    (( $#finished )) && _describe -V values finished && result=0
+    return result
+}
+compdef _raftctl_complete raftctl
+"#;
+
+/// Variable that the script for zsh sets. The script of an earlier version does not, and gets answers without marks.
+const ZSH_MARKS: &str = "_RAFTCTL_MARKS";
+
 impl Dialect {
     fn engine(self) -> &'static dyn EnvCompleter {
         match self {
@@ -80,6 +101,7 @@ impl EnvCompleter for Dialect {
     ) -> io::Result<()> {
         match self {
             Dialect::Bash => out.write_all(BASH.trim_start().replace("COMMAND", &in_quotes(completer)).as_bytes()),
+            Dialect::Zsh => out.write_all(ZSH.trim_start().replace("COMMAND", &in_quotes(completer)).as_bytes()),
             _ => self.engine().write_registration(variable, name, binary, completer, out),
         }
     }
@@ -108,10 +130,19 @@ impl EnvCompleter for Dialect {
         let index = index.unwrap_or(words.len().saturating_sub(1));
         words.truncate(index + 1);
         words.resize(index + 1, String::new());
+        let expansion = Expansion::of(&words[index]);
         match self {
-            Dialect::Zsh => words.iter_mut().for_each(|word| *word = unquoted(word, typed::POSIX)),
-            Dialect::Fish => words[index] = unquoted(&words[index], typed::FISH),
+            Dialect::Zsh => words.iter_mut().for_each(|word| *word = meaning(word, typed::POSIX)),
+            Dialect::Fish => {
+                // Fish has removed the quotes of the earlier words, but has not expanded them.
+                let expanded = |word: &String| Expansion::of(word).map(|expansion| expansion.expand(word));
+                words[..index].iter_mut().for_each(|word| *word = expanded(word).unwrap_or_else(|| word.clone()));
+                words[index] = meaning(&words[index], typed::FISH);
+            }
             Dialect::Bash | Dialect::Elvish | Dialect::PowerShell => {}
+        }
+        if matches!(self, Dialect::Zsh) && std::env::var_os(ZSH_MARKS).is_some() {
+            return write_for_zsh(complete_words(command, words, directory)?, expansion, out);
         }
         let separator = std::env::var("_CLAP_IFS").unwrap_or_else(|_| "\n".to_owned());
         let mut before = "";
@@ -120,11 +151,13 @@ impl EnvCompleter for Dialect {
                 // The script of an earlier version inserts the answer without quotes, so it gets only plain words.
                 Dialect::Bash if !typed::is_plain(&value) => continue,
                 Dialect::Bash | Dialect::Elvish => value,
-                Dialect::Fish => with_help(value, '\t', &help),
-                Dialect::PowerShell => with_help(typed::for_powershell(&value), '\t', &help),
-                Dialect::Zsh => {
-                    with_help(value.replace('\\', r"\\").replace(':', r"\:"), ':', &help.replace('\\', r"\\"))
+                // Fish compares the values with the word before its expansion.
+                Dialect::Fish => {
+                    let as_typed = expansion.as_ref().and_then(|expansion| expansion.contract(&value));
+                    with_help(as_typed.unwrap_or(value), '\t', &help)
                 }
+                Dialect::PowerShell => with_help(typed::for_powershell(&value), '\t', &help),
+                Dialect::Zsh => for_zsh(&value, &help),
             };
             write!(out, "{before}{word}")?;
             before = &separator;
@@ -134,6 +167,30 @@ impl EnvCompleter for Dialect {
         }
         Ok(())
     }
+}
+
+/// Writes each value after a mark: `+` if the user types on without a space, otherwise `.`. A first line `/` says that
+/// the values begin after the first slash of the word, so that zsh does not quote the `~` or `$HOME` before it.
+fn write_for_zsh(
+    candidates: Vec<CompletionCandidate>,
+    start: Option<Expansion>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if start.is_some() {
+        writeln!(out, "/")?;
+    }
+    let start = start.map(|start| start.meaning).unwrap_or_default();
+    for (value, help) in plain(candidates) {
+        if let Some(rest) = value.strip_prefix(&start) {
+            let mark = if rest.ends_with(['/', ':', '=']) { '+' } else { '.' };
+            writeln!(out, "{mark}{}", for_zsh(rest, &help))?;
+        }
+    }
+    Ok(())
+}
+
+fn for_zsh(value: &str, help: &str) -> String {
+    with_help(value.replace('\\', r"\\").replace(':', r"\:"), ':', &help.replace('\\', r"\\"))
 }
 
 fn with_help(word: String, separator: char, help: &str) -> String {
@@ -151,8 +208,14 @@ fn complete_words(
     }
     let index = words.len() - 1;
     let arguments = words.iter().map(OsString::from).collect();
+    let wants_flags = words[index].starts_with('-');
     super::store_words(words);
-    clap_complete::engine::complete(command, arguments, index, directory)
+    let mut candidates = clap_complete::engine::complete(command, arguments, index, directory)?;
+    // Flags would bury the keys, nodes and commands. Unlike a key that begins with a dash, a flag has an id.
+    let is_flag =
+        |one: &CompletionCandidate| one.get_id().is_some() && one.get_value().as_encoded_bytes().starts_with(b"-");
+    candidates.retain(|one| wants_flags || !is_flag(one));
+    Ok(candidates)
 }
 
 /// Values, each with a line of help. Values that a terminal cannot show are left out: the user would not see what is

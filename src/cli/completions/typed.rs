@@ -3,6 +3,7 @@
 //! Keys may contain any text, and any client that may write chooses them. A completed value is always one word that
 //! stands for exactly that value: the shell runs, expands and cuts off nothing in it.
 
+use super::expansion::Expansion;
 use crate::words::in_quotes;
 
 /// A command line of bash up to the cursor.
@@ -30,7 +31,7 @@ pub(super) const POSIX: Quoting = Quoting { in_single: "", in_double: "\\\"$`" }
 pub(super) const FISH: Quoting = Quoting { in_single: "\\'", in_double: "\\\"$" };
 
 /// The meaning of a word; its last quote may still be open.
-pub(super) fn unquoted(word: &str, quoting: Quoting) -> String {
+fn unquoted(word: &str, quoting: Quoting) -> String {
     let mut text = String::new();
     let mut open = None;
     let mut characters = word.chars().peekable();
@@ -48,6 +49,15 @@ pub(super) fn unquoted(word: &str, quoting: Quoting) -> String {
         }
     }
     text
+}
+
+/// What the command gets for a word: `unquoted`, with a leading `~/` or `$HOME/` filled in.
+pub(super) fn meaning(word: &str, quoting: Quoting) -> String {
+    let text = unquoted(word, quoting);
+    match Expansion::of(word) {
+        Some(expansion) => expansion.expand(&text),
+        None => text,
+    }
 }
 
 impl Typed {
@@ -68,7 +78,7 @@ impl Typed {
             }
         }
         typed.last = line[start..].to_owned();
-        typed.words.push(unquoted(&typed.last, POSIX));
+        typed.words.push(meaning(&typed.last, POSIX));
         typed
     }
 
@@ -85,7 +95,7 @@ impl Typed {
             '<' | '>' if is_number => {}
             // Assignments before a command do not belong to its words.
             _ if is_target || self.words.is_empty() && word.contains('=') => {}
-            _ => self.words.push(unquoted(word, POSIX)),
+            _ => self.words.push(meaning(word, POSIX)),
         }
         self.is_redirection |= matches!(separator, '<' | '>');
     }
@@ -97,20 +107,27 @@ impl Typed {
     /// a backslash and the character that it escapes.
     pub(super) fn replacements(&self, replaced: &str, values: &[String]) -> Vec<String> {
         let Some(kept) = self.last.strip_suffix(replaced) else { return Vec::new() };
-        // A tilde means a directory only if it is not quoted.
-        let home = if replaced.starts_with("~/") { "~/" } else { "" };
-        let before = unquoted(kept, POSIX) + home;
+        // A beginning that the shell expands is inserted again as it was typed: quotes would change its meaning.
+        let start = Expansion::of(&self.last).map(|expansion| expansion.typed).unwrap_or_default();
+        let start = start.strip_prefix(kept).unwrap_or_default();
+        let before = meaning(&format!("{kept}{start}"), POSIX);
         let rests: Vec<&str> = values.iter().filter_map(|value| value.strip_prefix(&before)).collect();
         if self.open.is_some() {
-            return rests.into_iter().map(|rest| quoted(rest, self.open == Some('"'))).collect();
+            let word = |rest: &str| {
+                let mut word = quoted(rest, self.open == Some('"'));
+                word.insert_str(1, start);
+                word
+            };
+            return rests.into_iter().map(word).collect();
         }
+        let home = if start.matches('"').count() == 1 { format!("{start}\"") } else { start.to_owned() };
         let typed = self.words.last().map_or(0, |word| word.len().saturating_sub(before.len()));
         let has_longer_prefix = shared_beginning(&rests).len() > typed;
         let any_needs_quotes = !rests.iter().all(|rest| is_plain(rest));
         let mut quoted_count = 0;
         let word = |rest: &&str| {
             if has_longer_prefix && any_needs_quotes {
-                return home.to_owned() + &quoted(rest, false);
+                return home.clone() + &quoted(rest, false);
             }
             if is_plain(rest) {
                 return format!("{home}{rest}");
@@ -118,7 +135,7 @@ impl Typed {
             // The values have only the typed text in common, so bash must insert nothing. It inserts nothing if the
             // answers begin with different quotes.
             quoted_count += 1;
-            home.to_owned() + &quoted(rest, quoted_count == 2)
+            home.clone() + &quoted(rest, quoted_count == 2)
         };
         rests.iter().map(word).collect()
     }
@@ -202,7 +219,7 @@ mod tests {
         assert_eq!(completed("raftctl get user:'a", "a", &["user:a b"]), ["'a b'"]);
         assert_eq!(completed("raftctl --cluster=d", "d", &["--cluster=demo"]), ["demo"]);
         assert_eq!(completed("raftctl get \"a", "a", &["a$(x)!"]), ["\"a\"'$'\"(x)\"'!'\"\""]);
-        assert_eq!(completed("raftctl config check ~/a", "~/a", &["~/a b"]), ["~/'a b'"]);
+        assert_eq!(completed("raftctl get '~/a", "~/a", &["~/a b"]), ["'~/a b'"]);
         for value in ["it's", "$(touch ran)", "`touch ran`", "a\"b", "~x", "#x", "*", "a\\", "\\'", "!!", "{a,b}"] {
             for (line, replaced) in [("raftctl get ", ""), ("raftctl get '", ""), ("raftctl get \"", "")] {
                 let answer = completed(line, replaced, &[value]).remove(0);
