@@ -165,8 +165,8 @@ pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
 
 /// The result of a command that has printed everything it could read.
 pub fn damage_failure(context: &Context, damage: &[Damage]) -> Result<Exit, Failure> {
-    let Some(first) = damage.first() else { return Ok(Exit::Done) };
-    for one in damage {
+    let Some((first, others)) = damage.split_first() else { return Ok(Exit::Done) };
+    for one in others {
         context.printer.warning(one);
     }
     Err(damaged(first))

@@ -115,6 +115,11 @@ impl Printer {
         self.quiet
     }
 
+    /// Whether the user asked for details.
+    pub fn is_verbose(&self) -> bool {
+        self.verbose
+    }
+
     /// Whether stdout is a terminal: then control bytes are escaped and long values are shortened.
     pub fn stdout_is_terminal(&self) -> bool {
         self.stdout_is_terminal
@@ -166,6 +171,12 @@ impl Printer {
             None => table.render(),
         };
         self.text(&text)
+    }
+
+    /// Whether `table` would print it in one piece.
+    pub fn fits(&self, table: &Table) -> bool {
+        let room = self.stdout_is_terminal.then(terminal_width).flatten();
+        room.is_none_or(|room| table.width_with(COLUMN_GAP_NARROW) <= room)
     }
 
     /// Prints one line of data that ends with a text. On a terminal that is too narrow for both, the text continues
@@ -425,12 +436,14 @@ impl Table {
     /// The table for a terminal of this width. Long texts are wrapped, and columns that still do not fit follow in
     /// further tables below, each with the first column repeated.
     pub fn render_within(&self, room: usize) -> String {
-        let widths = self.widths();
-        let fits = |gap: &usize| widths.iter().sum::<usize>() + gap * widths.len().saturating_sub(1) <= room;
-        match [COLUMN_GAP, COLUMN_GAP_NARROW].into_iter().find(fits) {
+        match [COLUMN_GAP, COLUMN_GAP_NARROW].into_iter().find(|gap| self.width_with(*gap) <= room) {
             Some(gap) => self.render_with(gap),
-            None => self.parts(widths, room).iter().map(Table::render).collect::<Vec<_>>().join("\n"),
+            None => self.parts(self.widths(), room).iter().map(Table::render).collect::<Vec<_>>().join("\n"),
         }
+    }
+
+    fn width_with(&self, gap: usize) -> usize {
+        self.widths().iter().sum::<usize>() + gap * self.columns.len().saturating_sub(1)
     }
 
     /// Splits the table into tables that fit `room`, each with the first column.

@@ -28,7 +28,7 @@ use crate::signals::until_ctrl_c;
 use crate::state_machine::{Command, Operation};
 use crate::system::sockets::is_udp_address_used;
 use crate::transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
-use crate::words::quoted_path;
+use crate::words::{counted, quoted_path};
 
 /// Default time for one request.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -371,7 +371,7 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
     }
     if left_s < CERTIFICATE_NOTED_S && !is_of_node {
         let days = left_s / (24 * 3_600);
-        let expires = format!("the certificate of this client expires in {days} days; ");
+        let expires = format!("the certificate of this client expires in {}; ", counted(days, "day"));
         context.printer.warning(context.printer.lines().wording().of((expires, renewal(identity))));
     }
     Ok(())

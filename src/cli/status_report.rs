@@ -8,7 +8,7 @@ use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
 
 use crate::Context;
-use crate::api::problems::Severity;
+use crate::api::problems::{Problem, Severity};
 use crate::client::restarts::rough;
 use crate::client::view::{BackTo, ClusterReport, ClusterView, Evidence, LocalProcess, MemberView};
 use crate::client::{Client, Endpoint};
@@ -246,21 +246,61 @@ pub fn print(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
         printer.document("raftctl.status/v1", view)?;
         return printer.flush();
     }
-    for line in summary(view) {
+    for line in summary(view, printer.is_verbose()) {
         printer.line(line)?;
     }
     printer.line("")?;
-    printer.table(&members(view))?;
-    for problem in &view.problems {
+    // A young cluster has no snapshots. Their column is also the first to go if it would split the table.
+    let has_snapshots = view.members.iter().any(|member| member.snapshot.is_some_and(|last| last > 0));
+    let table = members(view, has_snapshots);
+    printer.table(&if printer.is_verbose() || printer.fits(&table) { table } else { members(view, false) })?;
+    print_problems(context, report)?;
+    printer.flush()
+}
+
+/// A problem that would only repeat a row of the table is reduced to its code and its advice.
+fn print_problems(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
+    let printer = &context.printer;
+    let repeats_row = |problem: &&Problem| {
+        let is_row = |member: &MemberView| problem.message == format!("{} is {}", member.name, state(member));
+        !printer.is_verbose() && report.members.iter().any(is_row)
+    };
+    let (in_table, others): (Vec<&Problem>, Vec<&Problem>) = report.problems.iter().partition(repeats_row);
+    for problem in &others {
         printer.line("")?;
         printer.line_with(&format!("{} {}: ", problem.code, severity_word(problem.severity)), &problem.message)?;
         printer.line(format_args!("      try: {}", problem.fix))?;
     }
-    printer.flush()
+    // The usual advice for a cluster that takes no writes covers all of these nodes.
+    let is_covered = report.judgement.fix.is_none() && others.iter().any(|problem| problem.code == "E0701");
+    if in_table.is_empty() || is_covered {
+        return Ok(());
+    }
+    printer.line("")?;
+    in_table.iter().try_for_each(|problem| printer.line(format_args!("{} try: {}", problem.code, problem.fix)))
+}
+
+/// Whether `node` has a problem with one of these codes.
+fn has_problem(view: &ClusterView, node: &str, codes: &[&str]) -> bool {
+    view.problems.iter().any(|problem| problem.node.as_deref() == Some(node) && codes.contains(&problem.code))
+}
+
+/// Why voters do not count. Without `has_details`, it leaves out what the problems say.
+fn missing_voters(report: &ClusterReport, has_details: bool) -> Vec<String> {
+    const CUT_OFF: &str = "E0712";
+    const NOT_COUNTING: [&str; 6] = ["E0702", "E0703", "E0705", CUT_OFF, "E0718", "E0722"];
+    let is_new = |node: &str, codes: &[&str]| has_details || !has_problem(report, node, codes);
+    let judgement = &report.judgement;
+    let voters = judgement.voters.iter().filter(|voter| !voter.standing.counts() && is_new(&voter.name, &NOT_COUNTING));
+    let pairs = judgement.disconnected().filter(|(one, other)| is_new(one, &[CUT_OFF]) && is_new(other, &[CUT_OFF]));
+    voters
+        .map(|voter| format!("  not {}, which is {}", voter.name, voter.standing.phrase()))
+        .chain(pairs.map(|(one, other)| format!("  {one} and {other} are not connected to each other")))
+        .collect()
 }
 
 /// The summary in short lines, which fit a narrow terminal.
-fn summary(report: &ClusterReport) -> Vec<String> {
+fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
     let (view, judgement) = (&report.view, &report.judgement);
     let name = view.cluster.as_deref().unwrap_or("–");
     let term = view.term.map_or_else(|| "–".to_owned(), |term| term.to_string());
@@ -278,10 +318,7 @@ fn summary(report: &ClusterReport) -> Vec<String> {
     ];
     if view.leader.is_some() {
         lines.push(format!("voters keeping up: {} of {}", view.voters_reachable, judgement.voters.len()));
-        let others = judgement.voters.iter().filter(|voter| !voter.standing.counts());
-        lines.extend(others.map(|voter| format!("  not {}, which is {}", voter.name, voter.standing.phrase())));
-        let disconnected = judgement.disconnected();
-        lines.extend(disconnected.map(|(one, other)| format!("  {one} and {other} are not connected to each other")));
+        lines.extend(missing_voters(report, has_details));
     }
     if let [new, old] = judgement.voter_sets.as_slice() {
         let names = |set: &[NodeId]| {
@@ -313,18 +350,15 @@ fn summary(report: &ClusterReport) -> Vec<String> {
     lines
 }
 
-fn members(view: &ClusterView) -> Table {
+fn members(view: &ClusterView, has_snapshots: bool) -> Table {
     let (last, snapshot) = (["ADDRESS", ">PID"], [">SNAPSHOT"]);
     let mut headings = vec!["NODE", "STATE", "ROLE", ">TERM", ">DURABLE", ">COMMIT", ">APPLIED", ">LAG"];
-    // A young cluster has no snapshots, and its table stays narrow.
-    let has_snapshots = view.members.iter().any(|member| member.snapshot.is_some_and(|last| last > 0));
     headings.extend(snapshot.iter().filter(|_| has_snapshots).chain(&last));
     let mut table = Table::new(&headings);
     for member in &view.members {
-        let state = member.fault.map_or_else(|| member.state.clone(), |fault| format!("{} ({fault})", member.state));
         let mut row = vec![
             Cell::from(member.name.as_str()),
-            Cell::styled(state, state_style(member)),
+            Cell::styled(state(member), state_style(member)),
             Cell::from(member.role.as_deref().unwrap_or("–")),
             Cell::known(member.term),
             Cell::known(member.durable),
@@ -339,6 +373,15 @@ fn members(view: &ClusterView) -> Table {
         table.row(row);
     }
     table
+}
+
+/// `follower`, `follower (isolated)`, `paused`
+fn state(member: &MemberView) -> String {
+    match member.fault {
+        Some("paused") if !member.reachable => "paused".to_owned(),
+        Some(fault) => format!("{} ({fault})", member.state),
+        None => member.state.clone(),
+    }
 }
 
 /// `100000, 5m old`: the last entry of the newest snapshot, and its age in the largest unit that fits.

@@ -1,6 +1,8 @@
-//! Splits a line into words and quotes words for a line, by the rules of a POSIX shell, but without any expansion.
+//! Splits a line into words and quotes words for a line, by the rules of a POSIX shell, but without any expansion. Also
+//! puts nouns into the plural.
 
 use std::ffi::OsString;
+use std::fmt::Display;
 use std::os::unix::ffi::OsStringExt as _;
 use std::path::Path;
 
@@ -126,9 +128,25 @@ pub fn in_quotes(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
+/// `1 key`, `2 keys`, `0 entries`; `noun` is the singular.
+pub fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    match noun.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u'])) {
+        _ if count == "1" => format!("1 {noun}"),
+        Some(stem) => format!("{count} {stem}ies"),
+        None => format!("{count} {noun}s"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_one_has_the_singular() {
+        let texts = [counted(0, "key"), counted(1, "entry"), counted(2, "entry"), counted(11, "day")];
+        assert_eq!(texts, ["0 keys", "1 entry", "2 entries", "11 days"]);
+    }
 
     #[test]
     fn quoted_text_is_read_back_by_shells_and_by_raftctl() {

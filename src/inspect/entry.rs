@@ -1,6 +1,7 @@
 //! One log entry as people and scripts see it.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -25,7 +26,7 @@ pub struct EntryView {
     pub time: Option<String>,
     /// `noop command config tick unknown`; in a log of etcd also `note`, for entries that change no key.
     pub kind: &'static str,
-    /// The entry in one line, as the table shows it.
+    /// The entry in one line.
     pub says: String,
     pub command: Option<CommandView>,
     pub transaction: Option<TransactionView>,
@@ -104,26 +105,9 @@ impl EntryView {
     /// `shorten`: cut long keys and values in `says`; the other fields are never cut.
     pub fn new(header: &RecordHeader, payload: &[u8], place: Place<'_>, shorten: bool) -> EntryView {
         let entry = decode_entry(header.kind, payload);
-        let says = match (&entry, note_in(header, payload)) {
-            (_, Some(note)) => note.to_owned(),
-            (Ok(entry), _) => describe(entry, shorten),
-            (Err(_), _) if is_of_etcd(header) => format!("not understood: {}", String::from_utf8_lossy(payload)),
-            (Err(error), _) => format!("not understood: {error}"),
-        };
+        let says = text_of(header, payload, &entry, Style::json(shorten));
         let is_note = note_in(header, payload).is_some();
-        // The log of etcd names no sessions.
-        let tag = session_of(header.kind, payload).filter(|_| !is_of_etcd(header));
-        let is_for_etcd_client = tag.is_some_and(|tag| tag.session.is_for_etcd_clients());
-        let says = match &entry {
-            Ok(Entry::Request(request)) if is_for_etcd_client && requests::names_revision(request) => {
-                format!("{says}, in etcd's revisions")
-            }
-            _ => says,
-        };
-        let says = match user_of(payload).filter(|_| header.kind == Kind::Command) {
-            Some(user) => format!("{says}, as user {user}"),
-            None => says,
-        };
+        let tag = session_in(header, payload);
         let (mut command, mut transaction, mut config) = (None, None, None);
         match entry {
             Ok(Entry::Command(one)) => command = Some(CommandView::new(&one)),
@@ -157,44 +141,110 @@ pub fn time_text(wall_ms: u64) -> Option<String> {
     Some(format!("{time:.3}"))
 }
 
-/// `put colour = green`, `config voters (n1 n2 n3)`, `no-op`.
-pub fn describe(entry: &Entry, shorten: bool) -> String {
-    match entry {
-        Entry::Noop => "no-op".to_owned(),
-        Entry::Config { config, .. } => {
-            format!("config {}", config.sets().map_nodes(|id| config.name_of(id)))
-        }
-        Entry::Command(command) => describe_command(command, shorten),
-        Entry::Transaction(transaction) => describe_transaction(transaction, shorten),
-        Entry::Request(request) => match requests::as_command(request) {
-            Some(command) => describe_command(&command, shorten),
-            None => requests::describe(request, shorten),
-        },
-        Entry::Tick { elapsed_ms } => format!("tick {elapsed_ms} ms"),
+/// How an entry is put into words.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Style {
+    /// Whether long keys and values are cut.
+    pub shorten: bool,
+    pub form: Form,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Form {
+    /// The field `says`. Scripts read it, so its wording stays.
+    Json,
+    /// A line for people.
+    Line,
+    /// The same beside a column with the kind of the entry, which it does not repeat.
+    BesideKind,
+}
+
+impl Style {
+    pub(super) fn json(shorten: bool) -> Style {
+        Style { shorten, form: Form::Json }
     }
 }
 
-/// `txn if colour is green, lock absent then put colour = red; delete lock else get colour`
-fn describe_transaction(transaction: &Transaction, shorten: bool) -> String {
-    let mut text = "txn".to_owned();
-    if !transaction.conditions.is_empty() {
-        let conditions: Vec<String> =
-            transaction.conditions.iter().map(|condition| describe_condition(condition, shorten)).collect();
-        text.push_str(&format!(" if {}", conditions.join(", ")));
+/// A record in one line.
+pub(super) fn text(header: &RecordHeader, payload: &[u8], style: Style) -> String {
+    text_of(header, payload, &decode_entry(header.kind, payload), style)
+}
+
+fn text_of(header: &RecordHeader, payload: &[u8], entry: &Result<Entry, impl Display>, style: Style) -> String {
+    let mut text = match (entry, note_in(header, payload)) {
+        (_, Some(note)) => note.to_owned(),
+        (Ok(entry), _) => describe_entry(entry, style),
+        (Err(_), _) if is_of_etcd(header) => format!("not understood: {}", String::from_utf8_lossy(payload)),
+        (Err(error), _) => format!("not understood: {error}"),
+    };
+    if let Ok(Entry::Request(request)) = entry
+        && requests::names_revision(request)
+        && session_in(header, payload).is_some_and(|tag| tag.session.is_for_etcd_clients())
+    {
+        text.push_str(", in etcd's revisions");
     }
-    for (word, steps) in [("then", &transaction.then), ("else", &transaction.otherwise)] {
-        if !steps.is_empty() {
-            let steps: Vec<String> = steps.iter().map(|step| describe_step(step, shorten)).collect();
-            text.push_str(&format!(" {word} {}", steps.join("; ")));
-        }
+    if let Some(user) = user_of(payload).filter(|_| header.kind == Kind::Command) {
+        text.push_str(&format!(", as user {user}"));
     }
     text
 }
 
-fn describe_condition(condition: &Condition, shorten: bool) -> String {
-    let key = show(&condition.key, shorten);
+/// The log of etcd names no sessions.
+fn session_in(header: &RecordHeader, payload: &[u8]) -> Option<SessionTag> {
+    session_of(header.kind, payload).filter(|_| !is_of_etcd(header))
+}
+
+/// `put colour = green`, `config voters (n1 n2 n3)`, `no-op`.
+pub fn describe(entry: &Entry, shorten: bool) -> String {
+    describe_entry(entry, Style::json(shorten))
+}
+
+fn describe_entry(entry: &Entry, style: Style) -> String {
+    let with_kind = |kind: &str, text: String| match style.form {
+        Form::BesideKind => text,
+        Form::Json | Form::Line => format!("{kind} {text}"),
+    };
+    match entry {
+        Entry::Noop if style.form == Form::BesideKind => "–".to_owned(),
+        Entry::Noop => "no-op".to_owned(),
+        Entry::Config { config, .. } => {
+            with_kind("config", config.sets().map_nodes(|id| config.name_of(id)).to_string())
+        }
+        Entry::Command(command) => describe_command(command, style),
+        Entry::Transaction(transaction) => describe_transaction(transaction, style),
+        Entry::Request(request) => match requests::as_command(request) {
+            Some(command) => describe_command(&command, style),
+            None => requests::describe(request, style),
+        },
+        Entry::Tick { elapsed_ms } => with_kind("tick", format!("{elapsed_ms} ms")),
+    }
+}
+
+fn describe_transaction(transaction: &Transaction, style: Style) -> String {
+    let conditions: Vec<String> = transaction.conditions.iter().map(|one| describe_condition(one, style)).collect();
+    let steps = |steps: &[Step]| steps.iter().map(|step| describe_step(step, style)).collect::<Vec<_>>();
+    transaction_text(&conditions, &steps(&transaction.then), &steps(&transaction.otherwise), style)
+}
+
+/// `txn if colour is green, lock absent then put colour = red; delete lock else get colour`. For people, a transaction
+/// without conditions has no `then`, and its only step stands alone.
+pub(super) fn transaction_text(conditions: &[String], then: &[String], otherwise: &[String], style: Style) -> String {
+    let is_plain = style.form != Form::Json && conditions.is_empty() && otherwise.is_empty();
+    match then {
+        [step] if is_plain => step.clone(),
+        [_, ..] if is_plain => format!("txn {}", then.join("; ")),
+        _ => {
+            let parts = [("if", conditions.join(", ")), ("then", then.join("; ")), ("else", otherwise.join("; "))];
+            let parts = parts.iter().filter(|(_, part)| !part.is_empty());
+            parts.fold("txn".to_owned(), |text, (word, part)| format!("{text} {word} {part}"))
+        }
+    }
+}
+
+fn describe_condition(condition: &Condition, style: Style) -> String {
+    let key = show(&condition.key, style);
     match &condition.test {
-        Test::Value(value) => format!("{key} is {}", show(value, shorten)),
+        Test::Value(value) => format!("{key} is {}", show(value, style)),
         Test::Revision(revision) => format!("{key} at revision {revision}"),
         Test::Version(version) => format!("{key} at version {version}"),
         Test::Exists(true) => format!("{key} exists"),
@@ -202,22 +252,22 @@ fn describe_condition(condition: &Condition, shorten: bool) -> String {
     }
 }
 
-fn describe_step(step: &Step, shorten: bool) -> String {
+fn describe_step(step: &Step, style: Style) -> String {
     match step {
-        Step::Get { key } => format!("get {}", show(key, shorten)),
-        Step::Write(command) => describe_command(command, shorten),
+        Step::Get { key } => format!("get {}", show(key, style)),
+        Step::Write(command) => describe_command(command, style),
     }
 }
 
-pub(super) fn show(bytes: &[u8], shorten: bool) -> String {
+pub(super) fn show(bytes: &[u8], style: Style) -> String {
     match bytes.is_empty() {
         true => "\"\"".to_owned(),
-        false => printable(bytes, shorten),
+        false => printable(bytes, style.shorten),
     }
 }
 
-fn describe_command(command: &Command, shorten: bool) -> String {
-    let show = |bytes: &[u8]| show(bytes, shorten);
+fn describe_command(command: &Command, style: Style) -> String {
+    let show = |bytes: &[u8]| show(bytes, style);
     let key = show(&command.key);
     match &command.operation {
         Operation::Put { value } => format!("put {key} = {}", show(value)),

@@ -1,6 +1,6 @@
 //! Selects entries by conditions.
 
-use super::entry::{concerns, describe, session_of};
+use super::entry::{Style, concerns, describe, session_of};
 use super::requests::{describe as describe_request, mentions_keys};
 use crate::codec::entry::{LoggedWrite, decode_command};
 use crate::codec::{Entry, Kind, RecordHeader, decode_entry};
@@ -115,7 +115,7 @@ fn request_has(request: &StoreRequest, wanted: &[u8]) -> bool {
             [&keys.key[..], &keys.range_end, part.value().unwrap_or_default()].iter().any(|it| contains(it, wanted))
         }),
         StoreRequest::Call { call } => contains(call, wanted),
-        other => contains(describe_request(other, false).as_bytes(), wanted),
+        other => contains(describe_request(other, Style::json(false)).as_bytes(), wanted),
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
-use super::entry::{EntryView, Place, keys_of};
+use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
 use crate::codec::{Entry, EntryError, RECORD_HEADER_BYTES, RecordHeader, decode_entry};
 use crate::raft::{ClusterId, HardState, Index, LogId, NodeId, StorageId, Term};
@@ -343,6 +343,16 @@ impl StoredEntry {
     pub fn view(&self, node: Option<&str>, shorten: bool) -> EntryView {
         let file = self.file.display().to_string();
         EntryView::new(&self.header, &self.payload, Place { node, file: &file, offset: self.offset }, shorten)
+    }
+
+    /// The entry in one line for people.
+    pub fn text(&self, shorten: bool) -> String {
+        entry::text(&self.header, &self.payload, Style { shorten, form: Form::Line })
+    }
+
+    /// `text` for a table that has the kind of the entry in another column.
+    pub fn text_beside_kind(&self, shorten: bool) -> String {
+        entry::text(&self.header, &self.payload, Style { shorten, form: Form::BesideKind })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Store requests in the views of a log: their description, the keys that they name, and their form without values.
 
-use super::entry::show;
+use super::entry::{Form, Style, show, transaction_text};
 use crate::codec::Kind;
 use crate::codec::entry::{LoggedWrite, decode_command};
 use crate::state_machine::{
@@ -12,16 +12,16 @@ use crate::state_machine::{
 const UNKNOWN: &str = "something that this version does not know";
 
 /// `txn if version of colour = 0 then put colour = green; delete old.. else get colour`, `grant lease 1f for 30000 ms`
-pub(super) fn describe(request: &StoreRequest, shorten: bool) -> String {
+pub(super) fn describe(request: &StoreRequest, style: Style) -> String {
     match request {
-        StoreRequest::Txn(txn) => describe_txn(txn, shorten),
+        StoreRequest::Txn(txn) => describe_txn(txn, style),
         StoreRequest::GrantLease { id, ttl_ms } => format!("grant lease {} for {ttl_ms} ms", lease_hex(*id)),
         StoreRequest::RenewLeases { ids } => {
             format!("renew leases {}", ids.iter().map(|id| lease_hex(*id)).collect::<Vec<_>>().join(" "))
         }
         StoreRequest::RevokeLease { id } => format!("revoke lease {}", lease_hex(*id)),
         StoreRequest::Compact { revision } => format!("compact up to revision {revision}"),
-        StoreRequest::Call { call } => format!("call {}", show(call, shorten)),
+        StoreRequest::Call { call } => format!("call {}", show(call, style)),
         StoreRequest::Decide(ProgramDecision::Skip { call, because }) => format!("skip call {call}: {because}"),
         StoreRequest::Decide(ProgramDecision::Version { version }) => {
             format!("use version {version} for calls from now on")
@@ -32,7 +32,7 @@ pub(super) fn describe(request: &StoreRequest, shorten: bool) -> String {
                 format!("digests of {} answers, up to call {}", answers.len(), answers.last().map_or(0, |last| last.0))
             }
         },
-        StoreRequest::ChangeUsers(change) => describe_change(change, shorten),
+        StoreRequest::ChangeUsers(change) => describe_change(change, style),
         _ => UNKNOWN.to_owned(),
     }
 }
@@ -101,21 +101,14 @@ fn redact_txn(txn: &mut Txn, blank: &dyn Fn(&[u8]) -> Vec<u8>) {
     }
 }
 
-fn describe_txn(txn: &Txn, shorten: bool) -> String {
-    let mut text = "txn".to_owned();
-    let compares: Vec<String> = txn.compares.iter().map(|compare| describe_compare(compare, shorten)).collect();
-    let steps =
-        |steps: &[TxnStep]| steps.iter().map(|step| describe_step(step, shorten)).collect::<Vec<_>>().join("; ");
-    for (word, parts) in [("if", compares.join(", ")), ("then", steps(&txn.then)), ("else", steps(&txn.otherwise))] {
-        if !parts.is_empty() {
-            text.push_str(&format!(" {word} {parts}"));
-        }
-    }
-    text
+fn describe_txn(txn: &Txn, style: Style) -> String {
+    let compares: Vec<String> = txn.compares.iter().map(|compare| describe_compare(compare, style)).collect();
+    let steps = |steps: &[TxnStep]| steps.iter().map(|step| describe_step(step, style)).collect::<Vec<_>>();
+    transaction_text(&compares, &steps(&txn.then), &steps(&txn.otherwise), style)
 }
 
 /// Never shows a password's hash.
-fn describe_change(change: &UserChange, shorten: bool) -> String {
+fn describe_change(change: &UserChange, style: Style) -> String {
     match change {
         UserChange::TurnOn => "enable authentication".to_owned(),
         UserChange::TurnOff => "disable authentication".to_owned(),
@@ -132,21 +125,21 @@ fn describe_change(change: &UserChange, shorten: bool) -> String {
                 Access::Write => "write",
                 Access::ReadAndWrite => "read and write",
             };
-            format!("let role {role} {access} {}", describe_keys(&permission.keys, shorten))
+            format!("let role {role} {access} {}", describe_keys(&permission.keys, style))
         }
         UserChange::RevokePermission { role, keys } => {
-            format!("let role {role} no longer use {}", describe_keys(keys, shorten))
+            format!("let role {role} no longer use {}", describe_keys(keys, style))
         }
         _ => UNKNOWN.to_owned(),
     }
 }
 
-fn describe_compare(compare: &Compare, shorten: bool) -> String {
+fn describe_compare(compare: &Compare, style: Style) -> String {
     let (what, operand) = match &compare.operand {
         CompareTo::Version(number) => ("version", number.to_string()),
         CompareTo::Created(revision) => ("creation revision", revision.to_string()),
         CompareTo::Modified(revision) => ("revision", revision.to_string()),
-        CompareTo::Value(value) => ("value", show(value, shorten)),
+        CompareTo::Value(value) => ("value", show(value, style)),
         CompareTo::Lease(id) => ("lease", lease_hex(*id)),
         _ => ("something", UNKNOWN.to_owned()),
     };
@@ -157,14 +150,14 @@ fn describe_compare(compare: &Compare, shorten: bool) -> String {
         Relation::NotEqual => "!=",
         _ => "?",
     };
-    format!("{what} of {} {sign} {operand}", describe_keys(&compare.keys, shorten))
+    format!("{what} of {} {sign} {operand}", describe_keys(&compare.keys, style))
 }
 
-fn describe_step(step: &TxnStep, shorten: bool) -> String {
+fn describe_step(step: &TxnStep, style: Style) -> String {
     match step {
-        TxnStep::Range(query) => format!("get {}", describe_keys(&query.keys, shorten)),
+        TxnStep::Range(query) => format!("get {}", describe_keys(&query.keys, style)),
         TxnStep::Put(put) => {
-            let value = put.value.as_ref().map_or_else(String::new, |value| format!(" = {}", show(value, shorten)));
+            let value = put.value.as_ref().map_or_else(String::new, |value| format!(" = {}", show(value, style)));
             let lease = match put.lease {
                 Some(LeaseId::NONE) | None => String::new(),
                 Some(id) => format!(" with lease {}", lease_hex(id)),
@@ -175,21 +168,23 @@ fn describe_step(step: &TxnStep, shorten: bool) -> String {
                 (Some(_), None) => ", keeping its lease",
                 (Some(_), Some(_)) => "",
             };
-            format!("put {}{value}{lease}{kept}", show(&put.key, shorten))
+            format!("put {}{value}{lease}{kept}", show(&put.key, style))
         }
-        TxnStep::DeleteRange(deletion) => format!("delete {}", describe_keys(&deletion.keys, shorten)),
-        TxnStep::Txn(inner) => format!("({})", describe_txn(inner, shorten)),
+        TxnStep::DeleteRange(deletion) => format!("delete {}", describe_keys(&deletion.keys, style)),
+        TxnStep::Txn(inner) => format!("({})", describe_txn(inner, style)),
         _ => UNKNOWN.to_owned(),
     }
 }
 
-/// `colour`, `a..b` without `b` itself, `a..` for all keys from `a` on.
-fn describe_keys(keys: &KeyRange, shorten: bool) -> String {
-    let first = show(&keys.key, shorten);
+/// `colour`, `a..b` without `b` itself, `a..` for all keys from `a` on; for people also `a/ (prefix)`.
+fn describe_keys(keys: &KeyRange, style: Style) -> String {
+    let first = show(&keys.key, style);
     match &keys.range_end[..] {
         [] => first,
+        _ if style.form != Form::Json && *keys == KeyRange::prefix("") => "(all keys)".to_owned(),
+        _ if style.form != Form::Json && *keys == KeyRange::prefix(keys.key.clone()) => format!("{first} (prefix)"),
         [0] => format!("{first}.."),
-        end => format!("{first}..{}", show(end, shorten)),
+        end => format!("{first}..{}", show(end, style)),
     }
 }
 
@@ -216,13 +211,26 @@ mod tests {
     }
 
     #[test]
+    fn people_read_a_prefix_as_a_prefix_and_no_branch_without_a_condition() {
+        let style = Style { shorten: false, form: Form::Line };
+        let delete = |keys| TxnStep::DeleteRange(DeleteRange::new(keys));
+        let text = |steps| describe(&StoreRequest::Txn(Txn::new(Vec::new(), steps, Vec::new())), style);
+        assert_eq!(text(vec![delete(KeyRange::prefix("prod/"))]), "delete prod/ (prefix)");
+        assert_eq!(text(vec![delete(KeyRange::prefix(""))]), "delete (all keys)");
+        assert_eq!(
+            text(vec![delete(KeyRange::new("a", "c")), delete(KeyRange::one("x"))]),
+            "txn delete a..c; delete x"
+        );
+    }
+
+    #[test]
     fn a_request_is_described_in_one_sentence_and_has_no_values_after_redaction() {
         let says = "txn if value of colour = green then put colour = red with lease 1f; delete old/..old0 else (txn then get x..)";
-        assert_eq!(describe(&sample(), false), says);
+        assert_eq!(describe(&sample(), Style::json(false)), says);
         let redacted = redact(sample(), |value| vec![b'x'; value.len()]);
-        assert_eq!(describe(&redacted, false), says.replace("green", "xxxxx").replace("red", "xxx"));
+        assert_eq!(describe(&redacted, Style::json(false)), says.replace("green", "xxxxx").replace("red", "xxx"));
         let grant = StoreRequest::GrantLease { id: LeaseId(31), ttl_ms: 5 };
-        assert_eq!(describe(&grant, false), "grant lease 1f for 5 ms");
+        assert_eq!(describe(&grant, Style::json(false)), "grant lease 1f for 5 ms");
         let mut put = Put::new("colour", "red");
         (put.value, put.lease) = (None, None);
         assert_eq!(describe_step(&TxnStep::Put(put), false), "put colour, keeping its value and its lease");
@@ -232,7 +240,7 @@ mod tests {
     fn no_hash_of_a_password_is_shown_or_stays_after_redaction() {
         let change = UserChange::ChangePassword { name: "ann".to_owned(), hash: b"$2a$10$".to_vec() };
         let request = StoreRequest::ChangeUsers(change);
-        assert_eq!(describe(&request, false), "change the password of user ann");
+        assert_eq!(describe(&request, Style::json(false)), "change the password of user ann");
         let StoreRequest::ChangeUsers(UserChange::ChangePassword { hash, .. }) =
             redact(request, |value| vec![b'x'; value.len()])
         else {
@@ -245,7 +253,7 @@ mod tests {
     fn no_word_and_no_digest_of_an_answer_of_the_program_stays_after_redaction() {
         let redacted = |decision| redact(StoreRequest::Decide(decision), |value| vec![b'x'; value.len()]);
         let skip = ProgramDecision::Skip { call: 5, because: "ann has 7".to_owned() };
-        assert_eq!(describe(&redacted(skip), false), "skip call 5: xxxxxxxxx");
+        assert_eq!(describe(&redacted(skip), Style::json(false)), "skip call 5: xxxxxxxxx");
         let none = ProgramDecision::Compare { answers: vec![(5, 0), (6, 0)] };
         assert_eq!(redacted(ProgramDecision::Compare { answers: vec![(5, 81), (6, 9)] }), StoreRequest::Decide(none));
     }

@@ -95,7 +95,7 @@ fn a_cluster_starts_again_on_its_ports_and_only_with_its_own_file() {
     home.ok(&["cluster", "kill", "n2"]);
     assert_eq!(home.running(), 2);
     let again = home.ok(&["cluster", "up", &file]);
-    assert!(text(&again.stderr).contains("n1: already running") && text(&again.stderr).contains("n2: started"));
+    assert!(text(&again.stderr).contains("n1 n3: already running") && text(&again.stderr).contains("n2: started"));
     assert_eq!(home.running(), 3);
 
     let moved = home.file("moved.yaml", "cluster: demo\nnodes: 3\n");

@@ -123,7 +123,7 @@ fn top_prints_one_picture_where_there_is_no_terminal() {
     assert!(lines[0].starts_with("demo   n1 leads term ") && lines[0].contains("takes writes"), "{lines:#?}");
     let node = lines.iter().find(|line| line.starts_with("n1 ")).expect("it has a line");
     assert!(node.contains("leader") && node.contains('━') && node.contains('|'), "{node}");
-    assert!(lines.iter().any(|line| line.ends_with("n1    became leader in term 2 with 1 votes")), "{lines:#?}");
+    assert!(lines.iter().any(|line| line.ends_with("n1    became leader in term 2 with 1 vote")), "{lines:#?}");
     assert!(lines.iter().all(|line| line.chars().count() <= 80 && !line.contains('\x1b')), "{lines:#?}");
     assert_eq!(home.run(&["top", "-o", "json"]).exit, 2);
 }

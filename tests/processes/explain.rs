@@ -28,7 +28,7 @@ fn a_failure_is_explained_when_nothing_runs_any_more() {
     let leaders = logs.lines().filter_map(|line| line.split_once(" follows ")?.1.strip_suffix(&follows));
     assert!(leaders.clone().count() > 0 && leaders.clone().all(|leader| leader == new), "{logs}");
     assert!(logs.contains(&format!("E0702 cannot reach peer {old}: ")) && !logs.contains("n2"), "{logs}");
-    assert!(home.ok(&["log", "show", "tokyo"]).stdout.contains("config voters (n3 n1 tokyo)"));
+    assert!(home.ok(&["log", "show", "tokyo"]).stdout.contains("config   voters (n3 n1 tokyo)"));
     let bundle = home.0.path().join("night.tar");
     let bundle = bundle.to_str().expect("a plain path");
     home.ok(&["bundle", bundle]);

@@ -30,7 +30,7 @@ fn every_riddle_can_be_examined_and_solved() {
         for node in &nodes {
             let verified = run(&home, &["log", "verify", node]);
             assert_eq!(verified.exit, 0, "{riddle}: {verified:?}");
-            let inspected = run(&home, &["inspect", node]);
+            let inspected = run(&home, &["inspect", node, "-v"]);
             assert!(inspected.exit == 0 && inspected.stdout.contains("the log of a node's process"), "{inspected:?}");
         }
         let diff = run(&home, &[&["log", "diff"], &nodes[..]].concat());

@@ -31,7 +31,7 @@ fn a_voter_that_is_cut_off_does_not_count_and_the_last_healthy_follower_is_not_r
     let others: Vec<&str> = NODES.into_iter().filter(|node| *node != leader).collect();
     let [healthy, cut] = others[..] else { panic!("two follow") };
     home.ok(&["cluster", "isolate", healthy, "--from", cut]);
-    let text = home.ok(&["status"]).stdout;
+    let text = home.ok(&["status", "-v"]).stdout;
     let told =
         ["failure tolerance: 0", "keeping up: 3 of 3", &format!("{} and {} are not connected", others[0], others[1])];
     assert!(told.iter().all(|part| text.contains(part)), "{text}");
@@ -40,7 +40,7 @@ fn a_voter_that_is_cut_off_does_not_count_and_the_last_healthy_follower_is_not_r
     let seen = wait_for("the leader misses it", || Some(status(&home)).filter(|seen| standing(seen, cut) == "silent"));
     let told = ["writable", "voters", "voters_reachable", "tolerates_failures"].map(|field| seen[field].clone());
     assert_eq!(told, [json!(true), json!(3), json!(2), json!(0)], "{seen}");
-    let text = home.ok(&["status"]).stdout;
+    let text = home.ok(&["status", "-v"]).stdout;
     assert!(
         text.contains("failure tolerance: 0") && text.contains(&format!("not {cut}, which is not connected")),
         "{text}"

@@ -35,6 +35,7 @@ mod manual;
 mod members;
 mod moments;
 mod monitoring;
+mod output;
 mod packages;
 mod portable;
 mod power_cuts;

@@ -315,7 +315,7 @@ fn numbers_are_shown_as_bars_and_as_a_plot() {
     assert_eq!(log["first_time"], "2025-11-24T20:40:00.000Z");
     let text = home.run(&["log", "stat", "n1"]);
     assert!(text.lines(0).len() > 12, "{}", text.stdout);
-    for part in ["kinds", "payloads", "terms", "rate", "│", "a column is", "2 2..102"] {
+    for part in ["kinds", "payloads", "terms", "rate", "│", "a column is", "2 (2..102)"] {
         assert!(text.stdout.contains(part), "{part}: {}", text.stdout);
     }
 }
@@ -336,7 +336,7 @@ fn log_diff_says_which_entries_are_committed_and_who_can_win_an_election() {
         "4..5 of term 2, on n1: certainly not committed: only n1 of n1 n2 n3 can have it, and a majority is 2",
         "4..5 of term 3, on n2 n3: committed: stored on n2 n3, a majority is 2, and no node without it could win an election",
         "n1 could not win an election: refused by n2 n3, with newer logs",
-        "n2 could win an election now, with the votes of n1 n2 n3",
+        "n2 n3 could each win an election now, with the votes of n1 n2 n3",
     ] {
         assert!(ran.stdout.lines().any(|found| found == line), "{line}\nis not in\n{}", ran.stdout);
     }
@@ -358,10 +358,13 @@ fn log_diff_warns_of_a_leader_that_would_undo_a_committed_entry() {
     home.append(3, &[noop(2)], 2);
     let loss = |node: &str| format!("{node} lacks entry 3, which n1 has committed: if {node} wins, the entry is lost");
     let shorter = home.run(&["log", "diff", "n1", "n2", "n3"]);
-    assert!(shorter.exit == 0 && shorter.stdout.ends_with(&format!("{}\n{}\n", loss("n2"), loss("n3"))), "{shorter:?}");
+    assert!(
+        shorter.exit == 0 && shorter.stdout.contains(&format!("{}\n{}\n\nLOG", loss("n2"), loss("n3"))),
+        "{shorter:?}"
+    );
     home.append(3, &[put(3, "a", "2")], 2);
     let other = home.run(&["log", "diff", "n1", "n2", "n3"]);
-    assert!(other.exit == 5 && other.stdout.ends_with(&format!("{}\n", loss("n3"))), "{other:?}");
+    assert!(other.exit == 5 && other.stdout.contains(&format!("{}\n\nLOG", loss("n3"))), "{other:?}");
     assert!(other.stderr.contains("a committed entry may get lost"), "{other:?}");
 }
 

@@ -53,7 +53,7 @@ fn the_history_says_who_changed_what_and_leads_back() {
         says("; raft.election_timeout 500ms → 2s; limits.max_value_size 1536KiB → 2MiB") || says("500ms → 2s"),
         "{shown}"
     );
-    assert!(says("config voters (n1); registers a start of n1"), "{shown}");
+    assert!(says("config   voters (n1); registers a start of n1"), "{shown}");
     let entry = home.ok(&["log", "show", "n1", "--index", &newest["revision"].to_string(), "-o", "json"]).stdout;
     let entry: Value = serde_json::from_str(&entry).expect("one line of JSON");
     assert_eq!((&entry["says"], &entry["changes"]["settings"]), (&json!("config voters (n1)"), &newest["changes"]));

@@ -151,7 +151,7 @@ fn a_follower_that_needs_compacted_entries_catches_up_by_snapshots_and_nothing_i
     cluster.ok(&["cluster", "stop"]);
     cluster.ok(&["log", "diff", "n1", "n2", "n3"]);
     for node in ["n1", "n2", "n3"] {
-        let digests = cluster.ok(&["inspect", path_text(&cluster.node(node).join("data"))]);
+        let digests = cluster.ok(&["inspect", path_text(&cluster.node(node).join("data")), "-v"]);
         assert!(digests.contains("digest_check") && !digests.contains("damaged"), "{digests}");
     }
 }

@@ -292,7 +292,7 @@ def a_member_without_a_whole_database_is_never_called_intact(etcd, folder):
         damage()
         for words in (["log", "diff", "m0", "other"], ["log", "verify", "other"]):
             assert "E0401" in raftctl(folder, *words).stderr, words
-        assert re.search(r"health +damaged", raftctl(folder, "inspect", "other").stdout)
+        assert re.search(r"health +damaged", raftctl(folder, "inspect", "other", "-v").stdout)
 
 
 @case

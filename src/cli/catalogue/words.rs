@@ -18,6 +18,21 @@ pub struct Word {
     pub meaning: &'static str,
 }
 
+impl Word {
+    /// The meaning for a terminal: a link becomes its text, followed by its page.
+    pub fn meaning_without_links(&self) -> String {
+        let (mut text, mut rest) = (String::new(), self.meaning);
+        while let Some((before, after)) = rest.split_once("](")
+            && let (Some((plain, label)), Some((target, after))) = (before.rsplit_once('['), after.split_once(')'))
+        {
+            let page = target.split('#').next().unwrap_or_default();
+            text.push_str(&format!("{plain}{label} (docs/{page})"));
+            rest = after;
+        }
+        text + rest
+    }
+}
+
 /// The glossary's entry for a text from the screen, such as `Quorums` or `2@2`. In a text of several words, such as
 /// `configuration at 5`, the longest known name counts.
 pub fn word(text: &str) -> Option<Word> {
@@ -59,12 +74,25 @@ pub fn meaning(text: &str) -> Option<String> {
     let code = text.trim().split('-').next().unwrap_or_default().to_uppercase();
     let error = page(&code).map(|page| format!("{}: {}", page.code, page.meaning));
     let rule = || rules().into_iter().find(|rule| rule.rule == code).map(|rule| format!("{code}: {}", rule.meaning));
-    error.or_else(rule).or_else(|| word(text).map(|found| format!("{}: {}.", found.word, found.meaning)))
+    error
+        .or_else(rule)
+        .or_else(|| word(text).map(|found| format!("{}: {}.", found.word, found.meaning_without_links())))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_explanation_has_a_markdown_link() {
+        let linked = Word { word: "", meaning: "see [this](a.md#b) and [that](c.md), not [1]" };
+        assert_eq!(linked.meaning_without_links(), "see this (docs/a.md) and that (docs/c.md), not [1]");
+        let errors = crate::catalogue::pages().map(|page| format!("{} {}", page.meaning, page.action));
+        let texts = rows().map(|row| row.meaning_without_links()).chain(errors);
+        for text in texts.chain(rules().into_iter().map(|rule| rule.meaning)) {
+            assert!(!text.contains("]("), "{text}");
+        }
+    }
 
     #[test]
     fn every_term_that_lessons_print_can_be_looked_up() {

@@ -19,6 +19,7 @@ use crate::new_member::{Place, prepare};
 use crate::progress::with_spinner;
 use crate::raft::Config;
 use crate::shared_settings::change_shared;
+use crate::words::counted;
 use crate::{Context, leadership, members, selection, status_report};
 
 /// Lifetime of the token for a new node on this machine. The node joins at once.
@@ -162,7 +163,7 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError<Failure>) ->
 fn node_needed(node: &str, report: &ClusterReport) -> Failure {
     let judgement = &report.judgement;
     let cause = match judgement.voters.len() {
-        voters @ 1..=2 => format!("a cluster of {voters} voters cannot do without any of them"),
+        voters @ 1..=2 => format!("a cluster of {} cannot do without any of them", counted(voters, "voter")),
         voters => format!("only {} of {voters} voters keep up", report.voters_reachable),
     };
     let fix = match report.problems.first() {

@@ -2,6 +2,7 @@
 //! spinners.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
@@ -25,6 +26,8 @@ pub struct ProgressPrinter<'a> {
 struct Spinners {
     all: MultiProgress,
     bars: Vec<(String, ProgressBar)>,
+    /// The nodes whose start has ended, by its outcome.
+    outcomes: BTreeMap<&'static str, Vec<String>>,
 }
 
 impl<'a> ProgressPrinter<'a> {
@@ -38,7 +41,12 @@ impl<'a> ProgressPrinter<'a> {
             Progress::Starting(nodes) => {
                 *self.starting.borrow_mut() = printer.may_draw().then(|| Spinners::new(nodes));
             }
-            Progress::StartFinished => drop(self.starting.borrow_mut().take()),
+            Progress::StartFinished => {
+                let outcomes = self.starting.borrow_mut().take().map(Spinners::into_outcomes);
+                for (how, nodes) in outcomes.unwrap_or_default() {
+                    printer.note(format_args!("{}: {how}", nodes.join(" ")));
+                }
+            }
             Progress::Started(node) => self.end_start(node, "started"),
             Progress::AlreadyRunning(node) => self.end_start(node, "already running"),
             Progress::Removed(node) => self.end_start(node, "removed from the cluster"),
@@ -88,11 +96,19 @@ impl<'a> ProgressPrinter<'a> {
     }
 
     fn end_start(&self, node: &str, how: &'static str) {
-        let starting = self.starting.borrow();
-        let bar = starting.iter().flat_map(|all| &all.bars).find(|(name, _)| name == node);
-        match bar {
-            Some((_, bar)) => bar.finish_with_message(how),
-            None => self.context.printer.note(format_args!("{node}: {how}")),
+        let mut starting = self.starting.borrow_mut();
+        let Some(spinners) = starting.as_mut() else {
+            return self.context.printer.note(format_args!("{node}: {how}"));
+        };
+        spinners.bars.iter().filter(|(name, _)| name == node).for_each(|(_, bar)| bar.finish_with_message(how));
+        spinners.outcomes.entry(how).or_default().push(node.to_owned());
+    }
+
+    /// Prints one line for all nodes that needed no start.
+    pub fn already_running(&self, nodes: &[LocalNode]) {
+        if !nodes.is_empty() {
+            let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
+            self.context.printer.note(format_args!("{}: already running", names.join(" ")));
         }
     }
 }
@@ -116,13 +132,20 @@ impl Spinners {
                 std::thread::sleep(FRAME_INTERVAL);
             }
         });
-        Spinners { all, bars }
+        Spinners { all, bars, outcomes: BTreeMap::new() }
+    }
+
+    /// Removes the spinners, and returns what they have shown last.
+    fn into_outcomes(mut self) -> BTreeMap<&'static str, Vec<String>> {
+        self.outcomes.values_mut().for_each(|nodes| nodes.sort());
+        std::mem::take(&mut self.outcomes)
     }
 }
 
 impl Drop for Spinners {
     fn drop(&mut self) {
-        self.bars.iter().for_each(|(_, bar)| bar.finish());
+        // A bar that is only finished would be drawn again by a late tick.
+        self.bars.iter().for_each(|(_, bar)| bar.finish_and_clear());
         // This fails only if the terminal is closed.
         let _ = self.all.clear();
     }

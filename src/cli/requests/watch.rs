@@ -16,6 +16,7 @@ use crate::interrupt::ended;
 use crate::output::printable;
 use crate::raft::Index;
 use crate::remote;
+use crate::words::counted;
 
 /// Watch a key or a prefix for changes
 #[derive(Clone, Debug, clap::Args)]
@@ -117,7 +118,7 @@ pub async fn follow_until_finished(context: &Context, arguments: &Args, client: 
             match arguments.count {
                 None => Ok(Exit::Done),
                 Some(count) => Err(Failure::new("E0517", "the watch ended too early")
-                    .cause(format!("the timeout expired before {count} changes"))),
+                    .cause(format!("the timeout expired before {}", counted(count, "change")))),
             }
         }
     }

@@ -216,6 +216,7 @@ impl<N: Display> Display for Event<N> {
                 write!(f, "became candidate in term {term}")?;
                 reason.fmt_suffix(f)
             }
+            Event::BecameLeader { term, votes: 1 } => write!(f, "became leader in term {term} with 1 vote"),
             Event::BecameLeader { term, votes } => write!(f, "became leader in term {term} with {votes} votes"),
             Event::BecameFollower { term, leader: Some(leader), reason } => {
                 write!(f, "became follower of {leader} in term {term} because {reason}")

@@ -23,6 +23,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("became-pre-candidate", "became pre-candidate in term {#term} because {?reason}"),
     ("became-candidate", "became candidate in term {#term} because {?reason}"),
     ("became-leader", "became leader in term {#term} with {#votes} votes"),
+    ("became-leader", "became leader in term {#term} with {#votes} vote"),
     ("became-follower", "became follower of {leader} in term {#term} because {?reason}"),
     ("became-follower", "became follower in term {#term} because {?reason}"),
     ("leader-known", "follows {leader} in term {#term}"),
@@ -227,6 +228,7 @@ mod tests {
         (sets.voters, sets.outgoing) = (names(&["n1", "n7"]), names(&["n1"]));
         (sets.learners, sets.next_learners) = (names(&["east"]), names(&["n2", "n3"]));
         let mut events = vec![
+            Event::BecameLeader { term, votes: 1 },
             Event::BecameLeader { term, votes: 2 },
             Event::LeaderKnown { term, leader: node() },
             Event::CommitAdvanced { to: last },

@@ -33,7 +33,7 @@ use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::interrupt::Interrupt;
 use crate::progress::{Progress, with_spinner};
-use crate::words::quoted;
+use crate::words::{counted, quoted};
 use crate::{remote, selection};
 use keys::{Distribution, Keys};
 use load::{Length, Load, Plan, Times};
@@ -293,7 +293,7 @@ fn fill(context: &Context, plan: &Plan, interrupt: &Interrupt) -> Result<(), Fai
         drop(progress);
         match written? {
             0 => {}
-            written => context.printer.note(format_args!("{written} keys written for gets")),
+            written => context.printer.note(format_args!("{} written for gets", counted(written, "key"))),
         }
         Ok(())
     })
@@ -306,7 +306,7 @@ fn clean(context: &Context, plan: &Plan) -> Result<(), Failure> {
         let timeout = plan.timeout.max(remote::REQUEST_TIMEOUT);
         let removed = clean::remove_keys(&mut client, &plan.workload, timeout).await;
         client.close().await;
-        context.printer.note(format_args!("{} keys deleted", removed?));
+        context.printer.note(format_args!("{} deleted", counted(removed?, "key")));
         Ok(())
     })
 }

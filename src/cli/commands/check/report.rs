@@ -10,6 +10,7 @@ use crate::Context;
 use crate::api::advice::raftctl;
 use crate::failure::{Exit, Failure};
 use crate::output::printable;
+use crate::words::counted;
 
 /// How a history was recorded; a history from a file has no such facts.
 #[derive(Clone, Debug, Default)]
@@ -159,11 +160,11 @@ fn print_table(context: &Context, view: &CheckView, example: Option<&Example>) -
     let verdict = match view.linearizable {
         Some(true) => "linearizable".to_owned(),
         Some(false) => "not linearizable".to_owned(),
-        None => format!("undecided for {} keys, no violation found", view.undecided_keys.len()),
+        None => format!("undecided for {}, no violation found", counted(view.undecided_keys.len(), "key")),
     };
-    let (operations, keys, unknown) = (view.operations, view.keys, view.unknown);
-    context.printer.line(format_args!("{operations} operations on {keys} keys, {unknown} unknown: {verdict}"))?;
-    let faults = view.faults.map_or_else(String::new, |faults| format!(", {faults} faults"));
+    let (operations, keys, unknown) = (counted(view.operations, "operation"), counted(view.keys, "key"), view.unknown);
+    context.printer.line(format_args!("{operations} on {keys}, {unknown} unknown: {verdict}"))?;
+    let faults = view.faults.map_or_else(String::new, |faults| format!(", {}", counted(faults, "fault")));
     context.printer.detail(format_args!("{} acknowledged, {} failed{faults}", view.acknowledged, view.failed));
     Ok(())
 }

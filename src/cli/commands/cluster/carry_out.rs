@@ -18,7 +18,7 @@ use crate::cluster::make;
 use crate::cluster::present::{NodesHere, PresentState};
 use crate::cluster::steps::{Description, DesiredState, Steps};
 use crate::cluster::supervisor;
-use crate::clusters::{self, lost_failure, read_record, wait_until_ready};
+use crate::clusters::{self, ProgressPrinter, lost_failure, read_record, wait_until_ready};
 use crate::failure::{Exit, Failure};
 use crate::files::unusable;
 use crate::interrupt::Interrupt;
@@ -96,9 +96,7 @@ fn start(
     needed.retain(|node| rest.as_ref().is_none_or(|rest| !rest.leaving.contains(&node.name)));
     let NodesHere { running, stopped, lost } = here;
     lost::note_here(&cluster.directory, &selection::nodes(cluster)?);
-    for node in &running {
-        context.printer.note(format_args!("{}: already running", node.name));
-    }
+    ProgressPrinter::new(context).already_running(&running);
     let supervised = supervisor::find(&cluster.directory);
     let restart_nodes = arguments.restart_nodes || supervised.as_ref().is_some_and(supervisor::restarts_nodes);
     keep_running::note(&cluster.directory, KeepRunning { restart_nodes })

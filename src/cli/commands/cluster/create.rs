@@ -17,14 +17,15 @@ use crate::progress::with_spinner;
 use crate::selection::{self, LocalCluster};
 use crate::shared_settings::settings_differences;
 use crate::storage::layout::NodeFile;
+use crate::words::counted;
 
 pub(super) fn describe_backup(backup: &Backup) -> String {
     let Backup { cluster_id, loaded } = backup;
-    let (keys, last) = (loaded.image.map().len(), loaded.meta.last);
+    let (keys, last) = (counted(loaded.image.map().len(), "key"), loaded.meta.last);
     let program = if loaded.image.program().is_some() { " and the state of a program," } else { "" };
     match backup.is_of_etcd() {
-        true => format!("{keys} keys as of revision {} of etcd", last.index),
-        false => format!("{keys} keys{program} as of entry {last} of cluster {cluster_id}"),
+        true => format!("{keys} as of revision {} of etcd", last.index),
+        false => format!("{keys}{program} as of entry {last} of cluster {cluster_id}"),
     }
 }
 

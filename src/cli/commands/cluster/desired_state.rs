@@ -17,6 +17,7 @@ use crate::contexts;
 use crate::earlier_state::backup_for_new;
 use crate::failure::Failure;
 use crate::selection::{self, How, LocalCluster, Used};
+use crate::words::counted;
 
 /// Default name of a cluster.
 const DEFAULT_NAME: &str = "demo";
@@ -113,7 +114,7 @@ fn state_of_existing(cluster: LocalCluster, arguments: &Args) -> Result<(LocalCl
         if wanted != present {
             return Err(Failure::new(
                 "E0209",
-                format!("{} already exists, with {present} nodes instead of {wanted}", cluster.name),
+                format!("{} already exists, with {} instead of {wanted}", cluster.name, counted(present, "node")),
             )
             .cause("--nodes only applies to new clusters")
             .fix((raftctl("cluster scale").with(wanted), ", or use --name NAME for a second cluster")));

@@ -104,8 +104,11 @@ fn start_and_watch(
         None => drop(lock),
     }
     if end.received.is_none() {
-        let (name, count) = (&cluster.name, watched.len());
-        context.printer.note(format_args!("{name}: {count} nodes are running; press Ctrl-C to stop them"));
+        let running = match watched.len() {
+            1 => "1 node is running; press Ctrl-C to stop it".to_owned(),
+            count => format!("{count} nodes are running; press Ctrl-C to stop them"),
+        };
+        context.printer.note(format_args!("{}: {running}", cluster.name));
         context.printer.next_step((
             "in another terminal: ",
             raftctl("status"),

@@ -11,7 +11,7 @@ use crate::cluster::differences::{Cost, Difference};
 use crate::cluster::present::PresentState;
 use crate::cluster::spec::{NodeSpec, Spec};
 use crate::cluster::steps::{Description, Stage, Step, Steps};
-use crate::clusters::{context_of, deletion};
+use crate::clusters::{ProgressPrinter, context_of, deletion};
 use crate::failure::{Exit, Failure};
 use crate::output::{Cell, Table, object};
 use crate::plan::{self, Plan, Refusal};
@@ -132,7 +132,7 @@ pub(super) fn show_steps(
     match request.desired.description() {
         None => {
             print_differences(context, request, present, steps);
-            running.iter().for_each(|node| context.printer.note(format_args!("{}: already running", node.name)));
+            ProgressPrinter::new(context).already_running(running);
             plan.steps = start.collect();
             plan::show(context, &plan)
         }

@@ -6,7 +6,7 @@ use crate::Context;
 use crate::cluster::present::{NodesHere, PresentState};
 use crate::cluster::steps::{DesiredState, steps};
 use crate::clusters::outcomes::{self, NodeOutcome};
-use crate::clusters::{lost_failure, stop_and_start, without_directory};
+use crate::clusters::{ProgressPrinter, lost_failure, stop_and_start, without_directory};
 use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::selection::{self, LocalNode};
@@ -46,9 +46,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if steps.start.is_empty() && !lost.is_empty() {
         return Err(lost_failure(&cluster, lost, others_have_quorum));
     }
-    for node in running {
-        context.printer.note(format_args!("{}: already running", node.name));
-    }
+    ProgressPrinter::new(context).already_running(running);
     stop_and_start(context, &cluster, &present.here, &steps)?;
     let waited = wait::wait(context, &cluster, state);
     let outcomes = running.iter().map(|node| NodeOutcome::new(&node.name, "running"));

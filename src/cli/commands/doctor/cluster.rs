@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::selection::{self, LocalNode, Target};
 use crate::storage::layout::{self, NodeFile};
 use crate::transport::identity::Identity;
-use crate::words::quoted_path;
+use crate::words::{counted, quoted_path};
 use crate::{Context, remote};
 
 /// Time to wait for silent nodes.
@@ -208,7 +208,11 @@ fn certificate(whose: &str, directory: &std::path::Path) -> Finding {
             let found = format!("the certificate of {whose} is valid until {expires}");
             match days {
                 CERTIFICATE_DAYS_MIN.. => Finding::good(CHECK, found),
-                0.. => Finding::wrong(CHECK, format!("{found}: {days} days"), raftctl("explain").with("E0707")),
+                0.. => Finding::wrong(
+                    CHECK,
+                    format!("{found}: {}", counted(days, "day")),
+                    raftctl("explain").with("E0707"),
+                ),
                 _ => Finding::wrong(
                     CHECK,
                     format!("the certificate of {whose} expired at {expires}"),

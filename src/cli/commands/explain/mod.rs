@@ -164,7 +164,7 @@ fn explain_word(context: &Context, found: Word, rules: &[&Rule]) -> Result<(), F
             .document("raftctl.explanation/v1", &object! { word: found.word, meaning: found.meaning, rules });
     }
     let bold = anstyle::Style::new().bold();
-    let (word, meaning) = (found.word.replace('`', ""), found.meaning.replace('`', ""));
+    let (word, meaning) = (found.word.replace('`', ""), found.meaning_without_links().replace('`', ""));
     printer.line_with("", &format!("{bold}{word}{bold:#}: {meaning}"))?;
     if rules.is_empty() {
         return Ok(());

@@ -2,8 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressStyle};
-
 use crate::Context;
 use crate::api::NodeStatus;
 use crate::new_member::Prepared;
@@ -12,6 +10,10 @@ use crate::threads;
 
 /// Interval between requests to the cluster.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Minimum time between two lines about the progress. The node logs to the same terminal, and each of its lines would
+/// leave a copy of a progress bar behind.
+const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Time for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -26,8 +28,8 @@ pub fn begin(context: &Context, prepared: &Prepared) {
         let printer = Context::new(global, environment).printer;
         let watching = remote::block_on(async {
             let mut client = remote::start(options)?;
-            let mut bar = None;
             let began = Instant::now();
+            let (mut reported_at, mut reported) = (began, None);
             loop {
                 let statuses = client.status_of_all(&[], REQUEST_TIMEOUT).await;
                 let leader =
@@ -36,14 +38,13 @@ pub fn begin(context: &Context, prepared: &Prepared) {
                     if progress.is_done {
                         break;
                     }
-                    if may_draw && progress.target > 0 {
-                        draw(bar.get_or_insert_with(|| new_bar(&name)), &progress);
+                    let Progress { matched, target, .. } = progress;
+                    if may_draw && reported != Some(matched) && reported_at.elapsed() >= REPORT_INTERVAL {
+                        printer.note(format_args!("{name} is catching up: at entry {matched} of {target}"));
+                        (reported_at, reported) = (Instant::now(), Some(matched));
                     }
                 }
                 tokio::time::sleep(POLL_INTERVAL).await;
-            }
-            if let Some(bar) = bar {
-                ProgressBar::finish_and_clear(&bar);
             }
             client.close().await;
             Ok(began.elapsed())
@@ -68,16 +69,4 @@ impl Progress {
         let (matched, target) = (member.matched.map_or(0, |index| index.0), leader.commit.0);
         Some(Progress { matched, target, is_done: !member.rising && matched >= target && matched > 0 })
     }
-}
-
-fn new_bar(name: &str) -> ProgressBar {
-    let style = ProgressStyle::with_template("{msg} [{bar:30}] {pos} of {len} entries, {per_sec}, {eta} left")
-        .expect("the template is well formed")
-        .progress_chars("=> ");
-    ProgressBar::new(0).with_style(style).with_message(format!("{name} is catching up"))
-}
-
-fn draw(bar: &ProgressBar, progress: &Progress) {
-    bar.set_length(progress.target);
-    bar.set_position(progress.matched);
 }

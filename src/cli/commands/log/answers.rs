@@ -10,6 +10,7 @@ use crate::inspect::entry::EntryView;
 use crate::inspect::log::Source;
 use crate::output::{Cell, Table, object};
 use crate::state_machine::ProgramAnswer;
+use crate::words::counted;
 
 /// Maximum number of recorded changes of the answer; older ones are dropped.
 const CHANGES_MAX: usize = 100_000;
@@ -71,7 +72,7 @@ pub(super) fn run(
         return Ok(exit);
     }
     let printer = &context.printer;
-    let count = if calls == 1 { "1 call".to_owned() } else { format!("{calls} calls") };
+    let count = counted(calls, "call");
     printer.note(format_args!("after entry {at}, with {count} since entry {from}:"));
     printer.line(answer_text(&now))?;
     if changes.is_empty() {

@@ -173,9 +173,10 @@ fn condition(text: &OsString) -> Result<Condition, Failure> {
 }
 
 fn print(context: &Context, source: &Source, found: &Found) -> Result<Exit, Failure> {
-    let entry = found.step.entry.view(source.node.as_deref(), context.printer.stdout_is_terminal());
     let printer = &context.printer;
-    printer.line(format_args!("entry {}@{} made it true: {}", entry.index, entry.term, entry.says))?;
+    let entry = found.step.entry.view(source.node.as_deref(), false);
+    let text = found.step.entry.text(printer.stdout_is_terminal());
+    printer.line(format_args!("entry {}@{} made it true: {text}", entry.index, entry.term))?;
     let before = found.before.as_ref().map_or_else(
         || "the key did not exist".to_owned(),
         |old| {

@@ -1,7 +1,5 @@
 //! Describes the changes in a configuration entry. The entry itself names only the voters.
 
-use std::borrow::Cow;
-
 use serde::Serialize;
 
 use crate::inspect::configs::ConfigChange;
@@ -46,8 +44,8 @@ fn settings(change: &ConfigChange) -> Vec<Difference> {
     differences(&before.facts(), &after.facts())
 }
 
-/// `config voters (n1 n2 n3); raft.election_timeout 500ms → 2s; registers a start of n2`
-pub(super) fn text<'a>(entry: &'a EntryView, change: &ConfigChange) -> Cow<'a, str> {
+/// `raft.election_timeout 500ms → 2s`, `registers a start of n2`
+pub(super) fn changes(change: &ConfigChange) -> Vec<String> {
     let mut parts: Vec<String> =
         settings(change).iter().map(|Difference { key, from, to }| format!("{key} {from} → {to}")).collect();
     if !change.started.is_empty() {
@@ -65,8 +63,5 @@ pub(super) fn text<'a>(entry: &'a EntryView, change: &ConfigChange) -> Cow<'a, s
         parts.push("trusts other authorities".to_owned());
     }
     parts.extend(change.entry_version.map(|version| format!("allows entries of version {version}")));
-    match parts.is_empty() {
-        true => Cow::Borrowed(&entry.says),
-        false => Cow::Owned(format!("{}; {}", entry.says, parts.join("; "))),
-    }
+    parts
 }

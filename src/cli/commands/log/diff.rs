@@ -108,10 +108,34 @@ fn possible_losses(diff: &Diff) -> Vec<String> {
     winners.filter_map(loss).collect()
 }
 
+/// The verdict, then the ends of the logs, then the elections.
 fn print(context: &Context, diff: &Diff, losses: &[String]) -> Result<(), Failure> {
     let printer = &context.printer;
+    let damaged = diff.logs.iter().filter(|log| log.damaged);
+    let mut findings: Vec<String> = damaged
+        .map(|log| {
+            format!("{} is damaged: only its readable entries were compared", name(log.node.as_deref(), &log.path))
+        })
+        .collect();
+    findings.extend(match (diff.differences.is_empty(), diff.agree_until) {
+        (true, Some(until)) => Some(format!("identical up to {until}, the last entry that two of them have")),
+        (true, None) => Some("no two logs have an entry in common".to_owned()),
+        (false, until) => until.map(|until| format!("identical up to {until}")),
+    });
+    findings.extend(diff.differences.iter().map(sentence));
+    findings.extend(diff.tails.iter().map(verdict));
+    findings.iter().chain(losses).try_for_each(|line| printer.line_with("", line))?;
+    printer.line("")?;
+    printer.table(&ends(&diff.logs))?;
+    if !diff.elections.is_empty() {
+        printer.line("")?;
+    }
+    elections(&diff.elections).iter().try_for_each(|line| printer.line_with("", line))
+}
+
+fn ends(logs: &[LogEnds]) -> Table {
     let mut table = Table::new(&["LOG", ">FIRST", ">LAST", ">LAST TERM", ">COMMIT", ">SNAPSHOT", ">TERM", "STATE"]);
-    for log in &diff.logs {
+    for log in logs {
         table.row([
             Cell::from(name(log.node.as_deref(), &log.path)),
             Cell::known(log.first),
@@ -123,28 +147,28 @@ fn print(context: &Context, diff: &Diff, losses: &[String]) -> Result<(), Failur
             Cell::from(state(log)),
         ]);
     }
-    printer.table(&table)?;
-    match (diff.differences.is_empty(), diff.agree_until) {
-        (true, Some(until)) => {
-            printer.line(format_args!("identical up to {until}, the last entry that two of them have"))?;
+    table
+}
+
+/// One line for each node. Nodes that would win with the same votes share a line.
+fn elections(all: &[Election]) -> Vec<String> {
+    let line = |election: &Election| {
+        let is_alike = |other: &&Election| {
+            [election, other].iter().all(|one| one.outcome == Outcome::Wins) && other.votes == election.votes
+        };
+        let alike: Vec<&str> = all.iter().filter(is_alike).map(|one| one.node.as_str()).collect();
+        match alike[..] {
+            [] | [_] => Some(election.reason.clone()),
+            [first, ..] => (first == election.node).then(|| {
+                format!(
+                    "{} could each win an election now, with the votes of {}",
+                    alike.join(" "),
+                    election.votes.join(" ")
+                )
+            }),
         }
-        (true, None) => printer.line("no two logs have an entry in common")?,
-        (false, until) => {
-            if let Some(until) = until {
-                printer.line(format_args!("identical up to {until}"))?;
-            }
-        }
-    }
-    for difference in &diff.differences {
-        printer.line_with("", &sentence(difference))?;
-    }
-    for tail in &diff.tails {
-        printer.line_with("", &verdict(tail))?;
-    }
-    for election in &diff.elections {
-        printer.line_with("", &election.reason)?;
-    }
-    losses.iter().try_for_each(|loss| printer.line_with("", loss))
+    };
+    all.iter().filter_map(line).collect()
 }
 
 fn state(log: &LogEnds) -> &'static str {

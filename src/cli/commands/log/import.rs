@@ -14,6 +14,7 @@ use crate::progress::Progress;
 use crate::raft::Index;
 use crate::storage::layout::SEGMENT_SIZE_BYTES_DEFAULT;
 use crate::storage::rebuild::{Rebuild, RebuildError};
+use crate::words::counted;
 use crate::{Context, files};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -125,7 +126,7 @@ impl Import {
         }
         let imported = object! { path, entries, last: self.last, complete: self.complete };
         match context.printer.is_table() {
-            true => context.printer.line(format_args!("{entries} entries in {}", imported.path))?,
+            true => context.printer.line(format_args!("{} in {}", counted(entries, "entry"), imported.path))?,
             false => context.printer.document("raftctl.log-import/v1", &imported)?,
         }
         Ok(Exit::Done)

@@ -4,10 +4,8 @@
 //! Memory is limited however long the log is: forwards it keeps no entries, backwards only the offsets of entries in
 //! one segment, up to a maximum. Segments are not read if their indexes show that they contain no wanted entry.
 
-use std::borrow::Cow;
-
 use super::calls::{Call, KeptAnswers};
-use super::configs::{EntryWithChanges, text};
+use super::configs::{EntryWithChanges, changes};
 use crate::Context;
 use crate::codec::{Kind, RecordHeader};
 use crate::failure::Failure;
@@ -291,7 +289,13 @@ impl<'a> Show<'a> {
                 None => printer.item("raftctl.entry/v1", &view),
             };
         }
-        self.line(&view, &change.as_ref().map_or(Cow::Borrowed(view.says.as_str()), |change| text(&view, change)))
+        // Most entries are simple commands, which have only one wording.
+        if view.command.is_some() {
+            return self.line(&view, &view.says);
+        }
+        let mut parts = vec![entry.text_beside_kind(self.shorten)];
+        parts.extend(change.iter().flat_map(changes));
+        self.line(&view, &parts.join("; "))
     }
 
     fn call(&self, view: &EntryView, call: &Call) -> Result<(), Failure> {

@@ -116,6 +116,10 @@ pub enum EntryKind {
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let sources = sources(context, &arguments.sources)?;
     check(context, &arguments, &sources)?;
+    // What is no log is refused before a heading is printed.
+    for source in &sources {
+        source.walk().map(drop).map_err(|error| walk_failure(source, &error))?;
+    }
     context.printer.check_span(arguments.since, arguments.until);
     let mut damage = Vec::new();
     for source in &sources {

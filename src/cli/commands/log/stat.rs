@@ -23,7 +23,8 @@ Examples:
   raftctl log stat n1
   raftctl log stat n1 n2 n3 -o json
 
-Shows entries by size, kind and term, and a plot of entries per second, by the clocks of the leaders.")]
+Shows entries by size, kind and term, and a plot of entries per second, by the clocks of the leaders. -v adds the
+number of syncs, and the bytes of records, of replaced entries and of incomplete writes.")]
 pub struct Args {
     /// Nodes, data directories, segment files or bundles
     #[arg(value_name = "NODE|PATH", required = true)]
@@ -41,9 +42,12 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         damage.extend(found);
     }
     if context.printer.is_table() {
-        context.printer.table(&table(&logs))?;
+        context.printer.table(&table(&logs, context.printer.is_verbose()))?;
         for log in &logs {
-            context.printer.line(format_args!("\n{}", name(log.node.as_deref(), &log.path)))?;
+            context.printer.line("")?;
+            if logs.len() > 1 {
+                context.printer.line(name(log.node.as_deref(), &log.path))?;
+            }
             histograms(context, log)?;
         }
     } else {
@@ -53,39 +57,22 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
 }
 
 /// One row per log.
-fn table(logs: &[LogStat]) -> Table {
-    let mut table = Table::new(&[
-        "LOG",
-        ">ENTRIES",
-        ">FIRST",
-        ">LAST",
-        ">TERMS",
-        ">COMMIT",
-        ">RECORD BYTES",
-        ">SEGMENTS",
-        ">FILE BYTES",
-        ">SYNCS",
-        ">DEAD BYTES",
-        ">TORN BYTES",
-        ">DAMAGED",
-    ]);
+fn table(logs: &[LogStat], has_details: bool) -> Table {
+    let mut headings =
+        vec!["LOG", ">DAMAGED", ">ENTRIES", ">FIRST", ">LAST", ">TERMS", ">COMMIT", ">SEGMENTS", ">FILE BYTES"];
+    if has_details {
+        headings.extend([">RECORD BYTES", ">SYNCS", ">DEAD BYTES", ">TORN BYTES"]);
+    }
+    let mut table = Table::new(&headings);
     for log in logs {
         let number = |number: u64| Cell::from(number.to_string());
-        table.row([
-            Cell::from(name(log.node.as_deref(), &log.path)),
-            number(log.entries),
-            Cell::known(log.first),
-            Cell::known(log.last),
-            number(log.terms),
-            number(log.commit),
-            number(log.record_bytes),
-            number(log.segments),
-            number(log.file_bytes),
-            number(log.sync_markers),
-            number(log.dead_bytes),
-            number(log.torn_bytes),
-            number(log.damaged),
-        ]);
+        let mut row = vec![Cell::from(name(log.node.as_deref(), &log.path)), number(log.damaged), number(log.entries)];
+        row.extend([log.first, log.last].map(Cell::known));
+        row.extend([log.terms, log.commit, log.segments, log.file_bytes].map(number));
+        if has_details {
+            row.extend([log.record_bytes, log.sync_markers, log.dead_bytes, log.torn_bytes].map(number));
+        }
+        table.row(row);
     }
     table
 }
@@ -105,7 +92,7 @@ fn histograms(context: &Context, log: &LogStat) -> Result<(), Failure> {
     bars(context, "payloads", sizes.collect())?;
     let hidden = log.by_term.len().saturating_sub(TERMS_SHOWN);
     let terms = log.by_term[hidden..].iter().map(|term| {
-        let range = format!("{} {}..{}", term.term, term.first, term.last);
+        let range = format!("{} ({}..{})", term.term, term.first, term.last);
         (range, term.entries)
     });
     bars(context, if hidden == 0 { "terms" } else { "newest terms" }, terms.collect())?;
@@ -131,11 +118,11 @@ fn rates(context: &Context, log: &LogStat) -> Result<(), Failure> {
     for (at, line) in plot.lines.iter().enumerate() {
         let heading = if at == 0 { "rate" } else { "" };
         let scale = if at == 0 { format!("{:.1}/s", plot.most_per_second) } else { String::new() };
-        context.printer.line(format_args!("  {heading:<12} {scale:>10} │{line}"))?;
+        context.printer.line(format_args!("  {heading:<4} {scale:>11} │{line}"))?;
     }
     let (from, to) = (log.first_time.as_deref().unwrap_or("–"), log.last_time.as_deref().unwrap_or("–"));
     let column = humantime::format_duration(Duration::from_millis(plot.column_ms));
-    context.printer.line(format_args!("  {:<12} {:>10} └ {from} to {to}, a column is {column}", "", ""))
+    context.printer.line_with(&format!("{:19}└ ", ""), &format!("{from} to {to}, a column is {column}"))
 }
 
 /// A power of two with the largest unit that divides it.

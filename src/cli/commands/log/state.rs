@@ -22,6 +22,7 @@ use crate::progress::Progress;
 use crate::raft::Index;
 use crate::state_machine::{Applied, Entry, Outcome, StateMachine, TransactionRejection};
 use crate::values::{self, ItemView};
+use crate::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::handles_nodes().reads()
@@ -85,6 +86,9 @@ struct State {
 #[derive(Serialize)]
 struct Written {
     entry: EntryView,
+    /// The entry as the table shows it.
+    #[serde(skip)]
+    text: String,
     /// The effect of the write, in one sentence.
     effect: String,
     /// The key after the write; null when it does not exist.
@@ -177,7 +181,7 @@ fn run_to(
 fn print(context: &Context, state: &State, has_calls: bool) -> Result<(), Failure> {
     let printer = &context.printer;
     let from = state.snapshot.map_or_else(String::new, |last| format!(", from the snapshot at entry {last}"));
-    let keys = if state.keys == 1 { "1 key".to_owned() } else { format!("{} keys", state.keys) };
+    let keys = counted(state.keys, "key");
     printer.note(format_args!("after entry {}@{}: {keys}{from}", state.at, state.term));
     if has_calls {
         printer.note("the log also has calls of a program; ask it with --read REQUEST");
@@ -194,7 +198,7 @@ fn print(context: &Context, state: &State, has_calls: bool) -> Result<(), Failur
                 Cell::from(entry.index.to_string()),
                 Cell::from(entry.term.to_string()),
                 Cell::known(entry.time.clone()),
-                Cell::from(preview(&entry.says, shorten)),
+                Cell::from(preview(&written.text, shorten)),
                 Cell::from(written.effect.clone()),
             ]);
         }
@@ -283,7 +287,7 @@ impl Written {
             false if step.applied.is_some() && after.is_none() && has_changed(machine, key) => "deleted".to_owned(),
             false => effect(step, after),
         };
-        Written { effect, after: after.map(|after| view(source, machine, after)), entry }
+        Written { effect, after: after.map(|after| view(source, machine, after)), entry, text: step.entry.text(false) }
     }
 }
 

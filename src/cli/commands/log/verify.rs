@@ -11,6 +11,7 @@ use crate::inspect::verify::{Verification, verify};
 use crate::log_source::{damaged, sources, walk_failure};
 use crate::output::{Cell, Table, object};
 use crate::progress::Progress;
+use crate::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::handles_nodes().reads()
@@ -57,8 +58,7 @@ fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
     for log in logs {
         let verdict = match log.damage.len() {
             0 => "intact".to_owned(),
-            1 => "DAMAGED in 1 place".to_owned(),
-            places => format!("DAMAGED in {places} places"),
+            places => format!("DAMAGED in {}", counted(places, "place")),
         };
         table.row([
             Cell::from(name(log.node.as_deref(), &log.path)),
@@ -83,9 +83,9 @@ fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
             printer.line(format_args!("note: {note}"))?;
         }
         if log.not_understood > 0 {
-            let count = log.not_understood;
+            let entries = counted(log.not_understood, "entry");
             printer.line(format_args!(
-                "note: {} contains {count} entries that this version does not support",
+                "note: {} contains {entries} that this version does not support",
                 name(log.node.as_deref(), &log.path)
             ))?;
         }

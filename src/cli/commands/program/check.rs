@@ -24,6 +24,7 @@ use crate::program_copy::{ANSWER_TIMEOUT, own_command, place_for_copies, serve_c
 use crate::program_examples::Example;
 use crate::progress::with_spinner;
 use crate::sim::rng::SeededRng;
+use crate::words::counted;
 
 /// Largest file with calls.
 const CALLS_BYTES_MAX: u64 = 64 << 20;
@@ -174,8 +175,8 @@ fn report(context: &Context, arguments: &Args, compared: &Comparison) -> Result<
         return Ok(exit);
     }
     let Some(found) = found else {
-        let count = arguments.count;
-        printer.line(format_args!("no difference: {copies} copies answered {count} calls alike (seed {seed})"))?;
+        let calls = counted(arguments.count, "call");
+        printer.line(format_args!("no difference: {copies} copies answered {calls} alike (seed {seed})"))?;
         for situation in &compared.unchecked {
             let why = match situation {
                 Situation::Asked => "it ended when it got a call as a read; give examples with --reads",

@@ -24,7 +24,7 @@ use crate::sim::shrink::shrink;
 use crate::sim::{Report, RunOptions, Violation, run_seed};
 use crate::threads;
 use crate::values::millis;
-use crate::words::quoted_path;
+use crate::words::{counted, quoted_path};
 use crate::worlds::{WorldOptions, failure, guarded, replay_command, run_guarded};
 
 /// One in this number of seeds is run twice, to check that a seed always gives the same world.
@@ -296,7 +296,7 @@ impl<'a> Swarm<'a> {
         }
         match self.state.failed.first() {
             None => Ok(Exit::Done),
-            Some(seed) => Err(Failure::new("E0801", format!("{} seeds failed", self.state.failures()))
+            Some(seed) => Err(Failure::new("E0801", format!("{} failed", counted(self.state.failures(), "seed")))
                 .cause(format!("seed {seed} was the first, in an earlier run"))
                 .fix(replay_command(*seed, &self.options))),
         }

@@ -17,6 +17,7 @@ use crate::failure::{Exit, Failure};
 use crate::new_cluster::{SingleNode, make_single_node};
 use crate::node_settings::{self, NodeFlags};
 use crate::output::object;
+use crate::words::counted;
 
 /// Default name of a restored cluster.
 const DEFAULT_NAME: &str = "restored";
@@ -114,8 +115,12 @@ fn report(
     }
     let position = if backup.is_of_etcd() { "etcd's revision" } else { "entry" };
     context.printer.line(format_args!(
-        "{}: created {} of the new cluster {}, with {} keys as of {position} {}",
-        restored.data_dir, restored.node, restored.cluster, restored.keys, restored.last
+        "{}: created {} of the new cluster {}, with {} as of {position} {}",
+        restored.data_dir,
+        restored.node,
+        restored.cluster,
+        counted(restored.keys, "key"),
+        restored.last
     ))?;
     context.printer.note(format_args!("raftctl cluster start {} --cluster {}", restored.node, restored.cluster));
     Ok(Exit::Done)

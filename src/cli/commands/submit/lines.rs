@@ -371,7 +371,9 @@ impl<'a> Run<'a> {
     fn report(self) -> Result<Exit, Failure> {
         let Tally { applied, failed, unknown } = self.tally;
         let printer = &self.context.printer;
-        for (cause, lines) in &self.causes {
+        // The error below says everything about a single failure.
+        let is_repeated = failed + unknown == 1 && self.first_failure.is_some() && !self.interrupted;
+        for (cause, lines) in self.causes.iter().filter(|_| !is_repeated) {
             printer.warning(format_args!("{}: {cause}", lines.to_sentence()));
         }
         if let Some(line) = self.first_binary {

@@ -8,6 +8,7 @@ use anstyle::{Ansi256Color, AnsiColor, Color, Style};
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::story::{Record, State, What};
+use crate::words::counted;
 
 /// Length of a node's past, in seconds.
 const PAST_SECONDS: usize = 60;
@@ -192,7 +193,7 @@ impl Picture {
         let gap = width.saturating_sub(title.chars().count() + time.len()).max(2);
         let mut lines = vec![Line::default().and(bold, title).and(dim, format!("{}{time}", " ".repeat(gap)))];
         lines.push(match past {
-            Some(_) => Line::plain(format!("{} events ago; → goes on, Esc goes to the present", self.back)),
+            Some(_) => Line::plain(format!("{} ago; → goes on, Esc goes to the present", counted(self.back, "event"))),
             None => self.health(),
         });
         lines.push(Line::default());

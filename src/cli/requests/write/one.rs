@@ -254,7 +254,7 @@ pub fn report(
         }
     }
     let detail = match &done {
-        Done::Deleted { found: false } | Done::Leased { found: false } => "(key not found)".to_owned(),
+        Done::Deleted { found: false } | Done::Leased { found: false } => " (key not found)".to_owned(),
         Done::RangeDeleted { count } => format!(" deleted {count}"),
         Done::Incremented { value } => format!(" value {value}"),
         Done::Transaction(transaction) => format!(" {}", transaction.branch.word()),

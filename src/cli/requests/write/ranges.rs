@@ -11,6 +11,7 @@ use crate::failure::{Exit, Failure};
 use crate::plan::{self, Plan};
 use crate::requests::send;
 use crate::state_machine::{KeyRange, RangeQuery};
+use crate::words::counted;
 use crate::{remote, selection, store};
 
 /// # Errors
@@ -36,7 +37,7 @@ pub fn plan_deletion(context: &Context, delete: &DeleteArgs) -> Result<Exit, Fai
             _ => Err(remote::unexpected_answer("the count")),
         }
     })?;
-    let step = if count == 1 { "delete 1 key".to_owned() } else { format!("delete {count} keys") };
+    let step = format!("delete {}", counted(count, "key"));
     plan::show(context, &Plan { cluster, steps: vec![step], ..Plan::default() })
 }
 

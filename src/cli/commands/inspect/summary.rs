@@ -1,0 +1,275 @@
+//! Prints an inspection for people: the verdict, and then a summary that fits on one screen.
+
+use anstyle::{AnsiColor, Style};
+use serde_json::Value;
+
+use super::details::{self, description, range, value_text};
+use crate::Context;
+use crate::failure::Failure;
+use crate::inspect::identify::Finding;
+use crate::inspect::picture::LEGEND;
+use crate::output::{Cell, Table, printable};
+use crate::words::counted;
+
+/// Maximum number of segments in a summary.
+const SEGMENTS_MAX: usize = 6;
+
+/// Maximum number of damaged places in a summary, and the same for notes.
+const REMARKS_MAX: usize = 5;
+
+/// Kinds of findings that have a log of their own.
+const WITH_LOG: [&str; 3] = ["data-directory", "log-directory", "etcd-member"];
+
+/// Kinds of files that say by their presence that a node must not or cannot start.
+const OBSTACLES: [&str; 3] = ["superseded", "removed", "outdated"];
+
+/// Kinds of files that are unusual enough to appear in a summary.
+const UNUSUAL: [&str; 6] = ["unreadable", "recovering", "redacted", "set-aside", "snapshot-part", "foreign"];
+
+type Row = (&'static str, String);
+
+pub(super) fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
+    let printer = &context.printer;
+    let mut has_more = false;
+    for (at, finding) in findings.iter().enumerate() {
+        let (Cell { text, style }, bold) = (verdict(finding), Style::new().bold());
+        let gap = if at == 0 { "" } else { "\n" };
+        printer.line(format_args!("{gap}{bold}{}{bold:#}: {style}{text}{style:#}", shown(finding)))?;
+        match finding.kind {
+            _ if printer.is_verbose() => details::print(context, finding, 0)?,
+            "cluster-directory" | "bundle" => {
+                print_cluster(context, finding)?;
+                has_more = true;
+            }
+            kind if kind == "node-directory" || WITH_LOG.contains(&kind) => {
+                print_node(context, finding)?;
+                has_more = true;
+            }
+            _ => details::print(context, finding, 0)?,
+        }
+    }
+    if has_more {
+        printer.note("-v shows every file");
+    }
+    Ok(())
+}
+
+/// The worst that was found. What could not be checked does not count as intact.
+fn verdict(finding: &Finding) -> Cell {
+    let all = everything_in(finding);
+    let (red, yellow) = (AnsiColor::Red.on_default().bold(), AnsiColor::Yellow.on_default());
+    let count = |is_counted: fn(&Finding) -> bool| all.iter().filter(|one| is_counted(one)).count();
+    let places: usize = all.iter().map(|one| one.damage.len()).sum();
+    if places > 0 {
+        return Cell::styled(format!("DAMAGED in {}", counted(places, "place")), red);
+    }
+    if count(|one| one.kind == "inspection" && fact(one, "health") == "damaged") > 0 {
+        return Cell::styled("DAMAGED when the bundle was created", red);
+    }
+    let unreadable = count(|one| one.kind == "unreadable");
+    let without_log = count(|one| one.kind == "node-directory" && part(one, "data-directory").is_none());
+    let obstacle = finding.inside.iter().find(|one| OBSTACLES.contains(&one.kind));
+    match (unreadable, without_log, obstacle) {
+        (1.., _, _) => Cell::styled(format!("not fully checked: cannot read {}", counted(unreadable, "path")), yellow),
+        (_, 1.., _) if finding.kind == "node-directory" => Cell::styled("no log to check", yellow),
+        (_, 1.., _) => {
+            Cell::styled(format!("not fully checked: {} without a log", counted(without_log, "node")), yellow)
+        }
+        (_, _, Some(marker)) => Cell::styled(format!("no damage found, but {}", marker.kind), yellow),
+        _ if count(|one| one.kind == "recovering") > 0 => Cell::styled("recovering from damage", yellow),
+        _ => Cell::styled("no damage found", AnsiColor::Green.on_default()),
+    }
+}
+
+/// A node, or the part of one that has its log.
+fn print_node(context: &Context, node: &Finding) -> Result<(), Failure> {
+    print_remarks(context, node)?;
+    let log = log_of(node);
+    let mut rows = Vec::from_iter(identity(node));
+    rows.extend(part(node, "run-file").map(process));
+    rows.extend(log.map(log_rows).unwrap_or_default());
+    let identity = part(node, "identity-directory").map_or(&[][..], |folder| &folder.inside);
+    let own = identity.iter().find(|one| one.kind == "certificate" && *fact(one, "authority") == false);
+    rows.extend(own.map(certificate));
+    print_rows(context, &rows)?;
+    log.map_or(Ok(()), |log| print_segments(context, log))
+}
+
+/// A local cluster or a bundle, with one line for each node.
+fn print_cluster(context: &Context, cluster: &Finding) -> Result<(), Failure> {
+    print_remarks(context, cluster)?;
+    let mut rows = Vec::from_iter(part(cluster, "cluster-file").map(|file| ("cluster", text(file, "cluster"))));
+    if cluster.kind == "bundle" {
+        rows.push(("bundle", format!("created {} by version {}", time(cluster, "made"), text(cluster, "version"))));
+        rows.extend(items(cluster, "left_out").iter().map(|one| ("left out", value_text(one))));
+    }
+    if let Some(status) = part(cluster, "status") {
+        let [leader, term, writable] = ["leader", "term", "writable"].map(|name| text(status, name));
+        rows.push(match fact(status, "error") {
+            Value::Null => ("status", format!("leader {leader}, term {term}, writable: {writable}")),
+            error => ("status", format!("unknown: {}", value_text(error))),
+        });
+        rows.extend(items(status, "problems").iter().map(|one| ("problem", value_text(one))));
+    }
+    print_rows(context, &rows)?;
+    let mut table = Table::new(&["NODE", "VERDICT", ">FIRST", ">LAST", ">LAST TERM", ">COMMIT"]);
+    for node in cluster.inside.iter().filter(|one| one.kind == "node-directory") {
+        let name = part(node, "node-file").filter(|file| file.damage.is_empty());
+        let name = name.map_or_else(|| shown(node), |file| text(file, "name"));
+        let number = |name| Cell::known(log_of(node).map(|log| text(log, name)));
+        let numbers = ["first", "last", "last_term", "commit_known"].map(number);
+        table.row([Cell::from(name), verdict(node)].into_iter().chain(numbers));
+    }
+    if table.is_empty() {
+        return Ok(());
+    }
+    context.printer.line("")?;
+    context.printer.table(&table)
+}
+
+/// The damage, and the files that a healthy node does not have.
+fn print_remarks(context: &Context, finding: &Finding) -> Result<(), Failure> {
+    let all = everything_in(finding);
+    let found = all.iter().flat_map(|one| &one.damage).map(|damage| printable(damage.as_bytes(), false));
+    let unchecked = all.iter().filter(|one| one.kind == "node-directory" && part(one, "data-directory").is_none());
+    let recorded = unchecked.filter_map(|node| part(node, "inspection")).flat_map(|one| items(one, "damage"));
+    let damage = found.chain(recorded.map(value_text)).collect();
+    let unusual = all.iter().filter(|one| OBSTACLES.contains(&one.kind) || UNUSUAL.contains(&one.kind));
+    let note = |one: &&Finding| {
+        let place = one.path.strip_prefix(&finding.path).unwrap_or(&one.path);
+        format!("{}: {}", printable(place.as_os_str().as_encoded_bytes(), false), description(one))
+    };
+    for (label, mut remarks) in [("DAMAGE", damage), ("note", unusual.map(note).collect::<Vec<String>>())] {
+        if remarks.len() > REMARKS_MAX {
+            let more = remarks.split_off(REMARKS_MAX).len();
+            remarks.push(format!("and {more} more"));
+        }
+        print_rows(context, &remarks.into_iter().map(|remark| (label, remark)).collect::<Vec<_>>())?;
+    }
+    Ok(())
+}
+
+fn print_rows(context: &Context, rows: &[Row]) -> Result<(), Failure> {
+    rows.iter().try_for_each(|(label, text)| context.printer.line_with(&format!("  {label:<13}"), text))
+}
+
+/// The damaged segments and the newest ones.
+fn print_segments(context: &Context, log: &Finding) -> Result<(), Failure> {
+    let mut segments: Vec<_> = log.picture.iter().collect();
+    segments.sort_by_key(|segment| std::cmp::Reverse((segment.pieces.contains('!'), segment.sequence)));
+    segments.truncate(SEGMENTS_MAX);
+    segments.sort_by_key(|segment| segment.sequence);
+    let Some(width) = segments.iter().map(|segment| range(segment).chars().count()).max() else { return Ok(()) };
+    let printer = &context.printer;
+    printer.line("")?;
+    if segments.len() < log.picture.len() {
+        printer.line(format_args!("  {} of {} segments:", segments.len(), log.picture.len()))?;
+    }
+    for segment in segments {
+        printer.line(format_args!("  {:>width$}  |{}|", range(segment), segment.pieces))?;
+    }
+    printer.line(format_args!("  {LEGEND}"))
+}
+
+fn identity(node: &Finding) -> Option<Row> {
+    if node.kind == "etcd-member" {
+        let [name, id, cluster] = ["name", "member_id", "cluster_id"].map(|name| text(node, name));
+        return Some(("etcd member", format!("{name} (id {id}) of cluster {cluster}")));
+    }
+    let file = part(node, "node-file").filter(|file| file.damage.is_empty())?;
+    let [name, id, cluster, address] = ["name", "id", "cluster", "advertise"].map(|name| text(file, name));
+    Some(("node", format!("{name} (id {id}) of cluster {cluster}, at {address}")))
+}
+
+fn process(run: &Finding) -> Row {
+    let (pid, started, version) = (text(run, "pid"), time(run, "started"), text(run, "version"));
+    let state = match fact(run, "alive").as_bool() {
+        Some(true) => format!("running as {pid} since {started}"),
+        Some(false) => format!("not running; last started {started}"),
+        None => format!("unknown; last started {started}"),
+    };
+    ("process", format!("{state}, version {version}"))
+}
+
+fn certificate(certificate: &Finding) -> Row {
+    let expires = text(certificate, "expires");
+    let has_expired = expires.parse::<jiff::Timestamp>().is_ok_and(|end| end < jiff::Timestamp::now());
+    ("certificate", format!("{} {expires}", if has_expired { "EXPIRED" } else { "expires" }))
+}
+
+fn log_rows(log: &Finding) -> Vec<Row> {
+    let members = items(log, "members");
+    let mut rows = Vec::new();
+    if let Some(state) = part(log, "hard-state").filter(|state| state.damage.is_empty()) {
+        let vote = fact(state, "vote");
+        let name = members.iter().find(|member| member["id"] == *vote).map_or(vote, |member| &member["name"]);
+        let vote = if vote.is_null() { "no vote".to_owned() } else { format!("voted for {}", value_text(name)) };
+        rows.push(("term", format!("{}, {vote}", text(state, "term"))));
+    } else if log.kind == "etcd-member" {
+        rows.push(("term", text(log, "term")));
+    }
+    let [first, last, commit] = ["first", "last", "commit_known"].map(|name| text(log, name));
+    match fact(log, "entries").as_u64() {
+        None => rows.push(("log", "unknown".to_owned())),
+        Some(0) => rows.push(("log", "no entries".to_owned())),
+        Some(_) => rows.push(("log", format!("entries {first}..{last}, known to be committed up to {commit}"))),
+    }
+    if !fact(log, "last_time").is_null() {
+        rows.push(("last entry", format!("{}, in term {}", time(log, "last_time"), text(log, "last_term"))));
+    }
+    let intact = |kind: &'static str| log.inside.iter().filter(move |one| one.kind == kind && one.damage.is_empty());
+    if let Some(snapshot) = intact("snapshot").max_by_key(|one| fact(one, "last").as_u64()) {
+        let keys = counted(text(snapshot, "keys"), "key");
+        rows.push(("snapshot", format!("up to entry {}, with {keys}", text(snapshot, "last"))));
+    }
+    if let Some(database) = intact("etcd-backup").max_by_key(|one| fact(one, "last").as_u64()) {
+        rows.push((
+            "database",
+            format!("up to entry {}, revision {}", text(database, "last"), text(database, "revision")),
+        ));
+    }
+    for (label, role) in [("voters", "voter"), ("learners", "learner")] {
+        let names: Vec<String> =
+            members.iter().filter(|member| member["role"] == role).map(|member| value_text(&member["name"])).collect();
+        rows.extend((!names.is_empty()).then(|| (label, names.join(" "))));
+    }
+    rows
+}
+
+/// The finding with the facts of a node's log. A bundle without logs has them from the time of its creation.
+fn log_of(node: &Finding) -> Option<&Finding> {
+    let own = WITH_LOG.contains(&node.kind).then_some(node);
+    own.or_else(|| part(node, "data-directory")).or_else(|| part(node, "inspection"))
+}
+
+/// A finding and all below it. Parts that a repair has set aside count as one.
+fn everything_in(finding: &Finding) -> Vec<&Finding> {
+    let inside = finding.inside.iter().filter(|_| finding.kind != "set-aside");
+    std::iter::once(finding).chain(inside.flat_map(everything_in)).collect()
+}
+
+fn part<'a>(finding: &'a Finding, kind: &str) -> Option<&'a Finding> {
+    finding.inside.iter().find(|one| one.kind == kind)
+}
+
+fn fact<'a>(finding: &'a Finding, name: &str) -> &'a Value {
+    finding.facts.iter().find(|(known, _)| *known == name).map_or(&Value::Null, |(_, value)| value)
+}
+
+fn items<'a>(finding: &'a Finding, name: &str) -> &'a [Value] {
+    fact(finding, name).as_array().map_or(&[], Vec::as_slice)
+}
+
+fn text(finding: &Finding, name: &str) -> String {
+    value_text(fact(finding, name))
+}
+
+/// A time in whole seconds.
+fn time(finding: &Finding, name: &str) -> String {
+    let exact = text(finding, name);
+    exact.parse::<jiff::Timestamp>().map_or(exact, |time| format!("{time:.0}"))
+}
+
+fn shown(finding: &Finding) -> String {
+    printable(finding.path.display().to_string().as_bytes(), false)
+}
