@@ -351,8 +351,12 @@ fn programs_and_people_at_a_prompt_hold_locks_too() {
     assert_eq!((&lines[0]["end"], &lines[2]["found"]), (&json!("cancelled"), &json!(true)));
     assert!(lines[1]["token"].as_u64() > first["token"].as_u64(), "{lines:?}");
     let lease = lines[1]["lease"].clone();
-    assert_eq!(pipe.ask(&json!({"id": 6, "op": "revoke", "lease": lease}))["ok"], true);
-    let lost = pipe.answer_to(&json!(4));
+    pipe.send(&json!({"id": 6, "op": "revoke", "lease": lease}));
+    // On a busy machine, the lock may learn of its end before the answer arrives.
+    let mut lines = [pipe.line(), pipe.line()];
+    lines.sort_by_key(|line| line["id"].as_u64());
+    let [lost, revoked] = lines;
+    assert_eq!((&lost["id"], &revoked["ok"]), (&json!(4), &json!(true)));
     assert_eq!((&lost["end"], &lost["code"]), (&json!("lost"), &json!("E0520")));
 
     let mut shell = raftctl(home.0.path(), &["shell", "-o", "json"]);

@@ -13,12 +13,13 @@ use crate::Context;
 use crate::arguments::node_name;
 use crate::client::view::ClusterReport;
 use crate::client::{
-    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, LockOptions, REQUESTS_OPEN_MAX, ReplyKind,
+    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, LockError, LockOptions, REQUESTS_OPEN_MAX,
+    ReplyKind,
 };
 use crate::codec::text;
 use crate::facts;
 use crate::failure::{Exit, Failure};
-use crate::held_locks::{HeldLocks, LOCKS_MAX, LockChange};
+use crate::held_locks::{HeldLocks, LOCKS_MAX, LockChange, LockEnd};
 use crate::input_lines::{Input, read_lines};
 use crate::interrupt::ctrl_c;
 use crate::status_report as status;
@@ -63,6 +64,9 @@ const STATUS_REQUESTS_MAX: usize = 16;
 
 /// Maximum number of open watches, as many as a node takes from all clients.
 const WATCHES_MAX: usize = 32 * 1024;
+
+/// Longest delay of the news that a lock was taken away.
+const CAUSE_WAIT_MAX: Duration = Duration::from_millis(100);
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     selection::print_cluster_unless_named(context);
@@ -170,13 +174,29 @@ impl<'a> Pipe<'a> {
                     self.submit();
                 }
                 (token, report) = next_report(&mut self.status_requests) => self.answer_status(token, report),
-                (token, change) = self.locks.next() => self.report_lock(token, change),
+                (token, change) = self.locks.next() => {
+                    if matches!(change, LockChange::Ended(LockEnd::Lost(LockError::Deleted | LockError::Expired))) {
+                        self.finish_writes().await;
+                    }
+                    self.report_lock(token, change);
+                }
                 batch = input.recv(), if !ended && waiting.is_empty() => match batch {
                     Some(lines) => waiting.extend(lines),
                     None => ended = true,
                 },
                 closed = self.context.printer.until_reader_is_gone(), if only_watches => return Err(closed),
             }
+        }
+    }
+
+    /// Waits a moment for the open writes. One of them may have ended a lock, and programs expect its answer first.
+    async fn finish_writes(&mut self) {
+        let (until, mut done) = (tokio::time::Instant::now() + CAUSE_WAIT_MAX, Vec::new());
+        while self.open.values().any(Open::is_write)
+            && tokio::time::Instant::now() < until
+            && tokio::time::timeout_at(until, self.client.completions(&mut done)).await.is_ok()
+        {
+            done.drain(..).for_each(|completion| self.complete(completion));
         }
     }
 
