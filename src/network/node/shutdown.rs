@@ -27,7 +27,8 @@ impl Shutdown {
     ///
     /// # Errors
     /// The operating system refused to install a handler.
-    pub fn install(is_detached: bool) -> std::io::Result<Shutdown> {
+    pub fn install(supervision: super::Supervision) -> std::io::Result<Shutdown> {
+        let is_detached = matches!(supervision, super::Supervision::Detached);
         let is_handled = is_detached || !crate::system::terminal::ignores(rustix::process::Signal::INT);
         let interrupt = is_handled.then(|| signal(SignalKind::interrupt())).transpose()?;
         Ok(Shutdown { terminate: signal(SignalKind::terminate())?, interrupt })

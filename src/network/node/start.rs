@@ -321,8 +321,7 @@ async fn run_until_stopped(
     serve: Option<ServeEtcd>,
 ) -> Result<Finished, NodeError> {
     let system = |what| move |source| NodeError::System { what, source };
-    let mut shutdown = Shutdown::install(matches!(options.supervision, Supervision::Detached))
-        .map_err(system("cannot install a signal handler"))?;
+    let mut shutdown = Shutdown::install(options.supervision).map_err(system("cannot install a signal handler"))?;
     journal.notes().iter().for_each(|note| log.line(Level::Warn, &note.to_string()));
     let known = known_configs(&found)?;
     let (speaks, noted_version) = check_entry_version(&options, &known, &log)?;

@@ -42,7 +42,7 @@ pub struct TestNode {
 pub struct Shutdown(mpsc::Receiver<()>);
 
 impl Shutdown {
-    pub fn install(_is_detached: bool) -> io::Result<Shutdown> {
+    pub fn install(_supervision: super::Supervision) -> io::Result<Shutdown> {
         Ok(SHUTDOWN.take().expect("only `TestNode` runs nodes here"))
     }
 
