@@ -5,6 +5,7 @@
 //! their order.
 
 use core::time::Duration;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::api::{ClientId, Request, RequestBody};
@@ -63,21 +64,17 @@ impl Pacing {
         transport: &Transport,
     ) -> Option<Request> {
         let Some(command) = command_of(&request) else { return Some(request) };
-        if !self.0.contains_key(&client) {
-            if command.len() < SMALL_BYTES && plain_put(command).is_some() {
-                return Some(request);
+        let pace = match self.0.entry(client) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(_) if command.len() < SMALL_BYTES && plain_put(command).is_some() => return Some(request),
+            Entry::Vacant(place) => {
+                let is_large = |_: &ClientFlow| command.len().max(answer_bytes(command, map, 0)) >= SMALL_BYTES;
+                // A client in this process has no flow: its answers need no room.
+                let Some(flow) = transport.client_flow(client).filter(is_large) else { return Some(request) };
+                let (waiting, open, commands) = Default::default();
+                place.insert(Pace { flow, waiting, waiting_bytes: 0, open, commands, expected_bytes: 0, began: now })
             }
-            // The answers of a client in this process need no room.
-            let flow = transport.client_flow(client);
-            let is_large = |_: &ClientFlow| command.len().max(answer_bytes(command, map, 0)) >= SMALL_BYTES;
-            let Some(flow) = flow.filter(is_large) else { return Some(request) };
-            let (waiting, open, commands) = Default::default();
-            self.0.insert(
-                client,
-                Pace { flow, waiting, waiting_bytes: 0, open, commands, expected_bytes: 0, began: now },
-            );
-        }
-        let pace = self.0.get_mut(&client).expect("it was inserted");
+        };
         if pace.waiting.is_empty() && pace.try_begin(now, &request, map) {
             return Some(request);
         }
