@@ -7,7 +7,6 @@ use jiff::civil::DateTime;
 use jiff::fmt::strtime;
 use rustix::process::Signal;
 
-use crate::proc_files::has_signal;
 use crate::process::{Kinship, OwnedCommand};
 use crate::usage::Usage;
 
@@ -67,10 +66,15 @@ pub(crate) fn with_variable(name: &str) -> Vec<u32> {
     lines.iter().filter(|line| line.contains(&word)).filter_map(pid).collect()
 }
 
-/// Whether this process ignores a signal.
+/// Whether this process ignores a signal. The `ps` of macOS does not tell. But a shell inherits ignored signals, and
+/// POSIX does not let it trap them.
 pub(crate) fn ignores(signal: Signal) -> bool {
-    let sets = lines(&["ignored"], &["-p", &std::process::id().to_string()]).unwrap_or_default();
-    sets.first().is_some_and(|set| has_signal(set, signal))
+    Command::new("/bin/sh").args(["-c", &probe_script(signal)]).output().is_ok_and(|ended| ended.status.success())
+}
+
+/// A script that succeeds if its shell has inherited this signal as ignored.
+fn probe_script(signal: Signal) -> String {
+    format!("trap 'exit 1' {0}; kill -{0} $$; exit 0", signal.as_raw())
 }
 
 pub(crate) fn usage_of(pid: u32) -> Option<Usage> {
@@ -112,6 +116,19 @@ mod tests {
         while start_of(other).unwrap().is_some() {}
         child.wait().unwrap();
         assert_eq!((start_of(other).unwrap(), kinship(&["-p", &other.to_string()])), (None, vec![]));
+    }
+
+    #[test]
+    fn a_shell_tells_whether_it_has_inherited_an_ignored_signal() {
+        let probe = probe_script(Signal::HUP);
+        let is_ignored = |before: &str| {
+            let script = format!("{before}; exec /bin/sh -c \"$0\"");
+            Command::new("/bin/sh").args(["-c", &script, &probe]).status().unwrap().success()
+        };
+        assert!(is_ignored("trap '' HUP"));
+        // These tests may run under `nohup` themselves.
+        assert_eq!(is_ignored("trap '' USR1"), ignores(Signal::HUP));
+        assert!(!ignores(Signal::TERM));
     }
 
     #[test]

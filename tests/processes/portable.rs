@@ -54,3 +54,15 @@ fn nodes_and_commands_end_with_the_process_that_has_started_them() {
     supervisor.wait().expect("it has ended");
     wait_until("a suspended node ends, too", || running(&home) == Some(0));
 }
+
+/// On a Mac, a thread that lowers its priority lowers that of the whole node.
+#[test]
+fn no_thread_of_a_node_lowers_its_priority() {
+    let home = Home::new();
+    ok(&home, &["cluster", "up", "-d", "--nodes", "1"]);
+    let status: serde_json::Value = serde_json::from_str(&ok(&home, &["status", "-o", "json"])).expect("JSON");
+    let threads = std::fs::read_dir(format!("/proc/{}/task", status["members"][0]["pid"])).expect("it is there");
+    let niceness = |stat: String| Some(stat.rsplit_once(") ")?.1.split(' ').nth(16)?.to_owned());
+    let stats = threads.flatten().filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+    assert_eq!(stats.filter_map(niceness).collect::<std::collections::BTreeSet<_>>().len(), 1);
+}

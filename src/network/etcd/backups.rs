@@ -39,9 +39,6 @@ const FREE_BYTES_MIN: u64 = 512 << 20;
 /// Memory for each key and change while the file is computed.
 const CHANGE_BYTES: u64 = 32;
 
-/// Priority of the thread, as for the node's own snapshots.
-const NICENESS: i32 = 10;
-
 impl Service {
     /// Answers with the parts of the file, and its SHA-256 at the end. The file has all acknowledged writes or, if
     /// there is no leader, those that this node has applied.
@@ -64,8 +61,7 @@ impl Service {
         let (parts, computed) = mpsc::channel(1);
         let (done, outcome) = oneshot::channel();
         let work = move || {
-            // If the system refuses, the thread keeps the usual priority.
-            let _ = rustix::process::nice(NICENESS);
+            crate::system::threads::lower_priority();
             let _place = place;
             // The backup may have ended already.
             let _ = done.send(compute(&view.content, header, &parts));

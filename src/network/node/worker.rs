@@ -28,10 +28,6 @@ pub const READS_MAX: usize = 64;
 /// one to store or install one.
 pub const SNAPSHOT_JOBS_MAX: usize = 8;
 
-/// Niceness of the thread that takes snapshots: on a busy machine, this thread gets a tenth of the processor time of
-/// one that serves a client. With less, it might never finish a snapshot while the log grows.
-const TAKER_NICENESS: i32 = 10;
-
 /// Time without a read after which the reader closes its snapshot files. It is longer than a slow connection needs for
 /// one part, because a transfer cannot continue with a snapshot that was deleted and closed.
 const CLOSE_AFTER: Duration = Duration::from_secs(60);
@@ -64,8 +60,7 @@ impl Worker {
         // half-written one, and continues a half-received one.
         let (worker, taken) = (SnapshotWorker::new(snapshots.clone()), answers.clone());
         drop(thread("snapshotter").spawn(move || {
-            // Applies to this thread only. If the system refuses, only latency suffers.
-            let _ = rustix::process::nice(TAKER_NICENESS);
+            crate::system::threads::lower_priority();
             work_until_closed(worker, &takes_to_do, &taken);
         })?);
         let (worker, received) = (SnapshotWorker::new(snapshots.clone()), answers.clone());
