@@ -15,6 +15,7 @@ use super::restarts::{self, Record};
 use super::supervisor::{self, Request};
 use crate::client::restarts::NodeRestarts;
 use crate::storage::layout::{self, RunFile};
+use crate::system::process::own_program;
 
 /// A node that dies after this time has started well, so its next restart needs no pause.
 const HEALTHY_RUN: Duration = Duration::from_secs(10);
@@ -137,6 +138,12 @@ impl SupervisedNode {
 
     fn start(&mut self, policy: RestartPolicy<'_>) -> Option<NodeEvent> {
         self.started = Instant::now();
+        // An upgrade may have put the new program elsewhere, and removed this one.
+        if !self.program.exists()
+            && let Ok(own) = own_program()
+        {
+            self.program = own;
+        }
         match process::spawn(&self.program, &self.node.directory, policy.mode) {
             Ok(child) => {
                 self.child = Some(child);

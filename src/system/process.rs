@@ -122,13 +122,19 @@ pub fn service_of(pid: u32) -> Option<String> {
 }
 
 /// Path from which this program can be started again. If an upgrade has replaced the file, the new program starts. If
-/// the file was deleted, Linux starts the old one.
+/// the file was deleted, Linux starts the old one; other systems start the program with the same name on the `PATH`.
 ///
 /// # Errors
 /// The operating system does not report it.
 pub fn own_program() -> io::Result<PathBuf> {
     let path = std::env::current_exe()?;
-    Ok(if is_linux() { proc_files::startable(&path, std::process::id()) } else { path })
+    if is_linux() {
+        return Ok(proc_files::startable(&path, std::process::id()));
+    }
+    let folders = std::env::var_os("PATH").filter(|_| !path.exists()).unwrap_or_default();
+    let mut others = std::env::split_paths(&folders).filter(|folder| folder.is_absolute());
+    let other = others.find_map(|folder| Some(folder.join(path.file_name()?)).filter(|other| other.is_file()));
+    Ok(other.unwrap_or(path))
 }
 
 /// Path of the program that this process runs. On Linux, this is the same version even if the file was replaced.
