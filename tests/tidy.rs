@@ -121,6 +121,7 @@ const CLI_LAYERS: &[(&str, &[&str])] = &[
         "text and values",
         &[
             "words",
+            "typed_line",
             "yaml",
             "hints",
             "event_condition",
@@ -168,6 +169,7 @@ const CLI_LAYERS: &[(&str, &[&str])] = &[
             "remote",
             "members",
             "status_report",
+            "outage",
             "leadership",
             "live",
             "recording",
@@ -184,7 +186,7 @@ const CLI_LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("nodes on this machine", &["clusters", "node_process"]),
-    ("all commands", &["program", "help", "usage", "completions", "run"]),
+    ("all commands", &["program", "help", "habits", "usage", "completions", "run"]),
 ];
 
 /// Modules, and folders of modules, that may not use clocks, files, sockets, threads, random numbers or unordered maps.
@@ -226,6 +228,7 @@ const SYSTEM_WORDS: &[&str] = &[
     "\"/proc\"",
     "target_os",
     "pidfd",
+    "process::nice",
     "prctl",
     "timerfd",
     "memfd",

@@ -10,7 +10,7 @@
 use clap::Command;
 use clap::builder::{ArgExt, CommandExt};
 
-use crate::api::advice::{Advice, CommandLine, raftctl};
+use crate::api::advice::{Advice, CommandLine};
 
 /// Where a command works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,8 +41,8 @@ pub struct Guess {
     /// Each is a whole command, such as `member add`.
     typed: &'static [&'static str],
     pub why: &'static str,
-    /// Arguments to type after the command.
-    arguments: &'static str,
+    /// Arguments to type after the command. Those of the user replace the first word in capitals.
+    pub arguments: &'static str,
     /// Adds text to the command that the user should type.
     advice: fn(CommandLine) -> Advice,
 }
@@ -117,9 +117,9 @@ impl Facts {
 }
 
 impl Guess {
-    /// The advice for a user who typed this guess. `command` is the right command.
-    pub fn advice(&self, command: &str) -> Advice {
-        (self.advice)(raftctl(command.to_owned()).with(self.arguments))
+    /// The advice for a user who typed this guess. `line` is the right command with its arguments.
+    pub fn advice(&self, line: CommandLine) -> Advice {
+        (self.advice)(line)
     }
 
     /// The right command with its arguments, for the shell, where lines do not begin with `raftctl`.

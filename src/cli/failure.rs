@@ -29,6 +29,8 @@ pub struct Failure {
     pub exit: Exit,
     /// Whether no message is printed, because the reader of stdout has closed it.
     silent: bool,
+    /// Whether the request has waited in vain for a leader or a majority.
+    lacks_nodes: bool,
 }
 
 impl Failure {
@@ -43,6 +45,7 @@ impl Failure {
             retry: page.exit.may_retry(),
             exit: page.exit,
             silent: false,
+            lacks_nodes: false,
         }
     }
 
@@ -56,6 +59,7 @@ impl Failure {
             retry: false,
             exit: Exit::Done,
             silent: true,
+            lacks_nodes: false,
         }
     }
 
@@ -104,6 +108,16 @@ impl Failure {
         self.exit = exit;
         self.retry = exit.may_retry();
         self
+    }
+
+    /// Marks the failure of a request that has waited in vain for nodes. Before it is printed, the missing ones are added.
+    #[must_use]
+    pub(crate) fn for_lack_of_nodes(self) -> Failure {
+        Failure { lacks_nodes: true, ..self }
+    }
+
+    pub(crate) fn lacks_nodes(&self) -> bool {
+        self.lacks_nodes
     }
 
     pub fn is_silent(&self) -> bool {

@@ -23,6 +23,7 @@ use crate::raft::{ClusterId, Member};
 use crate::storage::layout::{self, NodeFile};
 use crate::system;
 use crate::transport::identity::Identity;
+use crate::typed_line::as_user;
 use crate::words::quoted_path;
 
 /// Maximum number of processes that are searched for nodes without a record.
@@ -141,12 +142,14 @@ pub fn members_elsewhere(cluster: &LocalCluster) -> Vec<Endpoint> {
 pub fn no_identity(cluster: &LocalCluster) -> Failure {
     let name = &cluster.name;
     let failure = Failure::new("E0302", format!("this machine has no identity for {name}"));
+    let elsewhere = ("to use its members on other machines: ", raftctl("context add").with("--help"));
+    let purge = raftctl("cluster down").with(format_args!("{name} --purge"));
     let nodes = cluster.directory.join("nodes");
     let Some(node) = local::names_in(&nodes).unwrap_or_default().into_iter().next() else {
         return failure.cause("none of its nodes is on this machine any more").fix((
-            "delete what is left with `",
-            raftctl("cluster down").with(format_args!("{name} --purge")),
-            "`",
+            elsewhere,
+            "\nif you no longer need what is left here: ",
+            purge,
         ));
     };
     let link = nodes.join(&node);
@@ -154,9 +157,9 @@ pub fn no_identity(cluster: &LocalCluster) -> Failure {
     let shown = quoted_path(&place);
     if layout::is_removed(&link) {
         return failure.cause(format!("{node} has left the cluster")).fix((
-            format!("delete what is left of it, also {shown}, with `"),
-            raftctl("cluster down").with(format_args!("{name} --purge")),
-            "`",
+            elsewhere,
+            format!("\nif you no longer need what is left here, with {shown}: "),
+            purge,
         ));
     }
     match fs::metadata(&place) {
@@ -177,7 +180,7 @@ pub fn no_identity(cluster: &LocalCluster) -> Failure {
 pub fn as_owner(path: &Path) -> Option<String> {
     let user = rustix::process::geteuid().as_raw();
     let owner = fs::metadata(path).ok()?.uid();
-    (owner != user).then(|| format!("run the same command as its owner: sudo -u '{}' raftctl …", user_name(owner)))
+    (owner != user).then(|| as_user(&user_name(owner)))
 }
 
 /// A node that runs on this machine as a service, or in a terminal.

@@ -18,8 +18,17 @@ use crate::storage::reader::{Damage, DamageKind, WalkError};
 use crate::{Context, selection};
 
 /// The logs that NODE|PATH arguments name: one with `/` or `.` is a path, others are nodes of the selected local
-/// cluster. A bundle stands for all nodes in it.
+/// cluster. A bundle stands for all nodes in it, and no argument for all nodes of that cluster.
 pub fn sources(context: &Context, arguments: &[OsString]) -> Result<Vec<Source>, Failure> {
+    if arguments.is_empty() {
+        let (cluster, _) = selection::local_cluster(context)?;
+        let nodes = selection::nodes(&cluster)?;
+        if nodes.is_empty() {
+            return Err(Failure::new("E0204", format!("{} has no nodes on this machine", cluster.name))
+                .fix("name the directory of a node, or a bundle"));
+        }
+        return Ok(nodes.into_iter().map(|node| Source::of_node(node.name, node.directory)).collect());
+    }
     let named = arguments.iter().map(|argument| match bundle_in(argument)? {
         Some(bundle) => logs_in_bundle(&bundle),
         None => node_or_directory(context, argument).map(members_below),

@@ -3,6 +3,7 @@
 //! it.
 
 use std::io::ErrorKind;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use super::context::Context;
@@ -12,7 +13,9 @@ use super::files::{create_home, refuse_used, unusable};
 use super::node_settings::NodeSettings;
 use super::progress::with_spinner;
 use super::selection;
+use super::typed_line::TypedLine;
 use crate::api::advice::raftctl;
+use crate::cluster::local::{LocalCluster, free_name};
 use crate::cluster::make::{self, Backup, MakeError, NewCluster};
 use crate::cluster::spec::{self, NodeConfig, Source};
 use crate::codec::Settings;
@@ -54,15 +57,16 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
     let home = selection::home(&context.environment)?;
     let directory = home.join(wanted.cluster);
     if selection::find(&home, wanted.cluster).is_some() {
+        let free = free_name(&LocalCluster { name: wanted.cluster.to_owned(), directory: directory.clone() });
+        let line = TypedLine::of_this_process();
         return Err(match wanted.backup {
-            Some(backup) => {
-                exists(wanted.cluster, &directory, backup).fix("choose another name with --new-cluster NAME")
-            }
+            Some(backup) => exists(wanted.cluster, &directory, backup)
+                .fix(format!("choose another name: {}", line.omit("--new-cluster").with(&["--new-cluster", &free]))),
             None => Failure::new("E0230", format!("the name `{}` is already in use", wanted.cluster))
                 .cause(format!("{} contains a cluster with this name", home.display()))
                 .fix((
-                    "choose another name with --cluster NAME; to delete the old one: ",
-                    raftctl("cluster down").with(format_args!("{} --purge", wanted.cluster)),
+                    format!("for a second cluster: {}\nto start the existing one: ", line.for_cluster(&free)),
+                    raftctl("cluster up").with(format_args!("-d --cluster {}", wanted.cluster)),
                 )),
         });
     }
@@ -115,6 +119,20 @@ fn last_commit(directory: &Path) -> Index {
     known.max().unwrap_or_default()
 }
 
+/// Advice for several nodes with the same address. If that is on the command line, the line is repeated with port 0.
+pub(crate) fn shared_port_advice(address: SocketAddr) -> String {
+    let typed = TypedLine::of_this_process();
+    let (fixed, free) = (address.to_string(), SocketAddr::new(address.ip(), 0));
+    let with_free =
+        |word: &String| word.strip_suffix(&fixed).map_or_else(|| word.clone(), |key| format!("{key}{free}"));
+    match TypedLine(typed.0.iter().map(with_free).collect()) {
+        line if line == typed => "give each node its own port, or use port 0 for a free one".to_owned(),
+        line => format!(
+            "let each node pick a free port: {line}\na fixed port needs --nodes 1, or a file with one for each node"
+        ),
+    }
+}
+
 pub(crate) fn creation_failure(cluster: &str, error: &MakeError) -> Failure {
     let what = format!("cannot create {cluster}");
     match error {
@@ -124,9 +142,9 @@ pub(crate) fn creation_failure(cluster: &str, error: &MakeError) -> Failure {
         MakeError::PortTaken { .. } | MakeError::Bind { .. } => {
             Failure::new("E0210", what).because(error).fix("choose another port, or omit `listen` to use a free one")
         }
-        MakeError::HttpShared { .. } => Failure::new("E0210", what)
-            .because(error)
-            .fix("use port 0 for `http:` and `etcd:`, so that each node picks free ports"),
+        MakeError::HttpShared { address, .. } => {
+            Failure::new("E0210", what).because(error).fix(shared_port_advice(*address))
+        }
         MakeError::Io { source, .. } if source.kind() == ErrorKind::Unsupported => Failure::new("E0211", what)
             .because(error)
             .fix("use a directory on a file system of this machine, such as RAFTCTL_HOME=$HOME/.local/state/raftctl, or --data-dir for a single node"),

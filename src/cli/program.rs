@@ -27,7 +27,7 @@ use submit::Operation;
 )]
 #[command(after_help = "\
 Examples:
-  raftctl cluster up clusters/three-nodes.yaml    start three nodes
+  raftctl cluster up -d                           start three nodes
   raftctl submit put colour green                 write a value
   raftctl get colour                              read it back
   raftctl cluster kill leader                     another node takes over

@@ -1,5 +1,6 @@
 //! Connects to the selected cluster, and turns the errors of the client into failures of the command.
 
+use std::convert::Infallible;
 use std::future::Future;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -14,6 +15,7 @@ use super::interrupt::Interrupt;
 use super::joined;
 use super::selection::{self, Target};
 use super::store;
+use super::typed_line::as_user;
 use crate::api::advice::{Advice, CommandLine, raftctl};
 use crate::api::{Answer, ChangeProblem, Consistency, Item, MemberStatus, RequestBody};
 use crate::client::{
@@ -22,7 +24,7 @@ use crate::client::{
 };
 use crate::cluster::local::{LocalCluster, LocalNode, original};
 use crate::cluster::make::CLIENT_DIRECTORY;
-use crate::cluster::{check, place, renew, supervisor};
+use crate::cluster::{check, place, process, renew, supervisor};
 use crate::raft::{Index, NodeId};
 use crate::signals::until_ctrl_c;
 use crate::state_machine::{Command, Operation};
@@ -32,6 +34,9 @@ use crate::words::{counted, quoted_path};
 
 /// Default time for one request.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Time after which a user learns that a request may be waiting for nodes that are down.
+const SILENCE_MAX: Duration = Duration::from_millis(1_500);
 
 /// Time for an endpoint to say which node it is.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -117,9 +122,30 @@ pub async fn with_client<T>(
     work: impl AsyncFnOnce(&mut Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     let mut client = open(context, node).await?;
-    let result = work(&mut client).await;
+    let result = tokio::select! {
+        result = work(&mut client) => result,
+        never = note_nodes_down(context) => match never {},
+    };
     client.close().await;
     result
+}
+
+/// Says once why a request takes long, if half of the nodes on this machine are down. The request goes on, because
+/// another command may start them.
+async fn note_nodes_down(context: &Context) -> Infallible {
+    tokio::time::sleep(SILENCE_MAX).await;
+    if let Ok(Target { cluster: Some(cluster), .. }) = selection::target(context) {
+        let nodes = selection::readable_nodes(&cluster);
+        let down =
+            nodes.iter().filter(|node| !selection::is_node_running(node) && !process::is_hidden(&node.directory));
+        let down: Vec<&str> = down.map(|node| node.name.as_str()).collect();
+        if !down.is_empty() && down.len() * 2 >= nodes.len() {
+            let count =
+                format!("{} of {} nodes on this machine do not run; start them with: ", down.len(), nodes.len());
+            context.printer.next_step((count, raftctl("cluster start").with(down.join(" "))));
+        }
+    }
+    std::future::pending().await
 }
 
 /// `with_client` for one request, which `what` names in errors: Ctrl-C ends it, as in `block_on_request`.
@@ -262,8 +288,7 @@ fn identity_for(context: &Context, target: &Target) -> Result<Identity, Failure>
         let what = format!("cannot use the identity in {}", target.identity.display());
         let failure = Failure::new("E0302", what).because(&error);
         match error {
-            IdentityError::Owner { owner, .. } => failure
-                .fix(format!("run the same command as its owner: sudo -u '{}' raftctl …", check::user_name(owner))),
+            IdentityError::Owner { owner, .. } => failure.fix(as_user(&check::user_name(owner))),
             IdentityError::Mode { .. } if !place::keeps_permissions(&target.identity) => {
                 failure.cause(place::NO_PERMISSIONS).fix("copy the identity to a file system of this machine")
             }
@@ -511,7 +536,9 @@ async fn find_leader(context: &Context, identity: &Identity, endpoints: &[Endpoi
     client.close().await;
     let known = statuses.iter().filter_map(|(_, status)| status.as_ref().ok());
     let newest = known.filter(|status| status.leader.is_some()).max_by_key(|status| status.term);
-    newest.and_then(|status| status.leader).ok_or_else(|| unavailable("there is no leader").fix(wait_for_writes()))
+    newest
+        .and_then(|status| status.leader)
+        .ok_or_else(|| unavailable("there is no leader").fix(wait_for_writes()).for_lack_of_nodes())
 }
 
 fn wait_for_writes() -> CommandLine {
@@ -557,24 +584,25 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
         ClientError::Unavailable(_) if error.lacks_memory() => {
             Failure::new("E0522", format!("{what} failed and had no effect"))
                 .because(error)
-                .fix(("delete keys, or give that node more memory: ", raftctl("explain").with("E0522")))
+                .fix(("give that node more memory, or delete keys: ", raftctl("explain").with("E0522")))
         }
         ClientError::Unavailable(cause) => {
             let failure = Failure::new("E0502", format!("{what} failed and had no effect")).because(error);
             match cause {
                 Cause::PinnedToFollower { .. } => failure.fix("omit --node, or use --node leader"),
-                Cause::Unreachable { source, .. } if source.is_silence() => {
-                    failure.fix((wait_for_writes(), format!("; check {LET_UDP_THROUGH}; "), if_lost()))
-                }
+                Cause::Unreachable { source, .. } if source.is_silence() => failure
+                    .fix((wait_for_writes(), format!("; check {LET_UDP_THROUGH}; "), if_lost()))
+                    .for_lack_of_nodes(),
                 Cause::NoLeader | Cause::Unreachable { .. } | Cause::Silent { .. } => {
-                    failure.fix((wait_for_writes(), "; ", if_lost()))
+                    failure.fix((wait_for_writes(), "; ", if_lost())).for_lack_of_nodes()
                 }
-                _ => failure.fix(wait_for_writes()),
+                _ => failure.fix(wait_for_writes()).for_lack_of_nodes(),
             }
         }
         ClientError::Unknown(_) => Failure::new("E0503", format!("{what} may or may not have been applied"))
             .because(error)
-            .fix("read the key before you try again"),
+            .fix("read the key before you try again")
+            .for_lack_of_nodes(),
         ClientError::SessionExpired => Failure::new("E0514", format!("{what} failed and had no effect")).because(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_about_time() => clocks_differ(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_other_cluster() => {

@@ -10,7 +10,8 @@ use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::program::{Cli, dispatch};
 use crate::rust_program::{LinkedProgram, Program};
-use crate::{completions, help, usage};
+use crate::typed_line::TypedLine;
+use crate::{completions, habits, help, outage, usage};
 
 /// The whole program.
 pub fn main() -> ExitCode {
@@ -33,9 +34,12 @@ fn start(program: Option<LinkedProgram>) -> ExitCode {
 fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
     let environment = Environment::read();
     let (context, outcome) = match parse(typed, &environment) {
-        Ok(Parsed::Run(cli)) => {
+        Ok(Parsed::Run { cli, translation }) => {
             let context = Context { program, ..Context::new(cli.global, environment) };
-            let outcome = dispatch(&context, cli.command);
+            if let Some(line) = translation {
+                context.printer.note(format_args!("running: {line}"));
+            }
+            let outcome = dispatch(&context, cli.command).map_err(|failure| outage::explained(&context, failure));
             (context, outcome)
         }
         Ok(Parsed::Show { text, exit }) => {
@@ -62,12 +66,10 @@ fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
 }
 
 enum Parsed {
-    Run(Box<Cli>),
+    /// `translation`: the line that is run, if the user has typed the words of another tool.
+    Run { cli: Box<Cli>, translation: Option<TypedLine> },
     /// Help or the version.
-    Show {
-        text: String,
-        exit: Exit,
-    },
+    Show { text: String, exit: Exit },
 }
 
 fn parse(typed: &[OsString], environment: &Environment) -> Result<Parsed, Failure> {
@@ -76,7 +78,7 @@ fn parse(typed: &[OsString], environment: &Environment) -> Result<Parsed, Failur
     match parsed {
         Ok(mut cli) => {
             cli.global = environment.complete(cli.global)?;
-            Ok(Parsed::Run(Box::new(cli)))
+            Ok(Parsed::Run { cli: Box::new(cli), translation: None })
         }
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
@@ -88,9 +90,27 @@ fn parse(typed: &[OsString], environment: &Environment) -> Result<Parsed, Failur
             ErrorKind::DisplayVersion => Ok(Parsed::Show { text: error.render().ansi().to_string(), exit: Exit::Done }),
             _ => match usage::help_wanted(&error, typed) {
                 Some(wanted) => parse(&wanted, environment),
-                None => Err(usage::usage_failure(&error, typed)),
+                None => parse_habit(&error, typed, environment),
             },
         },
+    }
+}
+
+/// Parses a refused line again, in case it has the words of another tool.
+fn parse_habit(error: &clap::Error, typed: &[OsString], environment: &Environment) -> Result<Parsed, Failure> {
+    let words: Option<Vec<String>> = typed.iter().skip(1).map(|word| Some(word.to_str()?.to_owned())).collect();
+    // Keys may be any bytes, and a translation must not change them.
+    let own = words.map(TypedLine).and_then(|line| Some(habits::translated(line.clone()).0).filter(|own| *own != line));
+    let Some(own) = own else { return Err(usage::usage_failure(error, typed)) };
+    let words: Vec<OsString> = typed.iter().take(1).cloned().chain(own.0.iter().map(OsString::from)).collect();
+    let parsed = help::command().try_get_matches_from(&words).and_then(|matches| Cli::from_arg_matches(&matches));
+    match parsed {
+        Ok(mut cli) => {
+            cli.global = environment.complete(cli.global)?;
+            Ok(Parsed::Run { cli: Box::new(cli), translation: Some(own) })
+        }
+        Err(error) if error.kind() == clap::error::ErrorKind::DisplayHelp => parse(&words, environment),
+        Err(error) => Err(usage::usage_failure(&error, &words)),
     }
 }
 

@@ -175,6 +175,8 @@ fn evidence_of(context: &Context, target: &Target) -> Evidence {
     let mut evidence = Evidence::default();
     evidence.wording = context.printer.lines().wording();
     evidence.restarts = target.cluster.as_ref().and_then(|one| crate::cluster::supervisor::restarts(&one.directory));
+    let nodes = target.cluster.iter().flat_map(selection::readable_nodes);
+    evidence.hidden = nodes.filter(|node| process::is_hidden(&node.directory)).map(|node| node.name).collect();
     evidence
 }
 
@@ -226,7 +228,7 @@ fn local_processes(target: &Target) -> BTreeMap<NodeId, LocalProcess> {
 }
 
 fn local_process(node: &LocalNode) -> LocalProcess {
-    let running = selection::is_node_running(node);
+    let running = selection::is_node_running(node) || process::is_hidden(&node.directory);
     let pid = process::running(&node.directory).map(|run| run.pid);
     LocalProcess {
         running,

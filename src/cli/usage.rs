@@ -5,11 +5,13 @@
 
 use std::ffi::OsString;
 
-use super::facts::{self, Facts};
+use super::facts::{self, Facts, Offer};
 use super::failure::Failure;
 use super::hints::did_you_mean;
-use super::{Cli, help};
-use crate::api::advice::raftctl;
+use super::typed_line::TypedLine;
+use super::words::quoted;
+use super::{Cli, habits, help};
+use crate::api::advice::{Advice, CommandLine, raftctl};
 use clap::CommandFactory as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
@@ -30,14 +32,15 @@ pub fn help_wanted(error: &clap::Error, typed: &[OsString]) -> Option<Vec<OsStri
 /// Turns an error of the parser into a failure, with the line that the user most likely meant.
 pub fn usage_failure(error: &clap::Error, typed: &[OsString]) -> Failure {
     let words = command_words(typed);
+    let line = TypedLine(typed.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect());
     let wrong_word = wrong_submit_word(&words, typed).or_else(|| context_text(error, ContextKind::InvalidSubcommand));
     if let Some(word) = wrong_word {
         // Only the words before the wrong one name its parent command: a later argument may look like a command.
         let at = typed.iter().position(|one| *one == *word).unwrap_or(typed.len());
-        return wrong_command(&command_words(&typed[..at]), &word);
+        return wrong_command(&command_words(&typed[..at]), &word, &arguments_of(&line));
     }
     let failure = plain(error);
-    let failure = match option_advice(error, &failure, &words) {
+    let failure = match option_advice(error, &failure, &words, &line) {
         Some(advice) => failure.fix(advice),
         None if failure.fix.is_none() => failure.fix(help_line(&words)),
         None if error.kind() == ErrorKind::MissingRequiredArgument => {
@@ -58,12 +61,39 @@ pub fn usage_failure(error: &clap::Error, typed: &[OsString]) -> Failure {
 /// argument has the name of such a command. Call this only if the parser refuses the line, since a key may have that
 /// name, too.
 pub fn intended_leases_command(arguments: &[&str]) -> Option<String> {
-    let commands = help::command_names(&["leases"]);
-    let is_meant = arguments.first().is_some_and(|word| commands.iter().any(|command| command == word));
-    is_meant.then(|| format!("leases {}", arguments.join(" ")))
+    let rest = match arguments {
+        // The words of etcdctl, whose times are seconds.
+        ["timetolive", id, ..] => format!("show {id}"),
+        ["grant", seconds] if seconds.parse::<u64>().is_ok() => format!("grant {seconds}s"),
+        [first, ..] if help::command_names(&["leases"]).iter().any(|command| command == first) => arguments.join(" "),
+        _ => return None,
+    };
+    Some(format!("leases {rest}"))
 }
 
-fn wrong_command(words: &[String], word: &str) -> Failure {
+/// The words of a line with an unknown command, without that command and its parents. Those before it come last.
+fn arguments_of(line: &TypedLine) -> Vec<String> {
+    let (places, Some(wrong)) = habits::command_places(line) else { return Vec::new() };
+    let before = (0..wrong).filter(|at| !places.contains(at)).map(|at| line.0[at].as_str());
+    TypedLine(line.0[wrong + 1..].to_vec()).with(&before.collect::<Vec<_>>()).0
+}
+
+/// A command with the user's arguments in place of the first placeholder in `pattern`, or else after it. None if the
+/// user gave none, or if the command does not take them.
+fn with_arguments(command: &str, pattern: &str, arguments: &[String]) -> Option<CommandLine> {
+    let is_placeholder = |word: &String| word.bytes().all(|byte| byte.is_ascii_uppercase());
+    let mut words: Vec<String> = command.split(' ').chain(pattern.split_whitespace()).map(str::to_owned).collect();
+    let at = words.iter().position(is_placeholder).unwrap_or(words.len());
+    words.retain(|word| !is_placeholder(word));
+    words.splice(at..at, arguments.iter().cloned());
+    let (line, refusal) = habits::translated(TypedLine(words));
+    let rest = line.0.iter().skip(command.split(' ').count()).map(|word| quoted(word)).collect::<Vec<_>>();
+    let is_same_command = line.0.join(" ").starts_with(command);
+    (!arguments.is_empty() && refusal.is_none() && is_same_command)
+        .then(|| raftctl(command.to_owned()).with(rest.join(" ")))
+}
+
+fn wrong_command(words: &[String], word: &str, arguments: &[String]) -> Failure {
     let mut full: Vec<&str> = words.iter().map(String::as_str).collect();
     if full.last() != Some(&word) {
         full.push(word);
@@ -77,7 +107,8 @@ fn wrong_command(words: &[String], word: &str) -> Failure {
     let root = Cli::command();
     let guessed = facts::commands(&root).into_iter().find_map(|(words, command)| {
         let guess = command.get::<Facts>()?.guessed(&line)?;
-        Some((guess.why, guess.advice(&words)))
+        let typed = with_arguments(&words, guess.arguments, arguments);
+        Some((guess.why, guess.advice(typed.unwrap_or_else(|| raftctl(words).with(guess.arguments)))))
     });
     if let Some((why, advice)) = guessed {
         return failure.cause(why).fix(advice);
@@ -88,11 +119,16 @@ fn wrong_command(words: &[String], word: &str) -> Failure {
             let near = format!("{parent} {near}").trim().to_owned();
             let facts = facts::command(&root, &near).and_then(|command| command.get::<Facts>());
             let only_reads = facts.is_some_and(|facts| facts.only_reads);
-            failure.fix(raftctl(near).with(if only_reads { "" } else { "--help" }))
+            let typed = with_arguments(&near, "", arguments).filter(|_| only_reads);
+            failure.fix(typed.unwrap_or_else(|| raftctl(near).with(if only_reads { "" } else { "--help" })))
         }
         None if parent.is_empty() => failure.fix("raftctl --help lists the commands"),
-        // Most likely a key.
-        None if parent == "submit" => failure.fix(raftctl("submit put").with("KEY VALUE")),
+        // Most likely a key, or a node.
+        None if parent == "submit" || parent == "log" => {
+            let (command, pattern) = if parent == "log" { ("log show", "NODE") } else { ("submit put", "KEY VALUE") };
+            let typed = with_arguments(command, "", &[&[word.to_owned()], arguments].concat());
+            failure.fix(typed.unwrap_or_else(|| raftctl(command).with(pattern)))
+        }
         None => failure.fix((raftctl(parent).with("--help"), " lists the commands")),
     }
 }
@@ -108,18 +144,37 @@ fn wrong_submit_word(words: &[String], typed: &[OsString]) -> Option<String> {
 
 /// What to try after an option that the command does not have, unless the parser knows a similar one. Alone, the parser
 /// would only say how to pass the option as a value.
-fn option_advice(error: &clap::Error, failure: &Failure, words: &[String]) -> Option<String> {
-    let option = context_text(error, ContextKind::InvalidArg).filter(|option| option.starts_with('-'))?;
-    let tips = failure.fix_text();
-    if error.kind() != ErrorKind::UnknownArgument || tips.contains(" exists") {
+fn option_advice(error: &clap::Error, failure: &Failure, words: &[String], line: &TypedLine) -> Option<Advice> {
+    let wrong = context_text(error, ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::UnknownArgument)?;
+    let command = words.join(" ");
+    if !wrong.starts_with('-') {
+        // For etcdctl, a second key is the end of a range.
+        let range = match (command.as_str(), &line.0[habits::command_places(line).1?..]) {
+            ("get", [from, to]) => raftctl("scan").with(format_args!("--from {} --to {}", quoted(from), quoted(to))),
+            _ => return None,
+        };
+        return Some(range.into());
+    }
+    if wrong == "--endpoints" {
+        return Some("for a cluster on this machine, omit it; for others: --endpoint HOST:PORT --identity DIR".into());
+    }
+    if command.is_empty() && ["-f", "--file"].contains(&wrong.as_str())
+        || wrong == "-p" && command.starts_with("cluster")
+    {
+        return Some(("name the cluster with --cluster NAME; ", raftctl("cluster ls"), " lists the names").into());
+    }
+    if failure.fix_text().contains(" exists") {
         return None;
     }
     let help = format!("{} lists the options", help_line(words));
-    Some(match option.as_str() {
-        "--json" | "--format" => "-o json".to_owned(),
-        _ if tips.contains(" as a value") => format!("{help}\nif it is a value: -- {option}"),
-        _ => help,
-    })
+    let takes_keys = facts::command(&Cli::command(), &command)
+        .is_some_and(|command| command.get_positionals().any(|one| matches!(one.get::<Offer>(), Some(Offer::Keys))));
+    let as_value = line.0.iter().position(|word| *word == wrong).filter(|_| takes_keys).and_then(|at| {
+        let mut line = line.clone();
+        line.0.insert(at, "--".to_owned());
+        habits::refusal_of(&line).is_none().then_some(line)
+    });
+    Some(as_value.map_or_else(|| help.clone(), |line| format!("{help}\nif {wrong} is a key or a value: {line}")).into())
 }
 
 /// The line that shows the help of the command with these words.
@@ -191,27 +246,32 @@ mod tests {
     #[test]
     fn wrong_guesses_get_the_right_line() {
         for (line, code, fix) in [
-            ("raftctl logs", "E0102", "raftctl cluster logs, or raftctl log show n1"),
-            ("raftctl ps", "E0102", "raftctl cluster status, or raftctl cluster ls"),
+            ("raftctl apply -f shop.yaml", "E0102", "raftctl cluster up -d shop.yaml"),
+            ("raftctl apply", "E0102", "raftctl cluster up -d FILE"),
+            ("raftctl down -v", "E0102", "raftctl cluster down"),
+            ("raftctl kill n2", "E0102", "raftctl cluster kill n2"),
+            ("raftctl history colour", "E0102", "raftctl log state n1 --key colour"),
+            ("raftctl scna user/ --json", "E0102", "raftctl scan user/ -o json"),
+            ("raftctl lease grant 60", "E0101", "raftctl leases grant 60s"),
+            ("raftctl lease timetolive 7f", "E0101", "raftctl leases show 7f"),
             ("raftctl members", "E0102", "raftctl member list"),
             ("raftctl member add n4", "E0102", "raftctl token create here, then raftctl join - on the new machine"),
-            ("raftctl up", "E0102", "raftctl cluster up FILE"),
-            ("raftctl submit get k", "E0102", "raftctl get KEY"),
+            ("raftctl submit get k", "E0102", "raftctl get k"),
             ("raftctl statsu", "E0102", "raftctl status"),
             ("raftctl endpoint status", "E0102", "raftctl status"),
             ("raftctl cluster strat", "E0102", "raftctl cluster start --help"),
-            ("raftctl cluster rm demo", "E0102", "raftctl cluster down --help"),
+            ("raftctl cluster rm demo", "E0102", "raftctl cluster down demo"),
             ("raftctl cluster statsu", "E0102", "raftctl cluster status"),
             ("raftctl cluster xy", "E0102", "raftctl cluster --help lists the commands"),
             ("raftctl submit ptu k v", "E0102", "raftctl submit put --help"),
-            ("raftctl submit colour green", "E0102", "raftctl submit put KEY VALUE"),
-            ("raftctl --cluster demo logs", "E0102", "raftctl cluster logs, or raftctl log show n1"),
+            ("raftctl submit colour green", "E0102", "raftctl submit put colour green"),
+            ("raftctl --cluster demo set a b", "E0102", "raftctl submit put a b --cluster demo"),
             ("raftctl chaos", "E0103", "raftctl --help lists the available commands"),
             ("raftctl lease list", "E0101", "raftctl leases list"),
             ("raftctl lease revoke 32695410dcc0ca06", "E0101", "raftctl leases revoke 32695410dcc0ca06"),
             ("raftctl leases shwo", "E0102", "raftctl leases show"),
-            ("raftctl log n1", "E0102", "raftctl log show NODE"),
-            ("raftctl cluster use demo", "E0102", "raftctl context use NAME"),
+            ("raftctl log n1", "E0102", "raftctl log show n1"),
+            ("raftctl cluster use demo", "E0102", "raftctl context use demo"),
         ] {
             let failure = failure(line);
             assert_eq!((failure.code, failure.fix_text().as_str(), failure.exit.code()), (code, fix, 2), "{line}");
@@ -264,10 +324,13 @@ mod tests {
     #[test]
     fn a_wrong_option_leads_to_the_right_one_or_to_the_list() {
         for (line, fix) in [
-            ("raftctl get colour --json", "-o json"),
-            ("raftctl --format json status", "-o json"),
+            ("raftctl get a b", "raftctl scan --from a --to b"),
+            (
+                "raftctl put k -x",
+                "raftctl put --help lists the options\nif -x is a key or a value: raftctl put k -- -x",
+            ),
             ("raftctl status --jsno", "raftctl status --help lists the options"),
-            ("raftctl log show n1 --from 4", "raftctl log show --help lists the options\nif it is a value: -- --from"),
+            ("raftctl log show n1 --from 4", "raftctl log show --help lists the options"),
         ] {
             assert_eq!(failure(line).fix_text(), fix, "{line}");
         }

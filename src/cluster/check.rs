@@ -32,13 +32,7 @@ pub enum Obstacle {
 /// # Errors
 /// The first obstacle.
 pub fn check(name: &str, directory: &Path) -> Result<(), Obstacle> {
-    let read = |source| FileError::Io { path: directory.to_path_buf(), source };
-    let owner = std::fs::metadata(directory).map_err(read)?.uid();
-    let user = rustix::process::geteuid().as_raw();
-    // Root may read all files, but would create files that the owner of the directory cannot read.
-    if owner != user && owner != 0 {
-        return Err(Obstacle::Owner { path: directory.to_path_buf(), owner, user });
-    }
+    check_owner(directory)?;
     let file = NodeFile::read(directory)?;
     if file.name != name || !is_of_cluster(directory, &file.cluster) {
         return Err(Obstacle::Mixed { path: directory.to_path_buf(), node: file.name, cluster: file.cluster });
@@ -47,6 +41,21 @@ pub fn check(name: &str, directory: &Path) -> Result<(), Obstacle> {
         return Err(Obstacle::Listen { listen: file.listen, source });
     }
     Identity::load(&layout::identity_dir(directory))?;
+    Ok(())
+}
+
+/// Checks that this user may create files in the directory of a node or of a cluster.
+///
+/// # Errors
+/// `Owner`, or `File` if the directory is missing.
+pub fn check_owner(directory: &Path) -> Result<(), Obstacle> {
+    let read = |source| FileError::Io { path: directory.to_path_buf(), source };
+    let owner = std::fs::metadata(directory).map_err(read)?.uid();
+    let user = rustix::process::geteuid().as_raw();
+    // Root may read all files, but would create files that the owner of the directory cannot read.
+    if owner != user && owner != 0 {
+        return Err(Obstacle::Owner { path: directory.to_path_buf(), owner, user });
+    }
     Ok(())
 }
 

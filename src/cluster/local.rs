@@ -45,6 +45,12 @@ pub fn find(home: &Path, name: &str) -> Option<LocalCluster> {
     is_there.then(|| LocalCluster { name: name.to_owned(), directory })
 }
 
+/// A name like that of this cluster that no other one has, such as `demo-2`.
+pub fn free_name(cluster: &LocalCluster) -> String {
+    let names = (2..=u32::MAX).map(|number| format!("{}-{number}", cluster.name));
+    names.into_iter().find(|name| !cluster.directory.with_file_name(name).exists()).unwrap_or_default()
+}
+
 /// All local clusters, by name.
 pub fn clusters(home: &Path) -> Result<Vec<LocalCluster>, Unreadable> {
     let found = directories(home).map_err(|source| Unreadable { path: home.to_path_buf(), source })?;

@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use crate::storage::layout::{self, RunFile};
 use crate::system;
 use crate::system::files::inherited_descriptors;
-use crate::system::process::{ProcessHandle, kinship_of, own_program};
+use crate::system::process::{OwnedCommand, ProcessHandle, kinship_of, own_program};
 
 /// Time for a node to stop cleanly before it is killed.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -26,6 +26,9 @@ const SNAPSHOT_BYTES_PER_SECOND: u64 = 16 << 20;
 
 /// Interval between two checks of a process that the caller waits for.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Maximum number of processes that are searched for a node.
+const PROCESSES_MAX: usize = 10_000;
 
 /// Whether a new node ends with this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +135,24 @@ pub fn running(dir: &Path) -> Option<RunFile> {
 /// Whether a process has locked the node's data, even if its pid is unknown.
 pub fn is_held(dir: &Path) -> bool {
     layout::is_locked(dir).unwrap_or(false)
+}
+
+/// The place of a node for which `is_hidden` holds, for messages.
+pub const HIDDEN: &str = "in another container or on another machine that shares this directory";
+
+/// Whether a process that this one cannot see runs the node in `dir`. The host of a container is such a case.
+pub fn is_hidden(dir: &Path) -> bool {
+    let Ok(run) = RunFile::read(dir) else { return false };
+    // A node has its lock a moment longer than it runs, and a moment before it has written `run.json`.
+    let is_ending = || kinship_of(run.pid).is_some_and(|one| one.state == 'Z');
+    let names_it =
+        |one: OwnedCommand| one.words.windows(2).any(|two| two[0] == "--data-dir" && dir == Path::new(&two[1]));
+    layout::node_process(dir).is_none()
+        && is_held(dir)
+        && !is_ending()
+        && !system::process::commands(PROCESSES_MAX).any(names_it)
+        && layout::node_process(dir).is_none()
+        && is_held(dir)
 }
 
 /// Sends a signal to the process in `run`, and never to another one.

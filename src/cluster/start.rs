@@ -46,6 +46,8 @@ fn names(found: &[(LocalNode, Obstacle)]) -> String {
 /// # Errors
 /// A node does not start.
 pub fn start(cluster: &Path, nodes: &[LocalNode], on_progress: OnProgress<'_>) -> Result<(), StartError> {
+    // A command that is refused must leave no file behind: it may run as another user.
+    check(nodes)?;
     lost::note_here(cluster, nodes);
     if nodes.is_empty() {
         return Ok(());
@@ -56,7 +58,6 @@ pub fn start(cluster: &Path, nodes: &[LocalNode], on_progress: OnProgress<'_>) -
         on_progress(Progress::OldSupervisor { pid: supervisor.pid });
         return start_alone(cluster, nodes, on_progress);
     }
-    check(nodes)?;
     let program = system::process::own_program().map_err(StartError::Supervisor)?;
     let request = |node: &LocalNode| supervisor::request_start(cluster, &node.name, &program);
     nodes.iter().try_for_each(request).map_err(StartError::Supervisor)?;

@@ -52,6 +52,8 @@ pub struct NodeLogs {
     pub logged: Logged,
     /// Whether there are more than `FILES_MAX` logs, so that only some were read.
     pub is_partial: bool,
+    /// Logs that were not read, because they are compressed.
+    pub compressed: Vec<PathBuf>,
 }
 
 /// Reads all logs at these places, as those of one cluster.
@@ -60,6 +62,7 @@ pub struct NodeLogs {
 /// One of them cannot be read, or there is no log.
 pub fn read(places: &[PathBuf]) -> Result<NodeLogs, NodeLogsError> {
     let mut found: Vec<(Arc<dyn Disk>, PathBuf)> = Vec::new();
+    let mut compressed = Vec::new();
     let place = |place: &PathBuf| if place == Path::new("-") { "/dev/stdin".into() } else { place.clone() };
     let (pipes, places): (Vec<PathBuf>, Vec<PathBuf>) = places.iter().map(place).partition(|place| is_pipe(place));
     for place in &places {
@@ -72,7 +75,9 @@ pub fn read(places: &[PathBuf]) -> Result<NodeLogs, NodeLogsError> {
                 let files = find(disk.as_ref(), &root, endings);
                 files.map_err(|source| NodeLogsError::Io { path: root.clone(), source })
             };
-            let mut files = found_in(LOG_ENDINGS)?;
+            let (packed, mut files): (Vec<_>, Vec<_>) =
+                found_in(LOG_ENDINGS)?.into_iter().partition(|file| is_compressed(file));
+            compressed.extend(packed);
             if files.is_empty() {
                 files = found_in(SAVED_ENDINGS)?;
             }
@@ -105,7 +110,27 @@ pub fn read(places: &[PathBuf]) -> Result<NodeLogs, NodeLogsError> {
     }
     let logged = logs.finish(!is_one_machine);
     let cluster = settings.into_iter().flatten().next().map(|file| file.cluster);
-    if logged.nodes.is_empty() { Err(NodeLogsError::NoLogs) } else { Ok(NodeLogs { cluster, logged, is_partial }) }
+    if logged.nodes.is_empty() {
+        Err(NodeLogsError::NoLogs)
+    } else {
+        Ok(NodeLogs { cluster, logged, is_partial, compressed })
+    }
+}
+
+fn is_compressed(file: &Path) -> bool {
+    COMPRESSED_ENDINGS.iter().any(|end| file.as_os_str().as_encoded_bytes().ends_with(end.as_bytes()))
+}
+
+/// The files beside a node's log that another program has rotated, without the one that the node itself sets aside.
+pub fn rotated_by_others(log: &Path) -> Vec<PathBuf> {
+    let (Some(folder), Some(name)) = (log.parent(), log.file_name()) else { return Vec::new() };
+    let is_rotated = |other: &String| {
+        other.strip_prefix(&*name.to_string_lossy()).is_some_and(|rest| rest.starts_with(['.', '-']) && rest != ".1")
+    };
+    // If the directory cannot be listed, its log cannot be read either, and the caller reports that.
+    let mut names: Vec<String> = RealDisk.list(folder).unwrap_or_default().into_iter().filter(is_rotated).collect();
+    names.sort();
+    names.into_iter().map(|name| folder.join(name)).collect()
 }
 
 /// Whether another program writes into this file now, as in `--in <(kubectl logs …)`.
@@ -124,8 +149,7 @@ fn find(disk: &dyn Disk, root: &Path, endings: &[&str]) -> io::Result<Vec<PathBu
         let names = disk.list(&folder).unwrap_or_default();
         let (mut logs, others): (Vec<String>, Vec<String>) = names.into_iter().partition(|name| {
             let is_rotated = endings == LOG_ENDINGS && (name.contains(".log.") || name.contains(".log-"));
-            let is_named = endings.iter().any(|end| name.trim_end_matches(".1").ends_with(end))
-                || is_rotated && !COMPRESSED_ENDINGS.iter().any(|end| name.ends_with(end));
+            let is_named = is_rotated || endings.iter().any(|end| name.trim_end_matches(".1").ends_with(end));
             // Directories may have such names, too.
             is_named && disk.list(&folder.join(name)).is_err()
         });

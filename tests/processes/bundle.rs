@@ -164,13 +164,13 @@ fn is_refused_where_it_cannot_serve(home: &Home, bundle: &Path) {
 
 /// Reported for Envoy: https://github.com/envoyproxy/envoy/issues/46553
 #[test]
-fn a_name_that_promises_compression_is_refused_with_the_way_there() {
-    let home = Home(tempfile::tempdir().expect("a temporary folder can be made"));
-    for (name, instead) in [("a b.tar.gz", "'a b.tar'"), ("night.TGZ", "night.tar"), ("night.zip", "night.tar")] {
-        let ran = home.run(&["bundle", text(&home.file(name))]);
-        let said = said(&ran);
-        assert!(ran.status.code() == Some(2) && said.contains("E0101") && said.contains("gzip -k"), "{said}");
-        assert!(said.contains(instead.trim_matches('\'')) && !home.file(name).exists(), "{said}");
+fn a_name_that_promises_compression_gets_its_file_and_a_warning() {
+    let home = crate::common::Home::new();
+    crate::common::found_cluster(home.0.path(), "demo", 1, 0);
+    for name in ["a b.tar.gz", "night.TGZ"] {
+        let file = home.0.path().join(name);
+        assert!(home.ok(&["bundle", text(&file)]).stderr.contains("is not compressed"));
+        home.ok(&["inspect", text(&file)]);
     }
 }
 

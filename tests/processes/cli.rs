@@ -162,10 +162,9 @@ fn a_tab_offers_clusters_and_the_nodes_of_the_one_already_typed() {
 fn wrong_words_exit_with_2_and_name_the_right_line() {
     let home = Home::new();
     for (line, code, hint) in [
-        (&["logs"][..], "E0102", "log show"),
-        (&["ps"], "E0102", "raftctl cluster status"),
-        (&["up"], "E0102", "raftctl cluster up"),
-        (&["submit", "get", "k"], "E0102", "raftctl get KEY"),
+        (&["apply", "-f", "shop.yaml"][..], "E0102", "raftctl cluster up -d shop.yaml"),
+        (&["ps"], "E0203", "raftctl cluster up"),
+        (&["submit", "get", "k"], "E0102", "raftctl get k"),
         (&["submit", "--keep-going", "put", "k", "v"], "E0101", "submit -f FILE"),
         (&["submit", "--cluster", "none", "put", "k", "v"], "E0201", "cluster up"),
         (&["chaos"], "E0103", "not supported yet"),

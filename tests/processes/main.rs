@@ -5,6 +5,7 @@
 //! it ends.
 
 mod addresses;
+mod advice;
 mod applying;
 mod bench;
 mod bundle;
@@ -21,9 +22,11 @@ mod endpoints;
 mod etcd;
 mod etcd_limits;
 mod events;
+mod examples;
 mod explain;
 mod files;
 mod formats;
+mod habits;
 mod hosts;
 mod hunt;
 mod judge;
@@ -35,6 +38,7 @@ mod manual;
 mod members;
 mod moments;
 mod monitoring;
+mod moved_files;
 mod output;
 mod packages;
 mod portable;

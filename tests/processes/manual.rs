@@ -106,11 +106,22 @@ fn shape(line: &str) -> String {
 /// Types the commands below these headings of a page. Each prints the lines that the page shows, in their order, and
 /// perhaps others. A command without output on the page succeeds.
 fn follow(page: &str, headings: &[&str]) {
-    if !has_program("bash") {
-        return;
+    if has_program("bash") {
+        follow_in(&mut Shell::new(), page, headings);
     }
+}
+
+/// `follow` for a reader who has begun with the README.
+fn follow_after_readme(page: &str, headings: &[&str]) {
+    if has_program("bash") {
+        let mut shell = Shell::new();
+        assert_eq!(shell.run("raftctl cluster up -d && raftctl cluster down").1, 0);
+        follow_in(&mut shell, page, headings);
+    }
+}
+
+fn follow_in(shell: &mut Shell, page: &str, headings: &[&str]) {
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).expect("the manual has this page");
-    let mut shell = Shell::new();
     for heading in headings {
         let (_, part) = text.split_once(&format!("{heading}\n")).unwrap_or_else(|| panic!("{page} has no {heading}"));
         let part = part.split("\n## ").next().unwrap_or_default();
@@ -151,7 +162,7 @@ fn writes_and_reads_print_what_their_page_shows() {
 #[test]
 #[ignore = "thorough"]
 fn the_tutorial_about_a_write_without_an_answer_works_as_typed() {
-    follow("docs/reading.md", &["## What became of a write without an answer?"]);
+    follow_after_readme("docs/reading.md", &["## What became of a write without an answer?"]);
 }
 
 #[test]

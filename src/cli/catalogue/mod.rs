@@ -138,6 +138,15 @@ mod tests {
     }
 
     #[test]
+    fn no_advice_begins_with_deleting_data() {
+        let deletes =
+            |text: &str| ["delet", "--purge", "--fresh", "rm -"].iter().any(|word| text.to_lowercase().contains(word));
+        for page in pages() {
+            assert!(!deletes(page.action.split(". ").next().unwrap_or_default()), "{}: {}", page.code, page.action);
+        }
+    }
+
+    #[test]
     fn every_code_in_the_sources_has_a_page() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src");
         let mut used = BTreeSet::new();

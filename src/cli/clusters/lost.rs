@@ -14,6 +14,7 @@ use crate::failure::Failure;
 use crate::joined::members_elsewhere;
 use crate::raft::Config;
 use crate::storage::layout::NodeFile;
+use crate::typed_line::as_user;
 use crate::words::quoted_path;
 
 /// The newest configuration on the disks of this machine.
@@ -126,7 +127,7 @@ fn access_advice(place: &Path, file: &Path) -> String {
     let owner = |path: &Path| std::fs::symlink_metadata(path).map(|facts| facts.uid()).ok();
     match owner(place).filter(|owner| *owner != user) {
         None if owner(file).is_some_and(|owner| owner != user) => owner_advice(place),
-        Some(owner) => format!("run the same command as its owner: sudo -u '{}' raftctl …", check::user_name(owner)),
+        Some(owner) => as_user(&check::user_name(owner)),
         None => format!("check its permissions and its disk: ls -la {}", quoted_path(place)),
     }
 }
@@ -175,7 +176,12 @@ pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
                 purge,
                 format!("` would also delete the admin identity for them, {}", quoted_path(&admin)),
             )),
-            false => failure.fix((purge, " removes what is left of it")),
+            false => failure.fix((
+                "to add a node again: ",
+                raftctl("join").with("--help"),
+                "\nif you no longer need what is left here: ",
+                purge,
+            )),
         });
     }
     let lost = lost::nodes(cluster);
@@ -205,7 +211,7 @@ mod tests {
         assert!(advice().starts_with("raftctl status shows") && advice().contains("prod/client"), "{}", advice());
         // A machine that has only joined the cluster has no such identity.
         std::fs::remove_dir_all(cluster.directory.join("client")).unwrap();
-        assert_eq!(advice(), "raftctl cluster down prod --purge removes what is left of it");
+        assert!(advice().starts_with("to add a node") && advice().ends_with("raftctl cluster down prod --purge"));
     }
 
     #[test]

@@ -25,13 +25,14 @@ use crate::cluster::record::ClusterRecord;
 use crate::cluster::start::StartError;
 use crate::cluster::steps::Steps;
 use crate::cluster::stop::{self, StopError};
-use crate::cluster::{place, settle, start};
+use crate::cluster::{place, process, settle, start};
 use crate::failure::Failure;
 use crate::files::unusable;
 use crate::interrupt::Interrupt;
 use crate::joined::members_elsewhere;
 use crate::storage::layout::{self, NodeFile};
 use crate::transport::identity::IdentityError;
+use crate::typed_line::as_user;
 use crate::words::quoted_path;
 use crate::{Context, selection};
 
@@ -154,10 +155,7 @@ fn obstacles(found: &[(LocalNode, Obstacle)], consequence: &str) -> Failure {
 fn obstacle_advice(found: &[(LocalNode, Obstacle)]) -> Advice {
     let (node, first) = &found[0];
     match first {
-        Obstacle::Owner { owner, .. } => {
-            format!("run the same command as the owner of the nodes: sudo -u '{}' raftctl …", check::user_name(*owner))
-                .into()
-        }
+        Obstacle::Owner { owner, .. } => as_user(&check::user_name(*owner)).into(),
         Obstacle::Identity(IdentityError::Mode { .. }) if !place::keeps_permissions(&node.directory) => {
             "copy the directory to a file system of this machine, and start the node there".into()
         }
@@ -251,7 +249,8 @@ fn program_advice(node: &LocalNode) -> Advice {
         }
         None => {
             let names = raftctl("cluster up").with("-d --program 'COMMAND'");
-            (format!("delete {}, then name the program again: ", quoted_path(&place)), names).into()
+            let aside = format!("mv {} {}", quoted_path(&place), quoted_path(&place.with_extension("damaged")));
+            (aside, ", then name the program again: ", names).into()
         }
     }
 }
@@ -360,12 +359,22 @@ pub fn print_kept_data(context: &Context, cluster: &LocalCluster) -> Result<(), 
 /// Takes the lock on changes of a cluster. Meanwhile, other commands fail, and their errors say that `command` holds
 /// the lock.
 pub fn lock(home: &Path, cluster: &str, command: &str) -> Result<Lock, Failure> {
+    // Checked before the first file is written: the owner could not replace a file of root.
+    if let Err(obstacle @ Obstacle::Owner { owner, .. }) = check::check_owner(&home.join(cluster)) {
+        let failure = Failure::new("E0221", format!("{cluster} belongs to another user; nothing was changed"));
+        return Err(failure.because(&obstacle).fix(as_user(&check::user_name(owner))));
+    }
     Ok(lock::lock(home, cluster, command)?)
 }
 
 impl From<StopError> for Failure {
     fn from(error: StopError) -> Failure {
         match error {
+            StopError::StillRunning { directory, .. } if process::is_hidden(&directory) => {
+                Failure::new("E0216", format!("{} is still running", directory.display()))
+                    .cause(format!("it runs {}", process::HIDDEN))
+                    .fix("run the same command there")
+            }
             StopError::StillRunning { directory, source } => {
                 let failure = Failure::new("E0216", format!("{} is still running", directory.display()));
                 source.map_or(failure.clone(), |source| failure.because(&source))

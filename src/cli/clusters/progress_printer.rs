@@ -9,6 +9,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 
 use crate::Context;
 use crate::cluster::local::LocalNode;
+use crate::cluster::process;
 use crate::cluster::progress::Progress;
 use crate::threads;
 use crate::words::quoted_path;
@@ -108,7 +109,9 @@ impl<'a> ProgressPrinter<'a> {
     pub fn already_running(&self, nodes: &[LocalNode]) {
         if !nodes.is_empty() {
             let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
-            self.context.printer.note(format_args!("{}: already running", names.join(" ")));
+            let are_hidden = nodes.iter().all(|node| process::is_hidden(&node.directory));
+            let place = if are_hidden { format!(", {}", process::HIDDEN) } else { String::new() };
+            self.context.printer.note(format_args!("{}: already running{place}", names.join(" ")));
         }
     }
 }

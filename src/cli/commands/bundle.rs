@@ -15,7 +15,6 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::arguments::node_name;
 use crate::cluster::record::CLUSTER_FILE;
 use crate::facts;
@@ -25,6 +24,7 @@ use crate::inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifest
 use crate::inspect::identify::identify;
 use crate::inspect::log::Source;
 use crate::inspect::redact::{RedactError, redact_log};
+use crate::logged_events::note_rotated;
 use crate::observe::{LogLine, old_log_file};
 use crate::output::{Cell, Table};
 use crate::private_file;
@@ -39,7 +39,7 @@ use crate::storage::reader::{self, Item};
 use crate::storage::segment::MARKER_BYTES;
 use crate::storage::ustar::Writer;
 use crate::system::disk::sync;
-use crate::words::{quoted, quoted_path};
+use crate::words::quoted_path;
 
 /// Maximum number of bytes of `node.log` in the bundle, and of `node.log.1`. It contains the end of a longer file.
 const NODE_LOG_BYTES_MAX: u64 = 4 * 1024 * 1024;
@@ -54,21 +54,8 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Content of `data/redacted`.
 const REDACTED_NOTE: &str = "values were removed from this log and snapshots were omitted; no node can start with it\n";
 
-/// Endings of compressed files, each with the ending that the error suggests for the plain archive.
-const COMPRESSED_ENDINGS: [(&str, &str); 12] = [
-    (".tar.gz", ".tar"),
-    (".tgz", ".tar"),
-    (".gz", ""),
-    (".tar.bz2", ".tar"),
-    (".tbz2", ".tar"),
-    (".tar.xz", ".tar"),
-    (".txz", ".tar"),
-    (".xz", ""),
-    (".tar.zst", ".tar"),
-    (".zst", ""),
-    (".zip", ".tar"),
-    (".7z", ".tar"),
-];
+/// Endings of compressed files.
+const COMPRESSED_ENDINGS: [&str; 9] = [".gz", ".tgz", ".bz2", ".tbz2", ".xz", ".txz", ".zst", ".zip", ".7z"];
 
 /// Parts of the sentences with which nodes quote the user's program in their logs and events.
 const QUOTING: [&str; 2] = ["the program", " is skipped on all nodes"];
@@ -85,11 +72,11 @@ const COPY_BYTES: usize = 256 * 1024;
 #[command(after_help = "\
 Examples:
   raftctl bundle demo.tar
-  raftctl bundle demo.tar n1 n3 --with-log
-  raftctl bundle demo.tar --with-log --redact-values
+  raftctl bundle two.tar n1 n3 --with-log
+  raftctl bundle redacted.tar --with-log --redact-values
   raftctl inspect demo.tar
-  raftctl log diff demo.tar
-  raftctl log show demo.tar:n1 --tail 20
+  raftctl log diff two.tar
+  raftctl log show two.tar:n1 --tail 20
 
 Contains status, settings, the last 4 MiB of each log file of the nodes, the output of `inspect`, and versions; with
 --with-log also the data itself, including keys and values. Private keys are never included. Works when nothing is
@@ -150,10 +137,11 @@ impl Part {
 }
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
-    refuse_compressed_name(&arguments.file)?;
     let (cluster, _) = selection::local_cluster(context)?;
     let nodes = selected_nodes(&cluster, &arguments.nodes)?;
     check_output_file(&arguments.file, arguments.force)?;
+    warn_of_compressed_name(context, &arguments.file);
+    note_rotated(context, nodes.iter().map(|node| node.directory.as_path()));
     let unwritten = |error| unwritable(&arguments.file, &error);
     let mut parts = vec![status_part(context, &cluster, arguments.redact_values)];
     let file = cluster.directory.join(CLUSTER_FILE);
@@ -223,18 +211,15 @@ fn selected_nodes(cluster: &LocalCluster, names: &[String]) -> Result<Vec<LocalN
     Ok(nodes)
 }
 
-/// Refuses a name with which a user could not unpack the plain archive.
-fn refuse_compressed_name(file: &Path) -> Result<(), Failure> {
-    let Some(name) = file.to_str() else { return Ok(()) };
-    let plain = COMPRESSED_ENDINGS.iter().find_map(|(ending, instead)| {
-        let (stem, found) = name.split_at_checked(name.len().checked_sub(ending.len())?)?;
-        found.eq_ignore_ascii_case(ending).then(|| format!("{stem}{instead}"))
-    });
-    let Some(plain) = plain else { return Ok(()) };
-    let plain = quoted(&plain);
-    Err(Failure::new("E0101", format!("{name} would not be compressed"))
-        .cause("a bundle is a plain tar archive, so that offline commands can read it directly")
-        .fix((raftctl("bundle").with(&plain), format!(", then compress it: gzip -k {plain}"))))
+/// Warns about a name with which a user could not unpack the plain archive.
+fn warn_of_compressed_name(context: &Context, file: &Path) {
+    let name = file.to_string_lossy().to_lowercase();
+    if COMPRESSED_ENDINGS.iter().any(|ending| name.ends_with(ending)) {
+        let file = quoted_path(file);
+        context.printer.warning(format_args!(
+            "{file} is not compressed, despite its name: offline commands read it directly, and `tar xf {file}` unpacks it"
+        ));
+    }
 }
 
 fn report(context: &Context, arguments: &Args, manifest: &Manifest) -> Result<Exit, Failure> {

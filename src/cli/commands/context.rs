@@ -18,6 +18,7 @@ use crate::contexts::{self, SavedContext};
 #[command(disable_help_subcommand = true)]
 #[command(after_help = "\
 Examples:
+  # on a server, with your own hosts and paths:
   raftctl context add prod --endpoint n1.example:7101,n2.example:7101 --identity ./ops
   raftctl context use prod
   raftctl status --cluster prod")]
@@ -39,6 +40,7 @@ pub enum Command {
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
+  # on a server, with your own hosts and paths:
   raftctl context add prod --endpoint n1.example:7101,n2.example:7101 --identity ./ops
 
 --endpoint takes one or more nodes; the others are discovered. --identity is a directory with cert.pem, key.pem and

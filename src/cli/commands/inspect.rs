@@ -19,13 +19,14 @@ mod summary;
 
 /// Identify raftctl files and directories, and show their contents
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::Heading("Inspect offline"), add = facts::chooses_no_cluster().reads())]
+#[command(add = facts::Heading("Inspect offline"), add = facts::chooses_no_cluster().reads()
+    .guess(&["describe"], "`inspect` shows the files of a node, `status` the running cluster", ""))]
 #[command(after_help = "\
 Examples:
   raftctl inspect n1
   raftctl inspect ~/.local/state/raftctl/demo
-  raftctl inspect n1/data/hard_state
-  raftctl inspect n1/data/log/*.seg -o json
+  raftctl inspect ~/.local/state/raftctl/demo/nodes/n1/data/hard_state
+  raftctl inspect ~/.local/state/raftctl/demo/nodes/n1/data/log/*.seg -o json
   raftctl inspect demo.tar
   raftctl inspect demo.tar:n1/data/hard_state
 
@@ -34,12 +35,15 @@ and -v lists every file in them. For a log, a diagram of its segments shows whic
 committed, synced, dead, torn or damaged. Works while nodes are running, and changes nothing. Bundles are read directly;
 FILE:NODE selects one node in a bundle. Private keys are never printed.")]
 pub struct Args {
-    /// Files, directories, bundles, or nodes of the selected local cluster
-    #[arg(value_name = "NODE|PATH", required = true, value_hint = clap::ValueHint::AnyPath)]
+    /// Files, directories, bundles, or nodes of the selected local cluster [default: that cluster]
+    #[arg(value_name = "NODE|PATH", value_hint = clap::ValueHint::AnyPath)]
     pub paths: Vec<PathBuf>,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
+    if arguments.paths.is_empty() {
+        arguments.paths.push(selection::local_cluster(context)?.0.directory);
+    }
     let mut findings = Vec::new();
     let mut refused = None;
     for path in &arguments.paths {

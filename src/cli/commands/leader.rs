@@ -13,9 +13,9 @@ use crate::leadership::{find, nobody, transfer_leadership};
 Examples:
   raftctl leader
   raftctl leader --timeout 10s              wait until there is a leader
-  raftctl cluster pause $(raftctl leader)
   raftctl leader -o json | jq .term
   raftctl leader transfer --to n2
+  raftctl cluster pause $(raftctl leader)
 
 Checks once, or with --timeout until there is a leader. Exits with 4 if there is none.")]
 pub struct Args {
@@ -31,7 +31,7 @@ pub enum Command {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster().guess(&["transfer"], "`leader transfer` hands leadership to another node", ""))]
+#[command(add = facts::asks_cluster().guess(&["transfer", "move-leader"], "`leader transfer` hands leadership to another node", ""))]
 #[command(after_help = "\
 Examples:
   raftctl leader transfer

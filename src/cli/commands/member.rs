@@ -51,7 +51,7 @@ Examples:
 Examples:
   raftctl member remove n3 --plan           show the effect on the quorum, step by step
   raftctl member remove n3
-  raftctl token create --replace n3         for a dead node: replace it with a new one in a single step
+  raftctl token create --replace n2         for a dead node: replace it with a new one in a single step
 
 The node's process exits by itself. Its name can be reused, but its data cannot: a node always joins with a new
 directory.")]
@@ -82,8 +82,9 @@ pub struct CarefulArgs {
 #[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
-  raftctl member promote n4 --plan
-  raftctl member promote n4
+  raftctl member demote n3
+  raftctl member promote n3 --plan
+  raftctl member promote n3
 
 Joining nodes become voters automatically; use this for nodes that joined with --learner or were demoted.")]
 pub struct PromoteArgs {
@@ -101,9 +102,10 @@ pub struct PromoteArgs {
 #[command(add = facts::Heading("Manage members and certificates"), add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
-  raftctl leave                     remove the only node on this machine
   raftctl leave n3 --plan
   raftctl leave n3 --yes
+  # on a server, with your own hosts and paths:
+  raftctl leave                     remove the only node on this machine
 
 The same as `member remove`.")]
 pub struct LeaveArgs {

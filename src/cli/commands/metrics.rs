@@ -21,8 +21,9 @@ use crate::{Context, remote};
 Examples:
   raftctl metrics
   raftctl metrics n2 | grep raftctl_sync
-  raftctl metrics --endpoint 10.0.0.7:7101 --identity ops
   raftctl metrics -o json | jq '.metrics[] | select(.name == \"raftctl_problem\")'
+  # on a server, with your own hosts and paths:
+  raftctl metrics --endpoint 10.0.0.7:7101 --identity ops
 
 Prints what Prometheus scrapes from the node's /metrics; `raftctl status -o json` shows its address.")]
 pub struct Args {

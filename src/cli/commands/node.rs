@@ -10,10 +10,11 @@ use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::new_cluster::{SingleNode, make_single_node};
 use crate::node::Supervision;
-use crate::node_process::{Said, run as run_node, save_other_hosts, start};
+use crate::node_process::{Said, run as run_node, save, save_other_hosts, start};
 use crate::node_settings::{self, NodeFlags};
 use crate::output::object;
 use crate::raft::ENTRY_VERSION_NEWEST;
+use crate::storage::layout::NodeFile;
 use crate::words::quoted_path;
 
 /// Default name of a cluster.
@@ -24,10 +25,11 @@ const CLUSTER_DEFAULT: &str = "main";
 #[command(add = facts::Heading("Run clusters"), add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
+  raftctl node --data-dir ~/.local/state/raftctl/demo/nodes/n1
+  # on a server, with your own hosts and paths:
   raftctl node --bootstrap --name n1 --listen 10.0.0.1:7101 --data-dir /srv/raft/n1
   raftctl node --bootstrap --name n1 --config cluster.yaml --data-dir /srv/raft/n1
   raftctl node --bootstrap --prepare --name n1 --listen 10.0.0.1:7101 --data-dir /srv/raft/n1
-  raftctl node --data-dir ~/.local/state/raftctl/demo/nodes/n1
   raftctl node --data-dir /srv/raft/n1 --listen 0.0.0.0:7101 --advertise n1.example:7101
   raftctl node --data-dir /srv/raft/n1 --config cluster.yaml
   raftctl node --data-dir /srv/raft/n1 --etcd 127.0.0.1:2379
@@ -92,9 +94,12 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         (None, false) => Supervision::None,
     };
     let speaks = arguments.speaks.unwrap_or(ENTRY_VERSION_NEWEST);
-    if !arguments.bootstrap {
+    if !arguments.bootstrap || is_created(context, &arguments)? {
         let Args { data_dir: directory, config, name, settings, .. } = &arguments;
         let given = Said { directory, file: config.as_deref(), name: name.as_deref(), settings };
+        if arguments.prepare {
+            return save(context, &given).map(|()| Exit::Done);
+        }
         return start(context, &given, supervision, speaks);
     }
     let other_hosts =
@@ -102,6 +107,22 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     bootstrap(context, &arguments)?;
     save_other_hosts(&arguments.data_dir, other_hosts)?;
     if arguments.prepare { Ok(Exit::Done) } else { run_node(context, arguments.data_dir, supervision, speaks) }
+}
+
+/// Whether the same command has created this node before. A user repeats it after Ctrl-C, and so does a container.
+fn is_created(context: &Context, arguments: &Args) -> Result<bool, Failure> {
+    let Ok(known) = NodeFile::read(&arguments.data_dir) else { return Ok(false) };
+    let file = node_settings::read_file(arguments.config.as_deref())?;
+    let is_same = Some(&known.name) == arguments.name.as_ref() && known.cluster == cluster_of(context, file.as_ref());
+    if is_same {
+        context.printer.note(format_args!("{} of {} already exists, and keeps its data", known.name, known.cluster));
+    }
+    Ok(is_same)
+}
+
+/// The name of the cluster that `--bootstrap` creates.
+fn cluster_of<'a>(context: &'a Context, file: Option<&'a Spec>) -> &'a str {
+    context.global.cluster.as_deref().or(file.map(|file| file.cluster.as_str())).unwrap_or(CLUSTER_DEFAULT)
 }
 
 /// Creates a cluster whose first node is this one, and prints the next steps.
@@ -113,7 +134,7 @@ fn bootstrap(context: &Context, arguments: &Args) -> Result<(), Failure> {
         check_first(file, name)?;
     }
     let name_in_file = file.as_ref().map(|file| file.cluster.as_str());
-    let cluster = context.global.cluster.as_deref().or(name_in_file).unwrap_or(CLUSTER_DEFAULT);
+    let cluster = cluster_of(context, file.as_ref());
     let (directory, external_ca) = (arguments.data_dir.as_path(), arguments.external_ca);
     let shared = file.as_ref().map(|file| file.settings.clone()).unwrap_or_default();
     let first = SingleNode { cluster, name, settings: &settings, shared, directory, external_ca, backup: None };

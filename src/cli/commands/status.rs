@@ -10,7 +10,7 @@ use crate::{Context, remote, selection};
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(add = facts::Heading("Observe"))]
 #[command(add = facts::asks_cluster().reads()
-    .guess(&["endpoint"], "`status` shows all nodes, and --check reports whether they are healthy", "")
+    .guess(&["endpoint", "alarm"], "`status` shows all nodes, and --check reports whether they are healthy", "")
     .guess(&["health", "ping"], "`status --check` reports whether the cluster is healthy", "--check"))]
 #[command(after_help = "\
 Examples:

@@ -19,8 +19,9 @@ use crate::{Context, remote};
 #[command(disable_help_subcommand = true)]
 #[command(after_help = "\
 Examples:
-  raftctl token create | ssh n4 'raftctl join - --listen 10.0.0.4:7101'
-  raftctl token list")]
+  raftctl token list
+  # on a server, with your own hosts and paths:
+  raftctl token create | ssh n4 'raftctl join - --listen 10.0.0.4:7101'")]
 pub enum Command {
     /// Create a token with which one node can join
     Create(CreateArgs),
@@ -47,6 +48,7 @@ Examples:
   raftctl token create
   raftctl token create --ttl 10m --name n4 > token
   raftctl token create --replace n3          replace n3 once the new node has caught up
+  # on a server, with your own hosts and paths:
   raftctl token create | ssh n4 'raftctl join - --listen 10.0.0.4:7101'
 
 Only the token is printed to stdout. Keep it secret: anyone who has it can join the cluster with one node until it

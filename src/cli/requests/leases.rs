@@ -23,7 +23,7 @@ use crate::{remote, store};
 #[command(after_help = "\
 Examples:
   LEASE=$(raftctl leases grant 30s)
-  raftctl submit put service/web/address 10.0.0.7:80 --lease \"$LEASE\"
+  raftctl submit put service/web/address 127.0.0.1:8080 --lease \"$LEASE\"
   raftctl submit put service/web/weight 3 --lease \"$LEASE\"
   raftctl leases keep-alive \"$LEASE\"      both keys stay while this runs
 

@@ -94,7 +94,7 @@ impl Replica {
     pub(super) fn peers_memory_problem(&self) -> Option<Problem> {
         let names = self.peers_with_little_memory().filter(|_| self.is_leader())?;
         let message = format!("the leader accepts no new entries: {names} have little memory left");
-        let fix = "delete keys, or raise the memory limits of these nodes; deletes are still accepted";
+        let fix = "raise the memory limits of these nodes, or delete keys; deletes are still accepted";
         Some(Problem::new(MEMORY_SHORT, Severity::Error, None, message, fix))
     }
 }

@@ -159,6 +159,8 @@ pub struct Evidence {
     pub voters_on_disks: BTreeMap<NodeId, Vec<Vec<NodeId>>>,
     /// Records of the process that restarts nodes when they die; none when there is no such process.
     pub restarts: Option<Vec<NodeRestarts>>,
+    /// Names of nodes whose directories are here, and whose processes are in another container or on another machine.
+    pub hidden: Vec<String>,
     /// How advice names this cluster.
     pub wording: Wording,
 }
@@ -469,7 +471,7 @@ impl ClusterView {
             let keeps_up = judgement.voters.iter().any(|voter| voter.name == member.name && voter.standing.counts());
             let is_heard = keeps_up || (!is_voter(member) && member.last_contact_ms.is_some_and(|age| age <= fresh_ms));
             let heard_by = self.leader.as_deref().filter(|_| is_heard);
-            let problem = refused.or_else(|| member_problem(member, heard_by, wording));
+            let problem = refused.or_else(|| member_problem(member, heard_by, evidence));
             problems.extend(problem.filter(|problem| !problems.contains(problem)));
         }
         let nothing = NodeFacts::default();
@@ -639,8 +641,13 @@ fn is_voter(member: &MemberView) -> bool {
 }
 
 /// The problem of one member. `heard_by` is the leader that is in touch with it.
-fn member_problem(member: &MemberView, heard_by: Option<&str>, wording: &Wording) -> Option<Problem> {
-    let name = member.name.as_str();
+fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Evidence) -> Option<Problem> {
+    let (name, wording) = (member.name.as_str(), &evidence.wording);
+    if !member.reachable && evidence.hidden.contains(&member.name) {
+        let message = format!("{name} does not answer here: it runs in another container or on another machine");
+        let fix = format!("run raftctl there, or make {} reachable from here", member.address);
+        return Some(Problem::new("E0702", Severity::Error, Some(name), message, fix));
+    }
     if member.fault == Some("paused") {
         let fix = wording.of(raftctl("cluster resume").with(name));
         return Some(Problem::new("E0703", Severity::Error, Some(name), format!("{name} is paused"), fix));

@@ -87,7 +87,7 @@ impl EventLoop {
         let memory = memory.map(|MemoryRoom { limit, needed_bytes, .. }| match self.memory.is_low() {
             true => {
                 let message = format!("{called} has too little memory for new entries: {limit}");
-                let fix = "delete keys, or give the node more memory; deletes are still accepted";
+                let fix = "give the node more memory, or delete keys; deletes are still accepted";
                 Problem::new(MEMORY_SHORT, Severity::Error, name, message, fix)
             }
             false => {

@@ -25,8 +25,9 @@ const WAIT_MAX: Duration = Duration::from_secs(3);
 Examples:
   raftctl cert issue --role client --name app1 --out app1
   raftctl cert issue --role reader --name grafana --out grafana --days 365
-  raftctl --endpoint n1.example:7101 --identity app1 get colour
   raftctl cert issue --ca ~/.local/state/raftctl/demo/nodes/n1/identity --role admin --name cli --out new
+  # on a server, with your own hosts and paths:
+  raftctl --endpoint n1.example:7101 --identity app1 get colour
 
 A reader can read, a client can also write, and an admin can also change the cluster. The private key is created on
 this machine and stays in DIR. With --ca, no cluster is contacted: anyone who can read a voter's identity, or an

@@ -34,6 +34,7 @@ Examples:
   raftctl cert show
   raftctl cert show --within 30d               exit with 5 if one expires sooner, for cron
   raftctl cert show --pretend-date 2027-06-01  exit with 5 if one will have expired by then
+  # on a server, with your own hosts and paths:
   raftctl cert show app1 /srv/raft/n1/identity/cert.pem")]
 pub struct Args {
     /// Certificate files, or directories that contain some [default: those of the selected cluster]

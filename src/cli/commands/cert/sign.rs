@@ -20,6 +20,7 @@ use crate::{Context, members, remote};
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
+  # on a server, with your own hosts and paths:
   raftctl cert sign --ca ca
   raftctl cert sign --ca ca --wait --timeout 10m    run this first, then `join` on the new machine
 

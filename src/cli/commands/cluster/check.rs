@@ -5,17 +5,19 @@ use std::path::Path;
 
 use super::desired_state::Request;
 use crate::Context;
+use crate::cluster::local::free_name;
 use crate::cluster::make;
 use crate::cluster::ports::{self, PortError};
 use crate::cluster::present::PresentState;
 use crate::cluster::steps::{Description, DesiredState, Step, Steps};
 use crate::clusters::{check_restart, lost_failure, no_nodes, refuse_copy, refuse_unreadable};
 use crate::failure::Failure;
-use crate::new_cluster::{creation_failure, exists};
+use crate::new_cluster::{creation_failure, exists, shared_port_advice};
 use crate::raft::ClusterId;
 use crate::remote;
 use crate::selection::{self, LocalCluster, LocalNode};
 use crate::storage::layout::{EtcdAddress, NodeFile};
+use crate::typed_line::TypedLine;
 use crate::witness::{Cause, WitnessError, WitnessStore};
 use crate::words::quoted_path;
 
@@ -28,19 +30,23 @@ pub(super) fn refuse_existing(
     let name = &cluster.name;
     if let Some(backup) = backup {
         return Err(exists(name, &cluster.directory, backup)
-            .fix("use --name NAME for a second cluster, or --fresh to delete all data of this one"));
+            .fix(format!("{}\nwith --fresh instead, the backup replaces all data of {name}", as_second(cluster))));
     }
-    if let Some(path) = steps.new_path.as_ref().filter(|_| !arguments.adopt) {
-        let known = present.record.as_ref().and_then(|record| record.file.as_ref());
-        let known = known.map_or_else(|| "no file".to_owned(), |path| path.display().to_string());
+    // A cluster that was created without a file accepts its first one.
+    let known = present.record.as_ref().and_then(|record| record.file.as_ref());
+    if let Some((path, known)) = steps.new_path.as_ref().zip(known).filter(|_| !arguments.adopt) {
+        let adopt = format!("to apply this file to {name}: {}", TypedLine::of_this_process().with(&["--adopt"]));
+        let second = as_second(cluster);
+        // A file that is gone has probably been moved.
+        let [first, other] = if known.exists() { [second, adopt] } else { [adopt, second] };
         return Err(Failure::new("E0208", format!("cannot start {name} from this file"))
-            .cause(format!("{name} was created from {known}, not from {}", path.display()))
-            .fix("use --name NAME for a second cluster, or --adopt if the file was moved"));
+            .cause(format!("{name} belongs to {}, not to {}", known.display(), path.display()))
+            .fix(format!("{first}\n{other}")));
     }
     if arguments.external_ca {
         return Err(Failure::new("E0209", format!("{name} already exists, so --external-ca cannot be used"))
             .cause("its nodes already have the authority's key")
-            .fix("omit --external-ca, or recreate the cluster without its data with --fresh"));
+            .fix(format!("{}\nto start {name}, omit --external-ca", as_second(cluster))));
     }
     selection::advise_about(context, selection::About::Local(name.clone()));
     refuse_copy(cluster)?;
@@ -50,6 +56,12 @@ pub(super) fn refuse_existing(
         (true, true) => Err(no_nodes(cluster)?),
         (true, false) => Err(lost_failure(cluster, &here.lost, false)),
     }
+}
+
+/// Advice to repeat the command under a name that is free.
+fn as_second(cluster: &LocalCluster) -> String {
+    let line = TypedLine::of_this_process().omit("--name").omit("--cluster");
+    format!("for a second cluster: {}", line.with(&["--name", &free_name(cluster)]))
 }
 
 /// Checks whether all steps are possible. `restored`: the backup for a new cluster.
@@ -110,9 +122,9 @@ fn port_failure(description: &Description, error: PortError) -> Failure {
         PortError::Taken { key, source, .. } => Failure::new("E0210", format!("{what}; nothing was changed"))
             .because(&source)
             .fix(format!("choose another port in {}, or use port 0 for a free one", place(description, &key))),
-        PortError::Shared { one, .. } => Failure::new("E0210", what)
+        PortError::Shared { one, address, .. } => Failure::new("E0210", what)
             .cause(format!("see {}; nothing was changed", place(description, &format!("nodes.{one}"))))
-            .fix("give each node its own port, or use port 0 for a free one"),
+            .fix(shared_port_advice(address)),
         _ => Failure::new("E0210", what),
     }
 }

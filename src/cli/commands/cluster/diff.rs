@@ -18,8 +18,9 @@ use crate::selection;
 #[command(after_help = "\
 Examples:
   raftctl cluster diff
-  raftctl cluster diff clusters/three-nodes.yaml
-  raftctl cluster diff clusters/three-nodes.yaml --set http=off
+  raftctl config init
+  raftctl cluster diff raftctl.yaml
+  raftctl cluster diff raftctl.yaml --set http=off
   raftctl cluster diff -o json | jq -r '.differences[].key'
 
 Changes nothing. Exits with 0 if the cluster matches the file, and with 5 if there are differences.")]

@@ -8,12 +8,12 @@ use clap_complete::{ArgValueCandidates, CompletionCandidate};
 use super::log_lines::{node_style, print_line};
 use super::nodes::named_nodes;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::arguments::{SpanEnd, node_name, span_end};
 use crate::cluster::follow::LogTailer;
 use crate::cluster::logged::{self, Beginning, LineFilter, NodeLog};
 use crate::facts;
 use crate::failure::{Exit, Failure};
+use crate::logged_events::note_rotated;
 use crate::observe::Level;
 use crate::selection::{self, LocalNode};
 use crate::storage::layout;
@@ -22,9 +22,6 @@ use crate::storage::layout;
 #[command(add = facts::Heading("Observe"))]
 #[command(alias = "log")]
 #[command(add = facts::handles_nodes().reads()
-    .guess_with(&["logs"], "`cluster logs` shows process output, `log show` shows the Raft log", |line| {
-        (line, ", or ", raftctl("log show").with("n1")).into()
-    })
     .guess(&["log logs"], "`cluster logs` shows process output, `log show` shows the Raft log", ""))]
 #[command(after_help = "\
 Examples:
@@ -86,6 +83,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     context.printer.check_span(arguments.since, arguments.until);
     let [since, until] = [arguments.since, arguments.until].map(|end| end.map(|end| end.time));
     let wanted = LineFilter { since, until, level: arguments.level };
+    note_rotated(context, nodes.iter().map(|node| node.directory.as_path()));
     let (mut logs, mut tailers) = (Vec::new(), Vec::new());
     for node in &nodes {
         let path = layout::node_log(&node.directory);

@@ -44,7 +44,7 @@ use crate::failure::{Exit, Failure};
 #[command(disable_help_subcommand = true)]
 #[command(after_help = "\
 Examples:
-  raftctl cluster up clusters/three-nodes.yaml
+  raftctl cluster up -d
   raftctl cluster kill leader
   raftctl cluster restart n2")]
 pub enum Command {

@@ -70,6 +70,7 @@ fn leader_of(context: &Context, cluster: &LocalCluster) -> Result<String, Failur
     report.view.leader.ok_or_else(|| {
         Failure::new("E0502", "there is no leader")
             .fix((raftctl("status").with("--wait writable"), ", or specify a node"))
+            .for_lack_of_nodes()
     })
 }
 

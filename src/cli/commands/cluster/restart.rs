@@ -23,7 +23,7 @@ use crate::{Context, status_report};
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
 #[command(add = facts::handles_nodes()
-    .guess(&["restart"], "`cluster restart` restarts nodes of a local cluster", ""))]
+    .guess_with(&["rollout"], "`cluster restart --rolling` restarts one node at a time", |_| raftctl("cluster restart").with("--rolling").into()))]
 #[command(after_help = "\
 Examples:
   raftctl cluster restart n2

@@ -31,7 +31,8 @@ use crate::threads;
 Examples:
   raftctl cluster run -- ./integration-tests.sh
   raftctl cluster run --nodes 5 -- sh -c 'raftctl submit put k v && raftctl get k'
-  raftctl cluster run clusters/three-nodes.yaml --keep always -- cargo test
+  raftctl config init
+  raftctl cluster run raftctl.yaml --keep always -- cargo test
   raftctl cluster run --story test.story -- cargo test
   raftctl cluster run -- etcdctl put colour green
 

@@ -1,7 +1,6 @@
 //! `raftctl cluster status`: shows one local cluster with its processes.
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::arguments::{GlobalArguments, cluster_name};
 use crate::clusters::context_of;
 use crate::commands::status;
@@ -12,10 +11,7 @@ use crate::selection;
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Observe"))]
 #[command(alias = "ps")]
-#[command(add = facts::handles_nodes().reads()
-    .guess_with(&["ps"], "`cluster status` shows the processes of a cluster", |line| {
-        (line, ", or ", raftctl("cluster ls")).into()
-    }))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl cluster status

@@ -12,7 +12,7 @@ use crate::{Context, clusters, selection};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::handles_nodes().guess(&["stop"], "`cluster stop` stops nodes of a local cluster", ""))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster stop n2

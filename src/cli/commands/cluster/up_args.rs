@@ -9,27 +9,29 @@ use crate::facts;
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
 #[command(add = facts::chooses_no_cluster()
-    .guess(&["up"], "`cluster up` starts a cluster", "FILE")
+    .guess(&["apply", "create", "cluster apply"], "`cluster up` applies a cluster file", "-d FILE")
     .guess(
         &["cluster create", "cluster new", "cluster init"],
         "`cluster up` creates a cluster, or starts an existing one",
-        "--help",
+        "-d --name NAME",
     ))]
 #[command(after_help = "\
 Examples:
-  raftctl cluster up clusters/three-nodes.yaml
-  raftctl cluster up -d --nodes 5 --name five
-  raftctl cluster up clusters/three-nodes.yaml --set raft.election_timeout=2s
-  raftctl cluster up clusters/three-nodes.yaml --dry-run
-  raftctl cluster up -d --etcd 127.0.0.1:0  also for programs written for etcd v3
-  raftctl cluster up -d --program 'python3 bank.py'
-  raftctl cluster up -d --nodes 2 --witness /mnt/share/raft
-  raftctl cluster up clusters/three-nodes.yaml --restore backup.snap
-  raftctl cluster up -d --name before --restore ./n1 --at 14:02Z          from the log of a node, at this time today (UTC)
-  raftctl cluster up -d --etcd 127.0.0.1:2379 --restore etcd-snapshot.db
-  raftctl cluster up clusters/three-nodes.yaml --yes --purge
-  raftctl cluster up -d --restart-nodes
-  raftctl cluster up --all                  after the machine has restarted
+  raftctl cluster up -d                          three nodes, called demo
+  raftctl cluster up -d --etcd 127.0.0.1:0       also for programs written for etcd v3
+  raftctl cluster up -d --restart-nodes          restart nodes that crash
+  raftctl config init                            write the cluster file raftctl.yaml
+  raftctl cluster up raftctl.yaml --dry-run
+  raftctl cluster up -d raftctl.yaml --set raft.election_timeout=2s
+  raftctl cluster up -d raftctl.yaml --yes --purge
+  raftctl cluster up -d --name five --nodes 5
+  raftctl cluster up -d --name bank --program 'python3 bank.py'
+  raftctl cluster up -d --name again --restore backup.snap
+  raftctl cluster up -d --name before --restore ./old-n1 --at 14:02Z    as at this time today (UTC)
+  raftctl cluster up -d --name moved --nodes 1 --etcd 127.0.0.1:2379 --restore etcd-snapshot.db
+  raftctl cluster up --all                       after the machine has restarted
+  # on a server, with your own hosts and paths:
+  raftctl cluster up -d --name pair --nodes 2 --witness /mnt/share/raft
 
 In the foreground, the logs of all nodes are printed, and Ctrl-C stops the nodes. Nodes that are already running are not
 restarted. If the file was edited, the changes are applied node by node while the cluster keeps running; preview them

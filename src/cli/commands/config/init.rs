@@ -3,11 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use crate::Context;
+use crate::api::advice::raftctl;
 use crate::arguments::cluster_name;
-use crate::cluster::spec::starter;
+use crate::cluster::local::{LocalCluster, free_name};
+use crate::cluster::spec::{Source, starter};
+use crate::clusters::read_record;
 use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::generated_files::{Generated, OutArgs, deliver};
+use crate::selection;
 use crate::words::quoted_path;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -53,7 +57,22 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     let out = OutArgs { out: (!is_printed).then(|| directory.to_path_buf()), force: arguments.force };
     deliver(context, &[Generated { name, content }], out)?;
     if !is_printed {
-        context.printer.note(format_args!("start the cluster with: raftctl cluster up {}", quoted_path(file)));
+        let start = raftctl("cluster up").with(quoted_path(file));
+        context.printer.next_step(match cluster_of_other_file(context, arguments) {
+            None => ("start the cluster with: ".to_owned(), start),
+            Some(other) => (
+                format!("{} belongs to another file; start a second cluster with: ", other.name),
+                start.with("--name").with(free_name(&other)),
+            ),
+        });
     }
     Ok(Exit::Done)
+}
+
+/// The cluster with the name in the new file, if it was created from another file. If that cannot be found out,
+/// `cluster up` will say why.
+fn cluster_of_other_file(context: &Context, arguments: &Args) -> Option<LocalCluster> {
+    let cluster = selection::find(&selection::home(&context.environment).ok()?, &arguments.name)?;
+    let known = read_record(&cluster.directory).ok()??.file?;
+    (Source::File(arguments.file.clone()).stored_path() != Some(known)).then_some(cluster)
 }

@@ -20,7 +20,7 @@ use crate::failure::{Exit, Failure};
 #[command(after_help = "\
 Examples:
   raftctl config init
-  raftctl config check clusters/three-nodes.yaml
+  raftctl config check raftctl.yaml
   raftctl config view --show-origin
   raftctl config set raft.election_timeout=2s")]
 pub enum Command {
@@ -55,7 +55,8 @@ pub enum Command {
     .guess(&["validate"], "`config check` checks cluster files", "FILE"))]
 #[command(after_help = "\
 Examples:
-  raftctl config check clusters/three-nodes.yaml")]
+  raftctl config init
+  raftctl config check raftctl.yaml")]
 pub struct CheckArgs {
     /// Cluster files to check; `-` is stdin
     #[arg(value_name = "FILE", required = true, value_hint = clap::ValueHint::FilePath)]

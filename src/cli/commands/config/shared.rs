@@ -26,8 +26,9 @@ use crate::{Context, remote};
 Examples:
   raftctl config set raft.election_timeout=2s
   raftctl config set raft.election_timeout=2s raft.heartbeat_interval=200ms --dry-run
-  raftctl config set witness=/mnt/share/raft    so that one of two nodes goes on alone
   raftctl config set witness=off
+  # on a server, with your own hosts and paths:
+  raftctl config set witness=/mnt/share/raft    so that one of two nodes goes on alone
   raftctl --endpoint n1.example:7101 --identity admin config set limits.max_value_size=4MiB
 
 The change is written to the replicated log and takes effect on all members without a restart.")]

@@ -21,9 +21,10 @@ use crate::shared_settings as shared;
 #[command(after_help = "\
 Examples:
   raftctl config view --show-origin
-  raftctl config view --data-dir /srv/raft/n1 --show-origin
   raftctl config view --file raftctl.yaml --show-origin
   raftctl config view --file raftctl.yaml --name n1
+  # on a server, with your own hosts and paths:
+  raftctl config view --data-dir /srv/raft/n1 --show-origin
 
 Other options have their usual effect, such as `raftctl config view --cluster prod`.")]
 #[group(id = "ConfigViewArgs")]

@@ -29,6 +29,7 @@ mod witness;
 #[command(after_help = "\
 Examples:
   raftctl doctor
+  # on a server, with your own hosts and paths:
   raftctl doctor --data-dir /srv/raft            check the disk of this directory
   raftctl doctor --endpoint n2.example:7101 --identity ./ops
   raftctl doctor --witness /mnt/share/raft       can two nodes trust this store?

@@ -12,7 +12,7 @@ use crate::events::{self, EventView};
 use crate::failure::Failure;
 use crate::inspect::node_logs::{self, NodeLogsError};
 use crate::live::{LiveRecords, Times};
-use crate::logged_events::{document_time, logs_failure, time};
+use crate::logged_events::{compressed_warning, document_time, logs_failure, time};
 use crate::output::{Cell, Table};
 use crate::story::{Link, Record, What};
 use crate::{Context, remote, selection};
@@ -140,7 +140,10 @@ fn of_cluster(context: &Context) -> Result<Vec<Record>, Failure> {
 fn read_local_logs(context: &Context, directory: &Path, is_running: bool) -> Result<Vec<Record>, Failure> {
     let places = [directory.to_owned()];
     match node_logs::read(&places) {
-        Ok(found) => Ok(found.logged.records),
+        Ok(found) => {
+            compressed_warning(&found).into_iter().for_each(|warning| context.printer.warning(warning));
+            Ok(found.logged.records)
+        }
         Err(NodeLogsError::NoLogs) => Ok(Vec::new()),
         Err(error) if is_running => {
             context.printer.warning(format_args!("events before the last start may be missing: {error}"));
@@ -173,6 +176,7 @@ fn read_logs(context: &Context, places: &[PathBuf]) -> Result<Vec<Record>, Failu
         let most = node_logs::FILES_MAX;
         context.printer.warning(format_args!("there are more than {most} logs, and only {most} were read; name fewer"));
     }
+    compressed_warning(&found).into_iter().for_each(|warning| context.printer.warning(warning));
     let logged = found.logged;
     for (node, by_us) in &logged.moved {
         let (seconds, way) = (by_us.unsigned_abs() as f64 / 1e6, if *by_us > 0 { "behind" } else { "ahead of" });

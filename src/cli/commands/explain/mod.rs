@@ -30,8 +30,8 @@ Examples:
   raftctl explain leader
   raftctl explain leader --at 14:02Z
   raftctl explain leader --in bundle.tar
-  raftctl explain term 7
-  raftctl explain vote n5 --at 10m
+  raftctl explain term 2
+  raftctl explain vote n2 --at 10m
 
 `explain leader` says why the leader changed, `explain term` who led a term, and `explain vote` who voted for a node or
 refused to, each with the events that show it. The events come from the nodes' memory. For a cluster on this machine

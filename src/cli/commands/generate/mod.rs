@@ -23,10 +23,12 @@ mod user_unit;
 #[command(disable_help_subcommand = true)]
 #[command(after_help = "\
 Examples:
-  raftctl generate systemd --data-dir /srv/raft/n1 > /etc/systemd/system/raftctl-n1.service
-  raftctl generate compose clusters/three-nodes.yaml --out deploy
-  raftctl generate kubernetes clusters/three-nodes.yaml --image registry.example/raftctl:0.1.0
-  raftctl generate prometheus --out monitoring")]
+  raftctl config init
+  raftctl generate compose raftctl.yaml --out deploy
+  raftctl generate kubernetes raftctl.yaml --image raftctl:0.1.0
+  raftctl generate prometheus --out monitoring
+  # on a server, with your own hosts and paths:
+  raftctl generate systemd --data-dir /srv/raft/n1 > /etc/systemd/system/raftctl-n1.service")]
 pub enum Command {
     /// Generate a systemd unit for a node on this machine, or one that starts your local clusters
     Systemd(systemd::Args),
@@ -45,8 +47,9 @@ pub enum Command {
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
-  raftctl generate compose clusters/three-nodes.yaml
-  raftctl generate compose clusters/three-nodes.yaml --out deploy
+  raftctl config init
+  raftctl generate compose raftctl.yaml
+  raftctl generate compose raftctl.yaml --out deploy
 
 The first node creates the cluster and the others join, each with its own token. The comment at the top of the file
 explains the steps.")]
@@ -64,7 +67,10 @@ pub struct ComposeArgs {
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
-  raftctl generate kubernetes clusters/three-nodes.yaml --image registry.example/raftctl:0.1.0 | kubectl apply -f -
+  raftctl config init
+  raftctl generate kubernetes raftctl.yaml --image raftctl:0.1.0 --out deploy
+  # on a server, with your own hosts and paths:
+  raftctl generate kubernetes raftctl.yaml --image registry.example/raftctl:0.1.0 | kubectl apply -f -
 
 The first pod creates the cluster and the others join, each with its own token. The comment at the top of the file
 explains the steps.")]

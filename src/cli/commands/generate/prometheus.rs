@@ -23,8 +23,9 @@ const RULES: &str = include_str!("prometheus/raftctl-rules.yml");
 #[command(after_help = "\
 Examples:
   raftctl generate prometheus --out monitoring
+  # on a server, with your own hosts and paths:
+  raftctl generate prometheus prod.yaml --out monitoring      the file has a fixed `http` address
   prometheus --config.file=monitoring/raftctl.yml
-  raftctl generate prometheus clusters/three-nodes.yaml --out monitoring
 
 Run it once for each cluster, with the same directory, and again with --force when the members change. The comment at the
 top of raftctl.yml explains how to use the files with a Prometheus that you have.")]

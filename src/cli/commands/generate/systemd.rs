@@ -15,9 +15,10 @@ use crate::witness::WitnessAddress;
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
+  raftctl generate systemd --local --out ~/.config/systemd/user
+  # on a server, with your own hosts and paths:
   raftctl generate systemd --data-dir /srv/raft/n1 --out /etc/systemd/system
   systemctl daemon-reload && systemctl enable --now raftctl-demo-n1
-  raftctl generate systemd --local --out ~/.config/systemd/user
 
 With --local, the unit is a user unit that starts your local clusters after a reboot. Otherwise, the directory must already
 belong to a node: create it with `cluster up`, `join --prepare` or `snapshot restore`. The unit runs as the user who owns it.")]

@@ -29,6 +29,7 @@ mod watch;
 #[command(add = facts::Heading("Manage members and certificates"), add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
+  # on a server, with your own hosts and paths:
   raftctl token create | ssh n4 'raftctl join - --listen 10.0.0.4:7101'
   raftctl join @/run/secrets/token --name n4 --listen 10.0.0.4:7101 --data-dir /srv/raft/n4
   raftctl join - --prepare --data-dir /srv/raft/n4 && systemctl start raftctl

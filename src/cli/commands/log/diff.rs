@@ -16,7 +16,7 @@ use crate::output::{Cell, Table};
 use crate::progress::Progress;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::handles_nodes().reads().guess(&["diff"], "`log diff` compares logs", "n1 n2 n3"))]
+#[command(add = facts::handles_nodes().reads().guess(&["diff"], "`log diff` compares logs; `cluster diff FILE` compares a cluster with its file", ""))]
 #[command(after_help = "\
 Examples:
   raftctl log diff n1 n2 n3
@@ -29,8 +29,8 @@ election now. Include the logs of all members: a missing log could contain anyth
 
 Exits with 0 if the logs agree, 5 if only uncommitted entries differ, and 7 if committed entries differ.")]
 pub struct Args {
-    /// Two or more nodes or data directories, or a bundle for all nodes in it
-    #[arg(value_name = "NODE|PATH", required = true)]
+    /// Two or more nodes or data directories, or a bundle for all nodes in it [default: all nodes]
+    #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
 }
 

@@ -22,7 +22,7 @@ use crate::{Context, files};
 #[command(after_help = "\
 Examples:
   raftctl log import n1.jsonl --out ./copy
-  raftctl log export n1 | raftctl log import - --out ./copy
+  raftctl log export n1 | raftctl log import - --out ./second-copy
   raftctl log show ./copy
 
 All offline commands can read the result. It has no term and no vote, so no node can start with it. Nothing is created

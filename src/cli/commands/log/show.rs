@@ -1,5 +1,6 @@
 //! `raftctl log show`: prints entries as they are on disk.
 
+use std::cmp::Reverse;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
 
@@ -20,9 +21,8 @@ use crate::progress::Progress;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::handles_nodes().reads()
-    .guess(&["show"], "`log show` prints entries of the Raft log", "n1")
-    .guess(&["log n1", "log n2", "log n3"], "`log show` prints entries of the Raft log", "NODE")
-    .guess(&["log tail"], "`log show -f` follows the log", "n1 --tail 10 -f"))]
+    .guess(&["show"], "`log show` prints entries of the Raft log", "")
+    .guess(&["log tail"], "`log show -f` follows the log", "--tail 10 -f"))]
 #[command(after_help = "\
 Examples:
   raftctl log show n1
@@ -36,8 +36,8 @@ An argument with `/` or `.` is a path; any other is the name of a node in the se
 TIME is 2026-12-18, '2026-12-18 10:00', 10:00 (today), RFC 3339, or 10m for ten minutes ago. Times without a zone are
 UTC.")]
 pub struct Args {
-    /// Nodes, data directories, segment files or bundles
-    #[arg(value_name = "NODE|PATH", required = true)]
+    /// Nodes, data directories, segment files or bundles [default: the node that has committed most]
+    #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
 
     /// Show only these indexes (inclusive): A..B, A.., ..B or A
@@ -114,7 +114,11 @@ pub enum EntryKind {
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
-    let sources = sources(context, &arguments.sources)?;
+    let mut sources = sources(context, &arguments.sources)?;
+    if arguments.sources.is_empty() {
+        sources = sources.into_iter().min_by_key(|source| Reverse(source.newest_commit())).into_iter().collect();
+        sources.iter().for_each(|source| context.printer.note(format_args!("the log of {}:", source.name())));
+    }
     check(context, &arguments, &sources)?;
     // What is no log is refused before a heading is printed.
     for source in &sources {

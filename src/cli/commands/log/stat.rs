@@ -26,8 +26,8 @@ Examples:
 Shows entries by size, kind and term, and a plot of entries per second, by the clocks of the leaders. -v adds the
 number of syncs, and the bytes of records, of replaced entries and of incomplete writes.")]
 pub struct Args {
-    /// Nodes, data directories, segment files or bundles
-    #[arg(value_name = "NODE|PATH", required = true)]
+    /// Nodes, data directories, segment files or bundles [default: all nodes]
+    #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
 }
 

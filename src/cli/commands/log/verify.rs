@@ -15,7 +15,7 @@ use crate::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::handles_nodes().reads()
-    .guess(&["verify"], "`log verify` checks logs, `snapshot verify` checks snapshots", "n1"))]
+    .guess(&["verify"], "`log verify` checks logs, `snapshot verify` checks snapshots", ""))]
 #[command(after_help = "\
 Examples:
   raftctl log verify n1 n2 n3
@@ -25,8 +25,8 @@ Examples:
 Verifies checksums, the chain of entries, the hard state, and snapshots against the log. An incomplete write at the
 end of a log is reported as a note, not as damage. Exits with 7 if anything is damaged.")]
 pub struct Args {
-    /// Nodes, data directories, segment files or bundles
-    #[arg(value_name = "NODE|PATH", required = true)]
+    /// Nodes, data directories, segment files or bundles [default: all nodes]
+    #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
 }
 

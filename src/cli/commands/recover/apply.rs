@@ -36,6 +36,7 @@ use crate::words::quoted_path;
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
+  # on a server, with your own hosts and paths:
   raftctl recover apply plan.json --data-dir /srv/raft/n2 --dry-run
   raftctl recover apply plan.json --data-dir /srv/raft/n2 --new-cluster shop-2
   raftctl recover apply plan.json --data-dir /srv/raft/n2 --new-data-dir /srv/raft/n2-recovered

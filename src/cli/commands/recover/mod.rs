@@ -45,6 +45,7 @@ struct Document<T> {
 #[command(disable_help_subcommand = true)]
 #[command(after_help = "\
 Examples:
+  # on a server, with your own hosts and paths:
   raftctl recover scan /srv/raft/n1 --out n1.json
   raftctl recover plan n1.json n2.json --lost n3,n4,n5 --out plan.json
   raftctl recover report plan.json
@@ -68,8 +69,9 @@ pub enum Command {
 #[command(after_help = "\
 Examples:
   raftctl recover scan n1 --out n1.json
-  raftctl recover scan /srv/raft/n1
   raftctl recover scan demo.tar:n1 --out n1.json
+  # on a server, with your own hosts and paths:
+  raftctl recover scan /srv/raft/n1
 
 The node must be stopped. The scan is small and contains no values, only the identity of the node, the extent of its
 log by terms, what it knows to be committed, and the members.")]

@@ -18,6 +18,7 @@ use crate::facts;
 use crate::failure::{Exit, Failure};
 use crate::held_locks::HeldLocks;
 use crate::leadership::Said;
+use crate::outage;
 use crate::output::{object, printable};
 use crate::remote;
 use crate::requests::write::WriteOptions;
@@ -166,7 +167,7 @@ impl Shell<'_> {
                 outcome = outcome.map_err(|failure| failure.also(REST_NOT_RUN));
             }
             let was_request = matches!(outcome, Ok(Flow::Request(_)) | Err(_));
-            if self.report(number, outcome)? {
+            if self.report(number, outcome).await? {
                 break;
             }
             if self.is_timed && was_request {
@@ -208,7 +209,7 @@ impl Shell<'_> {
                         .cause("the input ended before the closing quote")
                         .fix("close the quote");
                     let number = Some(first_line).filter(|_| !self.source.is_terminal());
-                    self.report(number, Err(failure))?;
+                    self.report(number, Err(failure)).await?;
                     return Ok(Typed::Cleared);
                 }
             }
@@ -249,7 +250,7 @@ impl Shell<'_> {
     }
 
     /// Reports the result of a line; returns whether the shell ends.
-    fn report(&mut self, number: Option<u64>, outcome: Result<Flow, Failure>) -> Result<bool, Failure> {
+    async fn report(&mut self, number: Option<u64>, outcome: Result<Flow, Failure>) -> Result<bool, Failure> {
         let at = number.map_or_else(String::new, |number| format!("line {number}: "));
         let outcome = outcome.and_then(|flow| self.context.printer.flush().map(|()| flow));
         let exit = match outcome {
@@ -270,6 +271,7 @@ impl Shell<'_> {
                 if failure.exit == Exit::Interrupted {
                     self.source.forget_rest();
                 }
+                let failure = outage::with_missing_nodes(self.context, failure).await;
                 self.context.printer.failure(&failure);
                 failure.exit
             }

@@ -17,7 +17,7 @@ pub use crate::worlds::WorldOptions;
 Examples:
   raftctl sim run 42
   raftctl sim run 42 --without rot,wipe --trace
-  raftctl sim run tests/scripts/commit/figure_8_an_old_term_is_not_committed_by_counting.script
+  raftctl sim run failure.script
   raftctl sim swarm --count 1000")]
 pub enum Command {
     /// Run a single seed or script

@@ -47,8 +47,7 @@ Examples:
   raftctl sim run 42 --without loss,kill --nodes 3 -o json
   raftctl sim run 42 --break R20
   raftctl sim run 42 --witness
-  raftctl sim run failure.script
-  raftctl sim run tests/scripts/commit/figure_8_an_old_term_is_not_committed_by_counting.script",
+  raftctl sim run failure.script",
         faults.join(" ")
     )
 }

@@ -32,12 +32,13 @@ use crate::values::{self, ItemView};
 #[command(after_help = "\
 Examples:
   raftctl snapshot save backup.snap
-  raftctl snapshot save /var/backups/raftctl --keep 7
   raftctl snapshot save before.snap --at 14:02Z
   raftctl snapshot save rescued.db --from ./etcd-1 ./etcd-2 ./etcd-3
-  raftctl snapshot restore backup.snap --data-dir ./n1 --name n1 --listen 127.0.0.1:7101
-  raftctl snapshot show demo/nodes/n1/data/snapshots/*.snap
-  raftctl snapshot verify backup.snap")]
+  raftctl snapshot restore backup.snap --new-cluster shop --data-dir ./n1 --name n1 --listen 127.0.0.1:7101
+  raftctl snapshot show backup.snap
+  raftctl snapshot verify backup.snap
+  # on a server, with your own hosts and paths:
+  raftctl snapshot save /var/backups/raftctl --keep 7")]
 pub enum Command {
     /// Save a backup of a running cluster, or of what is left of a broken etcd
     Save(save::SaveArgs),
@@ -71,7 +72,7 @@ pub struct ShowArgs {
 #[command(after_help = "\
 Examples:
   raftctl snapshot verify backup.snap
-  raftctl snapshot verify demo/nodes/n1/data/snapshots/*.snap -o json
+  raftctl snapshot verify *.snap -o json
 
 Verifies the checksum of every block and the digest of the whole file, without unpacking anything. A backup of etcd is
 read with all its keys.")]

@@ -26,11 +26,12 @@ const DEFAULT_NAME: &str = "restored";
 #[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
-  raftctl snapshot restore backup.snap --data-dir /srv/raft/n1 --name n1 --listen 10.0.0.7:7101
   raftctl snapshot restore backup.snap --data-dir ./n1 --name n1 --listen 127.0.0.1:7101 --new-cluster shop
-  raftctl snapshot restore etcd-snapshot.db --data-dir ./n1 --name n1 --listen 127.0.0.1:7101
-  raftctl snapshot restore backup.snap --logs ./old-n1 --at 14:02Z --data-dir ./n1 --name n1 --listen 127.0.0.1:7101
-  raftctl cluster up clusters/three-nodes.yaml --restore backup.snap
+  raftctl snapshot restore etcd-snapshot.db --data-dir ./e1 --name e1 --listen 127.0.0.1:7102
+  raftctl snapshot restore backup.snap --logs ./old-n1 --at 14:02Z --data-dir ./b1 --name b1 --listen 127.0.0.1:7103 --new-cluster before
+  raftctl cluster up -d --name again --restore backup.snap
+  # on a server, with your own hosts and paths:
+  raftctl snapshot restore backup.snap --data-dir /srv/raft/n1 --name n1 --listen 10.0.0.7:7101
 
 The result is always a new cluster with its own certificate authority, which nodes and clients of the old one cannot
 use. Keys keep their values and revisions, and the cluster its `raft:` and `limits:`. New revisions are higher than any

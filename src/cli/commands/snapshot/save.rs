@@ -30,12 +30,13 @@ use crate::{Context, remote};
 Examples:
   raftctl snapshot save backup.snap
   raftctl snapshot save backup.snap --node n3 --force
+  raftctl snapshot save before.snap --at 14:02Z                     as it was at that time today (UTC)
+  raftctl snapshot save intact.snap --before 1204                   as it was before this revision
+  raftctl snapshot save old.snap --at 10m --from ./old-n1 ./old-n2  from nodes that do not run
+  raftctl snapshot save rescued.db --from ./etcd-1 ./etcd-2 ./etcd-3
+  # on a server, with your own hosts and paths:
   raftctl snapshot save - | ssh store 'cat > backup.snap'
   raftctl snapshot save /var/backups/raftctl --keep 7
-  raftctl snapshot save before.snap --at 14:02Z                     as it was at that time today (UTC)
-  raftctl snapshot save before.snap --before 1204                   as it was before this revision
-  raftctl snapshot save before.snap --at 10m --from ./n1 ./n2       from nodes that do not run
-  raftctl snapshot save rescued.db --from ./etcd-1 ./etcd-2 ./etcd-3
 
 The backup contains everything acknowledged before it started. The file appears only once it is verified and durable,
 and only its owner can read it. --timeout limits the time without progress [default: 60s].

@@ -15,7 +15,7 @@ use crate::files::{self, Temporary};
 use crate::hints;
 use crate::inspect::{bundle, node_logs};
 use crate::log_source::archive_failure;
-use crate::logged_events::{document_time, logs_failure};
+use crate::logged_events::{compressed_warning, document_time, logs_failure};
 use crate::private_file;
 use crate::raft::Rules;
 use crate::sim::script::record_script_story;
@@ -109,7 +109,11 @@ fn from_logs(path: &Path, name: &str) -> Result<(Story, Option<EntrySource>), Fa
     let warning = found
         .is_partial
         .then(|| What::say(format!("There are more than {0} logs, and only {0} were read.", node_logs::FILES_MAX)));
-    let first = states.map(What::State).chain(warning).map(|what| Record::new(began_us, what));
+    let first = states
+        .map(What::State)
+        .chain(warning)
+        .chain(compressed_warning(&found).map(What::say))
+        .map(|what| Record::new(began_us, what));
     found.logged.records.splice(0..0, first);
     let paths: BTreeMap<String, OsString> = logs.into_iter().map(|(node, log)| (node, log.path.into())).collect();
     let has_entries = !paths.is_empty();

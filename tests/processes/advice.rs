@@ -1,0 +1,181 @@
+//! The errors and problems that users meet most. Each test provokes one, types the line that raftctl prints, and sees
+//! the problem gone and the data kept.
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::common::{Home, Ran, free_address, has_program, is_given, raftctl, wait_until};
+
+/// A user without rights.
+const NOBODY: u32 = 65_534;
+
+/// The commands in the first line of advice after this code.
+fn advised(printed: &str, code: &str) -> String {
+    let (_, rest) = printed.split_once(code).unwrap_or_else(|| panic!("no {code} in {printed}"));
+    let line = rest.split_once("try:").and_then(|(_, advice)| advice.lines().next()).expect("there is advice");
+    let line = &line[line.find("raftctl ").unwrap_or_else(|| panic!("no command in {printed}"))..];
+    let line = [", or ", "; then "].iter().fold(line, |line, end| line.split(end).next().unwrap_or(line));
+    assert!(!line.contains("--purge") && !line.contains("--fresh"), "{printed}");
+    line.to_owned()
+}
+
+/// Types a line in the home, which is also the working directory.
+fn typed(home: &Home, line: &str) -> Ran {
+    home.follow(&format!("cd \"$RAFTCTL_HOME\"; {line}"))
+}
+
+fn works(home: &Home, line: &str) -> Ran {
+    let ran = typed(home, line);
+    assert_eq!(ran.exit, 0, "{line}: {ran:?}");
+    ran
+}
+
+/// Types a line that fails with this code, and then its advice.
+fn is_solved(home: &Home, line: &str, code: &str) {
+    let ran = typed(home, line);
+    assert_ne!(ran.exit, 0, "{line}: {ran:?}");
+    works(home, &advised(&(ran.stderr + &ran.stdout), code));
+}
+
+fn with_data(home: Home) -> Home {
+    home.ok(&["submit", "put", "colour", "green"]);
+    home
+}
+
+fn assert_data(home: &Home, cluster: &str) {
+    assert_eq!(home.ok(&["get", "colour", "--cluster", cluster]).stdout, "green\n");
+}
+
+#[test]
+fn a_cluster_without_a_file_accepts_its_first_one_and_a_second_file_gets_its_own_cluster() {
+    let home = with_data(Home::alone(&[]));
+    for (file, cluster) in [("first.yaml", "demo"), ("second.yaml", "demo-2")] {
+        let said = works(&home, &format!("raftctl config init {file} --nodes 1")).stderr;
+        works(&home, &format!("{} -d", &said[said.rfind("raftctl cluster up").expect("a next step")..].trim()));
+        assert!(home.0.path().join(cluster).is_dir());
+    }
+    is_solved(&home, "raftctl cluster up -d second.yaml", "E0208");
+    is_solved(&home, "mv first.yaml moved.yaml; raftctl cluster up -d moved.yaml", "E0208");
+    assert!(home.0.path().join("demo-3").is_dir() && !home.0.path().join("demo-4").exists());
+    assert_data(&home, "demo");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_cluster_that_cannot_be_created_as_typed_is_created_as_advised() {
+    let home = with_data(Home::alone(&[]));
+    is_solved(&home, "raftctl cluster up -d --nodes 2", "E0209");
+    is_solved(&home, "raftctl snapshot save b.snap; raftctl cluster up -d --restore b.snap", "E0219");
+    assert_data(&home, "demo-2");
+    is_solved(&home, "raftctl get colour", "E0202");
+    works(&home, "raftctl get colour");
+    is_solved(&home, &format!("raftctl cluster up -d --name api --nodes 2 --etcd {}", free_address()), "E0210");
+    let restore = "raftctl snapshot restore b.snap --data-dir ./r --name r --listen 127.0.0.1:0 --new-cluster demo";
+    is_solved(&home, restore, "E0219");
+    let first = "raftctl node --bootstrap --prepare --cluster demo --name n1 --listen 127.0.0.1:0 --data-dir ./other";
+    is_solved(&home, first, "E0230");
+    assert_data(&home, "demo");
+}
+
+#[test]
+fn a_request_without_a_majority_names_the_command_that_brings_it_back() {
+    let home = with_data(Home::up(&[]));
+    home.ok(&["cluster", "kill", "n1", "n2"]);
+    let ran = home.run(&["get", "colour", "--timeout", "2s"]);
+    assert!(ran.stderr.starts_with("2 of 3 nodes on this machine do not run"), "it does not wait in silence: {ran:?}");
+    works(&home, &advised(&ran.stderr, "E0502"));
+    assert_data(&home, "demo");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn every_fault_is_undone_by_the_advice_of_requests_and_of_the_status() {
+    let home = with_data(Home::up(&[]));
+    for (fault, line, code) in [
+        ("kill n1; raftctl cluster pause n2", "raftctl submit put a 1 --timeout 1s", "E050"),
+        ("isolate n1; raftctl cluster isolate n2", "raftctl get colour --timeout 1s", "E0502"),
+        ("stop n3", "raftctl get colour --node n3 --consistency stale --timeout 300ms", "E0502"),
+        ("kill n1", "raftctl status --check", "E0702"),
+        ("pause n2", "raftctl status --check", "E0703"),
+        ("down", "raftctl get colour", "E0502"),
+    ] {
+        works(&home, &format!("raftctl cluster {fault}"));
+        is_solved(&home, line, code);
+        home.ok(&["status", "--wait", "healthy"]);
+    }
+    assert_data(&home, "demo");
+}
+
+#[test]
+fn a_first_node_starts_again_with_the_line_that_created_it() {
+    let home = Home::new();
+    let directory = home.0.path().join("first");
+    let directory = directory.to_str().expect("a path of ASCII");
+    let words = ["node", "--bootstrap", "--name", "n1", "--listen", "127.0.0.1:0", "--data-dir", directory];
+    for count in ["1\n", "2\n"] {
+        let mut node = raftctl(home.0.path(), &words).stderr(Stdio::null()).spawn().expect("the binary runs");
+        wait_until("the node answers", || {
+            assert!(node.try_wait().expect("it is ours").is_none(), "the node has ended");
+            home.run(&["scan", "--timeout", "1s"]).exit == 0
+        });
+        home.ok(&["submit", "incr", "starts"]);
+        assert_eq!(home.ok(&["get", "starts"]).stdout, count);
+        home.ok(&["cluster", "down"]);
+        node.wait().expect("it was stopped");
+    }
+}
+
+fn files_of_root(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_of_root = |path: &Path| path.symlink_metadata().is_ok_and(|facts| facts.uid() == 0);
+    paths.flat_map(|path| if is_of_root(&path) { vec![path] } else { files_of_root(&path) }).collect()
+}
+
+#[test]
+fn a_command_that_root_may_not_run_leaves_nothing_behind_and_works_for_the_owner() {
+    if !is_given(rustix::process::geteuid().is_root(), "this is not root") {
+        return;
+    }
+    // The owner may have no access to the directory of the build.
+    let (home, programs) = (Home::new(), tempfile::tempdir().expect("a directory can be made"));
+    let program = programs.path().join("raftctl");
+    assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_raftctl")).arg(&program).status().expect("cp runs").success());
+    fs::set_permissions(programs.path(), fs::Permissions::from_mode(0o755)).expect("it is ours");
+    chown(home.0.path(), Some(NOBODY), Some(NOBODY)).expect("root may give files away");
+    let as_owner = |line: &str| {
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-ec", line]).uid(NOBODY).gid(NOBODY).current_dir(home.0.path()).env_clear();
+        shell.env("PATH", format!("{}:/usr/bin:/bin", programs.path().display())).env("HOME", home.0.path());
+        let ran = Ran::from(shell.output().expect("there is a shell"));
+        assert_eq!(ran.exit, 0, "{line}: {ran:?}");
+    };
+    as_owner("export RAFTCTL_HOME=$HOME; raftctl cluster up -d --nodes 1; raftctl cluster down");
+    let mut advice = String::new();
+    for line in
+        ["cluster start", "cluster restart", "cluster scale 2", "cluster up -d --restart-nodes", "cluster up -d"]
+    {
+        let ran = home.run(&line.split(' ').collect::<Vec<_>>());
+        assert_eq!(files_of_root(home.0.path()), Vec::<PathBuf>::new(), "{line}");
+        advice = ran.stderr.split_once("sudo -u ").unwrap_or_else(|| panic!("{line}: {ran:?}")).1.to_owned();
+    }
+    as_owner(advice.split_once(' ').expect("a command follows the user").1);
+}
+
+#[test]
+fn nodes_outside_of_a_container_are_not_called_down_inside_of_it() {
+    let container = ["--pid", "--fork", "--mount-proc", "--net"];
+    let is_possible =
+        || Command::new("unshare").args(container).arg("true").output().is_ok_and(|ran| ran.status.success());
+    if !has_program("unshare") || !is_given(is_possible(), "this user cannot create namespaces") {
+        return;
+    }
+    let home = Home::alone(&[]);
+    for line in ["status --timeout 300ms", "cluster start n1 --timeout 300ms"] {
+        let ran = typed(&home, &format!("unshare {} raftctl {line}", container.join(" ")));
+        let said = ran.stdout + &ran.stderr;
+        assert!(said.contains("in another container") && !said.contains("cluster start"), "{line}: {said}");
+    }
+}
