@@ -233,7 +233,10 @@ mod tests {
         assert_eq!(describe(&grant, Style::json(false)), "grant lease 1f for 5 ms");
         let mut put = Put::new("colour", "red");
         (put.value, put.lease) = (None, None);
-        assert_eq!(describe_step(&TxnStep::Put(put), false), "put colour, keeping its value and its lease");
+        assert_eq!(
+            describe_step(&TxnStep::Put(put), Style::json(false)),
+            "put colour, keeping its value and its lease"
+        );
     }
 
     #[test]
