@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::log::Source;
 use crate::codec::entry::decode_config;
 use crate::codec::{Kind, Settings};
-use crate::raft::{Config, Index, LogId, Member};
+use crate::raft::{Config, Index, LogId, Member, WitnessId};
 use crate::storage::snapshot_file;
 
 /// Changes in a configuration entry, except those of members and votes.
@@ -18,6 +18,8 @@ pub struct ConfigChange {
     pub settings: Option<(Settings, Settings)>,
     /// The address of the witness before and after the entry; none if it does not change it.
     pub witness: Option<(Option<String>, Option<String>)>,
+    /// Another id for the witness at the same address.
+    pub witness_id: Option<WitnessId>,
     /// Members for which the entry registers another start of their data directory.
     pub started: Vec<String>,
     /// Members with another address.
@@ -134,6 +136,7 @@ impl ConfigChange {
             settings: (settings != settings_before).then(|| (settings_before.clone(), settings.clone())),
             witness: (witness != witness_before)
                 .then(|| (witness_before.map(str::to_owned), witness.map(str::to_owned))),
+            witness_id: Some(now.witness_id()).filter(|id| witness == witness_before && *id != old.witness_id()),
             started: started.collect(),
             moved: moved.collect(),
             invited: invited.collect(),
@@ -183,6 +186,9 @@ mod tests {
         assert_eq!(ConfigChange::between(Some(&before), &now, Index(7)), expected);
         assert_eq!(ConfigChange::between(Some(&now), &now, Index(7)), ConfigChange::default());
         assert_eq!(ConfigChange::between(Some(&now), &before, Index(8)).invitations_over, 1);
+        let mut void = now.clone();
+        void.0.set_witness("/mnt/share/raft", WitnessId::VOID);
+        assert_eq!(ConfigChange::between(Some(&now), &void, Index(8)).witness_id, Some(WitnessId::VOID));
     }
 
     #[test]

@@ -49,26 +49,25 @@ pub fn lost_failure(cluster: &LocalCluster, lost: &[LostNode], others_have_quoru
         _ if others_have_quorum => {
             failure.fix((format!("restore the data, or replace {}: ", names[0]), replacement_advice(&lost[0]), next))
         }
-        _ => failure.fix(
-            pair_advice(cluster, &lost[0]).filter(|_| lost.len() == 1).unwrap_or_else(|| recovery_advice(cluster)),
-        ),
+        _ => failure.fix(advice_without_quorum(cluster, lost)),
     }
 }
 
-/// Advice for the lost one of two voters with a witness. The other one may work alone, and then has every write.
-fn pair_advice(cluster: &LocalCluster, lost: &LostNode) -> Option<Advice> {
-    config_on_disks(&nodes_here(cluster).unwrap_or_default()).filter(Config::is_pair_with_witness)?;
-    let works = ("if `", raftctl("status"), format!("` says that the other node works alone, replace {}: ", lost.name));
-    Some(
-        (works, replacement_advice(lost), "; if that node waits, see `", raftctl("recover").with("--help"), "`").into(),
-    )
-}
-
-/// Advice for a cluster that has lost a majority.
-fn recovery_advice(cluster: &LocalCluster) -> Advice {
+/// Advice if the other nodes are no majority. One of two voters with a witness may work alone, and then has every write.
+fn advice_without_quorum(cluster: &LocalCluster, lost: &[LostNode]) -> Advice {
     let recover = raftctl("recover").with("--help");
-    let again = "`, or create the cluster again from a backup: ";
-    ("restore the data; without it, see `", recover, again, recreation(cluster)).into()
+    let config = || config_on_disks(&nodes_here(cluster).ok()?);
+    match lost {
+        [lost] if config().is_some_and(|config| config.is_pair_with_witness()) => {
+            let replace = format!("` says that the other node works alone, replace {}: ", lost.name);
+            let works = ("if `", raftctl("status"), replace);
+            (works, replacement_advice(lost), "; if that node waits, see `", recover, "`").into()
+        }
+        _ => {
+            let again = "`, or create the cluster again from a backup: ";
+            ("restore the data; without it, see `", recover, again, recreation(cluster)).into()
+        }
+    }
 }
 
 /// Advice for a node that does not start because its data is damaged. Only a majority of the others can replace it.
@@ -83,7 +82,7 @@ pub fn damaged_data_advice(node: &LocalNode) -> Advice {
             let lost = LostNode::with_damaged_data(node);
             ("restore the directory, or replace the node: ", replacement_advice(&lost)).into()
         }
-        false => pair_advice(&cluster, &LostNode::with_damaged_data(node)).unwrap_or_else(|| recovery_advice(&cluster)),
+        false => advice_without_quorum(&cluster, &[LostNode::with_damaged_data(node)]),
     }
 }
 

@@ -113,6 +113,11 @@ impl Config {
         self.client_urls.get(&WITNESS_ID).and_then(|id| WitnessId::parse(id)).unwrap_or_default()
     }
 
+    /// Whether all members understand a witness with an id (R151).
+    pub fn allows_witness_id(&self) -> bool {
+        self.entry_version >= ENTRY_VERSION_OF_WITNESS_ID
+    }
+
     /// Names a witness, or none if `address` is empty.
     pub fn set_witness(&mut self, address: &str, id: WitnessId) {
         self.client_urls.retain(|key, _| ![WITNESS, WITNESS_ID].contains(key));

@@ -23,7 +23,6 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
 use super::change::Change;
-use super::config::ENTRY_VERSION_OF_WITNESS_ID;
 use super::core::Core;
 use super::event::{Event, StepDownCause};
 use super::progress::Progress;
@@ -326,7 +325,7 @@ impl Core {
     /// Whether the witness was made by an earlier version, and all members now understand an object with an id.
     fn needs_id(&self) -> bool {
         let config = self.membership.config();
-        config.entry_version >= ENTRY_VERSION_OF_WITNESS_ID && config.witness_id() == WitnessId::NONE
+        config.allows_witness_id() && config.witness_id() == WitnessId::NONE
     }
 
     /// Writes the id that the object has got into the configuration, so that no other object counts (R151), or the id
@@ -379,7 +378,7 @@ impl Core {
         if let Some(defect) = self.witness_defect(&state, 0) {
             // Both voters are there, and neither has the entry. The configuration remembers that until an operator acts:
             // the log may later have another entry with that id, or be compacted.
-            let is_understood = self.config().entry_version >= ENTRY_VERSION_OF_WITNESS_ID;
+            let is_understood = self.config().allows_witness_id();
             if wish == Wish::Release && is_understood && matches!(defect, WitnessDefect::EntryMissing(_)) {
                 self.witness.id_to_name = Some(WitnessId::VOID);
             }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
+use crate::raft::config::ENTRY_VERSION_OF_WITNESS_ID;
 use crate::raft::event::CampaignCause;
 use crate::raft::message::{AppendOutcome, AppendReply, VoteRefusal, VoteReply, VoteRequest};
 use crate::raft::tests::{NOW, ack, epoch_of, in_role};

@@ -199,8 +199,10 @@ pub fn describe(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {
-        text.push_str(": ");
-        text.push_str(&inner.to_string());
+        // Some errors quote their source themselves.
+        if !text.ends_with(&inner.to_string()) {
+            text = format!("{text}: {inner}");
+        }
         cause = inner.source();
     }
     text

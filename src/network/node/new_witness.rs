@@ -13,7 +13,7 @@ use super::event_loop::EventLoop;
 use super::witness::end_of;
 use crate::api::{AdministrationAnswer, Answer, ClientId, Refused, Response, Right};
 use crate::client::{Client, ClientError, ClientOptions, Endpoint};
-use crate::raft::{Change, ENTRY_VERSION_OF_WITNESS_ID, NodeId, Time, WitnessId, WitnessState};
+use crate::raft::{Change, NodeId, Time, WitnessId, WitnessState};
 use crate::replica::{ChangeOutcome, ChangeTicket};
 use crate::witness::{ANSWER_TIME_MAX, WitnessAddress, WitnessError, WitnessStore};
 
@@ -163,7 +163,7 @@ impl EventLoop {
     fn other_voters(&self, now: Time) -> Vec<ClientOptions> {
         let (core, identity) = (self.replica.core(), self.membership.access.identity());
         let is_asked = |id: NodeId| id != core.id() && core.config().is_voter(id) && self.replica.is_heard(now, id);
-        let asks = self.has_witness_ids() && core.alone().is_none();
+        let asks = core.config().allows_witness_id() && core.alone().is_none();
         let members = core.config().members.iter().filter(|member| asks && is_asked(member.id));
         let options = members.map(|member| ClientOptions {
             cluster: identity.cluster(),
@@ -172,10 +172,6 @@ impl EventLoop {
             pinned: Some(member.id),
         });
         options.collect()
-    }
-
-    fn has_witness_ids(&self) -> bool {
-        self.replica.core().config().entry_version >= ENTRY_VERSION_OF_WITNESS_ID
     }
 
     /// Goes on once the work on a new witness has ended.
@@ -208,7 +204,7 @@ impl EventLoop {
             self.change_for_client(wanted.client, wanted.id, Change::SetWitness(wanted.address));
             return Ok(());
         }
-        if is_present && !self.has_witness_ids() {
+        if is_present && !core.config().allows_witness_id() {
             let because = "the witness can be created again only when all members run this version of raftctl; finish \
                            the upgrade first";
             return Err(Refused::Invalid { because: because.to_owned() });
@@ -253,8 +249,9 @@ impl EventLoop {
     }
 
     fn create_witness(&mut self, wanted: Wanted, store: WitnessStore) {
-        let id = if self.has_witness_ids() { WitnessId::drawn(rand::random()) } else { WitnessId::NONE };
-        let first = self.replica.core().first_witness_state(id);
+        let core = self.replica.core();
+        let id = if core.config().allows_witness_id() { WitnessId::drawn(rand::random()) } else { WitnessId::NONE };
+        let first = core.first_witness_state(id);
         let failed = |error: WitnessError| Refused::Invalid {
             because: format!("{error}; the cluster has no witness now; {}", error.fix()),
         };

@@ -305,7 +305,7 @@ impl EventLoop {
         let is_needed = config.is_pair_with_witness() && config.is_voter(core.id());
         let named = (config.witness().unwrap_or_default(), config.witness_id());
         self.witness.follow(named, is_needed.then_some(core.id()));
-        self.noted_witness.follow(core.witness_seen());
+        self.noted_witness.follow(now, core.witness_seen());
         let is_usable = self.witness.seen.is_some() && self.witness.problem.is_none();
         let report = is_needed.then(|| WitnessReport { id: named.1, version: core.witness_version(), is_usable });
         if core::mem::replace(&mut self.witness.reported, report) != report {

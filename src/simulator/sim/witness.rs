@@ -16,9 +16,7 @@ use super::plan::{Plan, WitnessPlan};
 use super::process::DIRECTORY;
 use super::rng::SeededRng;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::raft::{
-    Change, Config, ENTRY_VERSION_OF_WITNESS_ID, Time, WitnessAnswer, WitnessId, WitnessRequest, WitnessState,
-};
+use crate::raft::{Change, Config, Time, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
 use crate::replica::Input;
 use crate::storage::{layout, witness_seen};
 
@@ -253,7 +251,7 @@ impl SimulatedCluster {
     pub(super) fn create_witness(&mut self, leader: usize, number: u64) -> Change {
         let core = self.machines[leader].process.as_ref().expect("the leader runs").replica.core();
         let witness = self.witness.as_mut().expect("only worlds with a witness get another one");
-        let has_id = core.config().entry_version >= ENTRY_VERSION_OF_WITNESS_ID;
+        let has_id = core.config().allows_witness_id();
         let id = if has_id { WitnessId::drawn(witness.rng.roll()) } else { WitnessId::NONE };
         let address = if has_id && witness.rng.coin() { FIRST_WITNESS.to_owned() } else { format!("witness {number}") };
         witness.write(witness.place(leader, &address, self.now), core.first_witness_state(id));

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::inspect::configs::ConfigChange;
 use crate::inspect::entry::EntryView;
+use crate::raft::WitnessId;
 use crate::shared_settings::{Difference, Shared, differences};
 
 /// An entry like `EntryView`, with its changes.
@@ -48,6 +49,10 @@ fn settings(change: &ConfigChange) -> Vec<Difference> {
 pub(super) fn changes(change: &ConfigChange) -> Vec<String> {
     let mut parts: Vec<String> =
         settings(change).iter().map(|Difference { key, from, to }| format!("{key} {from} → {to}")).collect();
+    parts.extend(change.witness_id.map(|id| match id {
+        WitnessId::VOID => "stops using the witness, which lists an entry that both nodes lack".to_owned(),
+        id => format!("the witness has the id {id}"),
+    }));
     if !change.started.is_empty() {
         parts.push(format!("registers a start of {}", change.started.join(" ")));
     }
