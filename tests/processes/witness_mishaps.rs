@@ -288,6 +288,22 @@ fn fresh_refuses_the_old_witness_before_it_deletes_anything() {
 }
 
 #[test]
+fn a_new_cluster_whose_witness_fails_is_not_told_to_begin_again() {
+    let (home, _) = started();
+    let file = home.0.path().join("file");
+    std::fs::write(&file, "").expect("the home can be written");
+    let share = file.join("share");
+    let failed = home.run(&["cluster", "up", "-d", "--nodes", "2", "--fresh", "--yes", "--witness", text(&share)]);
+    let setting = format!("witness={}", text(&share));
+    assert!(failed.exit != 0 && failed.stderr.contains(&format!("config set {setting}")), "{failed:?}");
+    assert!(!failed.stderr.contains("same command"), "{failed:?}");
+    std::fs::remove_file(&file).expect("it is ours");
+    std::fs::create_dir(&file).expect("the home can be written");
+    home.ok(&["config", "set", &setting]);
+    wait_until_both_can_go_on(&home);
+}
+
+#[test]
 fn the_advice_for_the_lost_directory_of_one_of_two_nodes_replaces_that_node() {
     let (home, _) = started();
     home.ok(&["cluster", "kill", "n2"]);

@@ -44,7 +44,7 @@ pub(super) fn carry_out(
                 // The leader tests the witness, so the nodes must run.
                 let desired = DesiredState::Described(Box::new(Description { is_fresh: false, ..description.clone() }));
                 let (cluster, leaving) = (cluster.clone(), Vec::new());
-                rest = Some(Change { cluster, desired, consent, leaving });
+                rest = Some(Change { cluster, desired, consent, leaving, is_new: true });
             }
             selection::advise_about(context, selection::About::Local(cluster.name.clone()));
             NodesHere::of(cluster, selection::nodes(cluster)?)
@@ -52,7 +52,7 @@ pub(super) fn carry_out(
         Some(description) => {
             if change_stopped_nodes(context, cluster, description, (&present, steps), consent.purge)? {
                 let (cluster, desired) = (cluster.clone(), desired.clone());
-                rest = Some(Change { cluster, desired, consent, leaving: steps.leaving() });
+                rest = Some(Change { cluster, desired, consent, leaving: steps.leaving(), is_new: false });
             }
             present.here
         }

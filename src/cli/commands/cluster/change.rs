@@ -17,6 +17,7 @@ use crate::failure::{Exit, Failure};
 use crate::interrupt::Interrupt;
 use crate::selection::{self, LocalCluster, LocalNode};
 use crate::status_report as status;
+use crate::words::quoted;
 
 /// Name of the operation in error messages.
 const CHANGE: &str = "the change";
@@ -28,6 +29,8 @@ pub(super) struct Change {
     pub(super) consent: Consent,
     /// The nodes that will leave. The cluster may start without them.
     pub(super) leaving: Vec<String>,
+    /// This command has just created the cluster, and only its witness is left.
+    pub(super) is_new: bool,
 }
 
 /// Time to wait until the cluster accepts writes, before it is changed.
@@ -63,6 +66,15 @@ impl Change {
     /// Carries out the steps that are left once the nodes run. The steps are determined again, because the disks of a
     /// stopped cluster do not show everything that the leader knows.
     pub(super) fn run(mut self, context: &Context, interrupt: &Interrupt) -> Result<(), Failure> {
+        let done = self.carry_out_steps(context, interrupt);
+        let witness = self.desired.description().and_then(|description| description.spec.witness.as_ref());
+        match witness.filter(|_| self.is_new) {
+            Some(address) => done.map_err(|failure| without_witness(&self.cluster, address, failure)),
+            None => done,
+        }
+    }
+
+    fn carry_out_steps(&mut self, context: &Context, interrupt: &Interrupt) -> Result<(), Failure> {
         let description = self.desired.description().expect("only a description leads to a change");
         let (cluster, spec, purge) = (&self.cluster, &description.spec, self.consent.purge);
         let context = &context_of(context, cluster);
@@ -136,6 +148,14 @@ fn start_leaving(context: &Context, cluster: &LocalCluster, leaving: &[String]) 
 /// Replaces the advice of a failed rolling restart, which names an option that `cluster up` does not have.
 fn with_advice_for_up(failure: Failure) -> Failure {
     if failure.code == "E1001" { failure.fix((raftctl("status"), " shows what is missing")) } else { failure }
+}
+
+/// The error for a new cluster that lacks its witness. The same command would not help: with `--fresh` it deletes the
+/// cluster again, and with `--restore` it is refused.
+fn without_witness(cluster: &LocalCluster, address: &str, mut failure: Failure) -> Failure {
+    failure.what = format!("{} was created, but has no witness: {}", cluster.name, failure.what);
+    let set = raftctl("config set").with(quoted(&format!("witness={address}")));
+    failure.fix(("remove the cause or choose another address, then: ", set))
 }
 
 /// Adds the remaining steps to the error of a step.

@@ -149,7 +149,7 @@ pub(super) fn warn_of_new_name(
     if let [first, ..] = earlier.as_slice() {
         let (new, names, path) = (&spec.cluster, earlier.join(" "), file.display());
         context.printer.warning(format_args!(
-            "{new} is a new, empty cluster. {path} created {names} before, and the data is still there. To use that \
+            "{new} is a new cluster. {path} created {names} before, and the data is still there. To use that \
              cluster again, set `cluster: {first}` in {path}"
         ));
     }
