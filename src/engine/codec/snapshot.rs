@@ -754,6 +754,13 @@ pub(crate) mod samples {
     pub(crate) fn in_session(id: u128, out: &mut BytesMut) {
         append_session(SessionTag { session: SessionId(id), serial: 1, awaited_from: 1, opened_ms: 0 }, out);
     }
+
+    /// A role as older releases of etcd can store it.
+    pub fn add_role_for_empty_key(image: &mut Image, name: &str) {
+        use crate::state_machine::{Access, KeyRange, Permission, Role, Users};
+        let role = Role::new(vec![Permission::new(KeyRange::new("", [0]), Access::Read)]);
+        image.set_users(Some(Users::restore([0, 1, 0], [].into(), [(name.to_owned(), role)].into()).into()));
+    }
 }
 
 #[cfg(test)]

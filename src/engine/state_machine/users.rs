@@ -162,6 +162,15 @@ impl Users {
         restored
     }
 
+    /// The users without permissions that begin at the empty key. Older releases of etcd store such a permission, and
+    /// it allows nothing there.
+    #[must_use]
+    pub fn without_void_permissions(&self) -> Users {
+        let mut roles = self.roles.clone();
+        roles.values_mut().for_each(|role| role.permissions.retain(|permission| !permission.keys.key.is_empty()));
+        Users::restore(self.numbers(), self.users.clone(), roles)
+    }
+
     /// Everything but the users and roles: whether programs must log in, the revision, and since when they must.
     pub fn numbers(&self) -> [u64; 3] {
         [self.is_on.into(), self.revision, self.on_since]

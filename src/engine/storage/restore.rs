@@ -83,6 +83,7 @@ pub fn bootstrap_from_snapshot_on(
     let last = last_before(from.meta.last, new.wall_ms);
     let meta = SnapshotMeta { last, config_index: last.index, ..from.meta.clone() };
     let mut image = from.image.clone().moved_to(last.index.0);
+    image.set_users(image.users().map(|users| Arc::new(users.without_void_permissions())));
     // The node would do the same when it reads the snapshot, but a backup may keep more changes than the new cluster.
     configure(&mut image, &new.config, &new.settings);
     let moved = Loaded { meta, settings: from.settings.clone(), image };
@@ -186,6 +187,15 @@ mod tests {
         assert_eq!(map.history().forgotten_to(), BEGIN.index.0 - 1, "this state can be asked for, and none before");
         let again = bootstrap_from_snapshot(place.path(), &founding, &backup);
         assert!(matches!(again, Err(BootstrapError::Exists { .. })), "{again:?}");
+    }
+
+    #[test]
+    fn a_permission_that_allows_nothing_in_etcd_allows_nothing_in_a_new_cluster() {
+        let (place, mut from) = (tempfile::tempdir().unwrap(), backup());
+        samples::add_role_for_empty_key(&mut from.image, "team");
+        bootstrap_from_snapshot(place.path(), &founding(), &from).unwrap();
+        let (_, found) = Journal::open_on(Arc::new(RealDisk), &layout::data_dir(place.path()), OPTIONS).unwrap();
+        assert_eq!(found.snapshot.unwrap().image.users().unwrap().roles()["team"].permissions, []);
     }
 
     #[test]
