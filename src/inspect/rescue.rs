@@ -12,6 +12,7 @@
 //! | without a usable database, read single pages | `salvage`, `pieces`, `last_writes` |
 //! | compare the result with every sound database | `disputes` |
 //! | complete and check the passwords | `passwords` |
+//! | compare the leases, users and roles of a lone database with the log | `metadata` |
 //! | give the verdict | `verdict`, `report` |
 //! | leave out history that is too large for raftctl | `oversized` |
 
@@ -21,6 +22,7 @@ mod earlier;
 mod evidence;
 mod histories;
 mod last_writes;
+mod metadata;
 mod overlap;
 mod oversized;
 mod passwords;

@@ -59,6 +59,7 @@ def an_undamaged_member_comes_back_as_it_is(etcd, folder):
         assert Content(f"{folder}/m0/{DATABASE}").differences(content) == [], source
     assert (report["verdict"], report["without_password"]) == ("complete", []), report
     assert b"$2a$" in buckets(f"{folder}/rescued.db")["authUsers"][b"root"]
+    assert "one of the sources" in raftctl(folder, "snapshot", "save", f"m0/{DATABASE}", "--force", "--from", "m0").stderr
     said = raftctl(folder, "snapshot", "save", "again.db", "--from", "m0")
     assert said.stderr.startswith("complete: ") and said.stdout.endswith("complete\n"), said
 
@@ -401,6 +402,45 @@ def writes_that_were_deleted_and_compacted_are_not_missing(etcd, folder):
     etcd.do("kv/compaction", {"revision": revision, "physical": True})
     etcd.stop()
     assert kinds(rescue(folder, "m0")[0]) == []
+
+
+def with_lease_and_role(etcd):
+    etcd.do("lease/grant", {"ID": 77, "TTL": 3600})
+    etcd.do("kv/put", {"key": coded("leased"), "value": coded("VAL"), "lease": 77})
+    etcd.do("auth/user/add", {"name": "annabel", "password": "secret"})
+    etcd.do("auth/role/add", {"name": "app"})
+    etcd.do("auth/role/grant", {"name": "app", "perm": {"key": coded("tenant1")}})
+    return etcd.put("last")["header"]["revision"]
+
+
+@case
+def leases_users_and_roles_of_a_lone_database_are_compared_with_the_log(etcd, folder):
+    with_lease_and_role(restored(etcd))
+    etcd.stop()
+    report, _ = rescue(folder, "m0")
+    assert (kinds(report), report["unchecked_metadata"]["keys"]) == ([], []), report
+    permission, lease_of_key = (b"tenant1", b"tenant3"), (b"VAL\x30\x4d", b"VAL\x30\x4c")
+    for true, false in [permission, lease_of_key, (b"\x08\x4d\x10\x90\x1c", b"\x08\x4d\x10\x90\x0c")]:
+        replace(f"{folder}/m0/{DATABASE}", true, false)
+        assert kinds(rescue(folder, "m0")[0]) == ["copies-differ"], true
+        replace(f"{folder}/m0/{DATABASE}", false, true)
+    replace(f"{folder}/m0/{DATABASE}", b"annabel", b"annabem")
+    assert rescue(folder, "m0")[0]["unchecked_metadata"]["keys"] == ["user annabem"]
+
+
+@case
+def an_earlier_moment_has_its_leases_and_roles_or_is_not_complete(etcd, folder):
+    with Cluster(f"{folder}/three", 3) as three:
+        revision = with_lease_and_role(three.start())
+        three.do("auth/role/delete", {"role": "app"})
+        three.do("lease/revoke", {"ID": 77})
+        for at in range(3):
+            three.ask("kv/range", {"key": coded("last")}, at=at)
+        three.stop()
+    report, content = rescue(folder, "three", "--at", f"etcd:{revision}")
+    assert (kinds(report), list(content.roles), len(content.leases)) == ([], [b"app"], 1), report
+    report, _ = rescue(folder, f"three/m0/{DATABASE}", "--at", f"etcd:{revision}")
+    assert "rewound" in kinds(report), report
 
 
 @case

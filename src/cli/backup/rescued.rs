@@ -150,8 +150,8 @@ pub fn verdict(report: &Report) -> &'static str {
 fn headline(report: &Report) -> String {
     let why = match report.reasons.first() {
         Some(reason) => &reason.says,
-        None if report.unchecked_keys.count > 0 => {
-            "no acknowledged write is missing, but some keys could not be checked"
+        None if report.unchecked_keys.count + report.unchecked_metadata.count > 0 => {
+            "no acknowledged write is missing, but some data could not be checked"
         }
         None => "no acknowledged write is missing",
     };
@@ -175,12 +175,6 @@ pub fn explain(context: &Context, report: &Report) {
         (None, None) => "the logs alone".to_owned(),
     };
     printer.note(format_args!("{} keys at revision {}, from {begin}", report.keys, report.revision));
-    if report.is_rewound {
-        printer.warning(format_args!(
-            "leases and users are as of entry {}, not of that moment: keys whose lease had ended by then have none",
-            report.last
-        ));
-    }
     for member in &report.members {
         let log = member.last.map(|last| format!("log up to entry {last}"));
         let database = member.applied.map(|applied| format!("database up to entry {applied}"));
@@ -216,10 +210,13 @@ pub fn explain(context: &Context, report: &Report) {
     }
     list_keys(context, &report.doubtful_keys, "keys that may be wrong, missing or deleted");
     list_keys(context, &report.v2_keys, "keys of etcd 2 that are NOT in the result");
-    if report.unchecked_keys.count > 0 {
-        let count = report.unchecked_keys.count;
-        printer
-            .note(format_args!("keys that no checksum, log or second database confirms: {count}; -o json lists them"));
+    for (what, Keys { count, .. }) in
+        [("keys", &report.unchecked_keys), ("leases, users and roles", &report.unchecked_metadata)]
+    {
+        if *count > 0 {
+            let sources = "no checksum, log or second database confirms";
+            printer.note(format_args!("{what} that {sources}: {count}; -o json lists them"));
+        }
     }
     explain_passwords(context, report);
 }

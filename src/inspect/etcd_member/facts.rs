@@ -49,59 +49,124 @@ pub struct StateFacts {
     pub problems: Vec<(PathBuf, String)>,
 }
 
+/// The state of the pass over a log.
+#[derive(Default)]
+struct Pass {
+    facts: LogFacts,
+    /// The last entry so far, and the number of all entries.
+    last: u64,
+    last_term: u64,
+    number: u64,
+    has_requests: bool,
+    /// The commit index before the damaged records that precede the next entry.
+    commit_before_damage: Option<u64>,
+    /// A snapshot from the leader that the log does not lead to. etcd ignores it unless the log continues with it.
+    received: Option<LogId>,
+}
+
+impl Pass {
+    fn take(&mut self, record: &Record<'_>) {
+        match *record {
+            Record::Owner { node, cluster } => (self.facts.node, self.facts.cluster) = (node, cluster),
+            Record::State { term, vote, commit } => {
+                if let Some(snapshot) = self.received.take_if(|snapshot| commit >= snapshot.index.0) {
+                    self.install(snapshot);
+                }
+                if commit > self.facts.commit {
+                    self.doubt_damage(term);
+                }
+                (self.facts.term, self.facts.vote) = (term, vote);
+                self.facts.commit = self.facts.commit.max(commit);
+            }
+            Record::Snapshot { index, term } => {
+                self.facts.is_restored |= index > 0 && !self.has_requests;
+                self.facts.snapshot = self.facts.snapshot.max(LogId::new(index, term));
+                // All entries of the snapshot's term before it are from its leader, so they lead to it.
+                if index > self.facts.commit && self.facts.term_of(index.min(self.last)) != Some(term) {
+                    self.received = Some(LogId::new(index, term));
+                }
+            }
+            Record::Entry(ref entry) => {
+                self.has_requests |= entry.kind == 0;
+                self.take_entry(entry.index, entry.term);
+            }
+            _ => {}
+        }
+    }
+
+    fn take_entry(&mut self, index: u64, term: u64) {
+        if let Some(snapshot) = self.received.take().filter(|snapshot| index == snapshot.index.0 + 1) {
+            self.install(snapshot);
+        }
+        self.cut_after(index.saturating_sub(1));
+        self.doubt_damage(term);
+        self.facts.note_term(index, term);
+        (self.last, self.last_term, self.commit_before_damage) = (index, term, None);
+        self.number += 1;
+    }
+
+    fn note_damage(&mut self) {
+        self.commit_before_damage.get_or_insert(self.facts.commit);
+    }
+
+    /// A new leader may have replaced entries, with records that are damaged now.
+    fn doubt_damage(&mut self, term: u64) {
+        if let Some(commit) = self.commit_before_damage.filter(|_| term > self.last_term) {
+            self.cut_after(commit);
+        }
+    }
+
+    /// A snapshot replaces the whole log, but etcd leaves the entries in the file. Only the committed ones are sure.
+    fn install(&mut self, snapshot: LogId) {
+        let commit = self.commit_before_damage.unwrap_or(self.facts.commit);
+        self.cut_after(commit);
+        self.facts.note_term(commit + 1, snapshot.term.0);
+        self.last_term = snapshot.term.0;
+    }
+
+    fn cut_after(&mut self, index: u64) {
+        if index < self.last {
+            self.facts.cuts.push((self.number, index + 1));
+            self.last = index;
+        }
+    }
+}
+
 impl LogFacts {
     pub(super) fn read(member: &EtcdMember) -> LogFacts {
-        let (mut facts, mut sum, mut last, mut number) = (LogFacts::default(), None, 0, 0);
-        // Whether records before the next entry are damaged, and the term of the last entry.
-        let (mut has_requests, mut is_damaged, mut last_term) = (false, false, 0);
+        let (mut pass, mut sum, mut sequence) = (Pass::default(), None, None);
         for file in &member.logs {
+            if sequence.replace(file.sequence).is_some_and(|before| before + 1 != file.sequence) {
+                pass.note_damage();
+            }
             let Ok(bytes) = member.read(file) else {
-                (sum, is_damaged) = (None, true);
+                sum = None;
+                pass.note_damage();
                 continue;
             };
             let mut records = Records::new(&bytes, sum);
             for piece in records.by_ref() {
-                let Piece::Record { record, .. } = piece else {
+                if let Piece::Record { record, .. } = piece {
+                    pass.take(&record);
+                } else {
                     // The damaged record may have been the snapshot with which a restored cluster begins.
-                    facts.is_restored |= !has_requests;
-                    is_damaged = true;
-                    continue;
-                };
-                match record {
-                    Record::Owner { node, cluster } => (facts.node, facts.cluster) = (node, cluster),
-                    Record::State { term, vote, commit } => {
-                        (facts.term, facts.vote) = (term, vote);
-                        facts.commit = facts.commit.max(commit);
-                    }
-                    Record::Snapshot { index, term } => {
-                        facts.is_restored |= index > 0 && !has_requests;
-                        facts.snapshot = facts.snapshot.max(LogId::new(index, term));
-                    }
-                    Record::Entry(entry) => {
-                        has_requests |= entry.kind == 0;
-                        if entry.index <= last {
-                            facts.cuts.push((number, entry.index));
-                        }
-                        // A new leader may have replaced entries, with records that are damaged now.
-                        if is_damaged && entry.term > last_term && facts.commit < last {
-                            facts.cuts.push((number, facts.commit + 1));
-                        }
-                        (is_damaged, last_term) = (false, entry.term);
-                        facts.note_term(entry.index, entry.term);
-                        (last, number) = (entry.index, number + 1);
-                    }
-                    _ => {}
+                    pass.facts.is_restored |= !pass.has_requests;
+                    pass.note_damage();
                 }
             }
             sum = records.checksum();
-            facts.is_cut = file.length_bytes < FILE_BYTES && records.position() as u64 + 8 > file.length_bytes;
+            pass.facts.is_cut = file.length_bytes < FILE_BYTES && records.position() as u64 + 8 > file.length_bytes;
         }
+        pass.facts.with_lowest_cuts()
+    }
+
+    fn with_lowest_cuts(mut self) -> LogFacts {
         let mut lowest = u64::MAX;
-        for (_, index) in facts.cuts.iter_mut().rev() {
+        for (_, index) in self.cuts.iter_mut().rev() {
             lowest = lowest.min(*index);
             *index = lowest;
         }
-        facts
+        self
     }
 
     fn note_term(&mut self, index: u64, term: u64) {
@@ -154,5 +219,50 @@ impl StateFacts {
         let mut roster = Roster::default();
         self.members.iter().for_each(|member| roster.add(member.id, &member.about, None));
         roster
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The entries that count in a log such as `1@1 c1@1 s9@2 ?`: entries, commit indexes, snapshots and damage.
+    fn counting(log: &str) -> String {
+        let (mut pass, mut entries) = (Pass::default(), Vec::new());
+        for word in log.split(' ') {
+            let Some((index, term)) = word.trim_start_matches(['c', 's']).split_once('@') else {
+                pass.note_damage();
+                continue;
+            };
+            let (index, term) = (index.parse().unwrap(), term.parse().unwrap());
+            match &word[..1] {
+                "c" => pass.take(&Record::State { term, vote: 0, commit: index }),
+                "s" => pass.take(&Record::Snapshot { index, term }),
+                _ => {
+                    entries.push((index, word));
+                    pass.take_entry(index, term);
+                }
+            }
+        }
+        let facts = pass.facts.with_lowest_cuts();
+        let kept = entries.into_iter().zip(0..).filter(|((index, _), number)| !facts.is_replaced(*number, *index));
+        kept.map(|((_, word), _)| word).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_snapshot_from_another_leader_replaces_the_entries_that_were_not_committed() {
+        assert_eq!(counting("1@1 c1@1 2@1 3@1 s9@2 c9@2"), "1@1");
+        assert_eq!(counting("1@1 c1@1 2@1 3@1 s3@2 4@2 c3@2"), "1@1 4@2");
+        assert_eq!(counting("1@1 c1@1 2@1 3@1 s9@1 c9@1 10@1"), "1@1 2@1 3@1 10@1", "it is of the same leader");
+        assert_eq!(counting("1@1 2@1 c2@1 3@2 s2@1 c3@2"), "1@1 2@1 3@2", "it is the member's own");
+        assert_eq!(counting("1@1 c1@1 2@1 s9@2 3@2 c3@2"), "1@1 2@1 3@2", "the member crashed before it was used");
+    }
+
+    #[test]
+    fn a_commit_index_after_damage_does_not_prove_the_entries_of_a_deposed_leader() {
+        assert_eq!(counting("1@1 c1@1 2@1 ? c4@2 5@2"), "1@1 5@2");
+        assert_eq!(counting("1@1 c1@1 2@1 ? c4@2"), "1@1");
+        assert_eq!(counting("1@1 c1@1 2@1 ? c4@1 5@1"), "1@1 2@1 5@1");
+        assert_eq!(counting("1@1 c1@1 2@1 ? c1@2"), "1@1 2@1", "nothing claims that entry 2 is committed");
     }
 }

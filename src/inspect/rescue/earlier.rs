@@ -32,6 +32,10 @@ fn newest_revision(evidence: &mut Evidence<'_>, chain: &Chain) -> u64 {
 /// The error for a moment that no origin reaches.
 pub(super) fn not_reached(evidence: &mut Evidence<'_>, chain: &Chain) -> RescueError {
     let last = newest_revision(evidence, chain);
-    let first = evidence.intact().map(|(_, one)| one.compacted_to.max(1)).chain(chain.begins_empty.then_some(1)).min();
+    let stored = evidence.intact().map(|(_, one)| one.compacted_to.max(1)).min();
+    // A log with a gap may end long before the oldest revision of the databases.
+    let logged = chain.begins_empty.then(|| plan::continued(evidence, chain, None, Until::End)).flatten();
+    let is_connected = logged.is_some_and(|logged| logged.database.store.revision + 1 >= stored.unwrap_or(0));
+    let first = if is_connected { Some(1) } else { stored };
     RescueError::NotReached { revisions: first.map(|first| Span { first, last }) }
 }

@@ -17,7 +17,7 @@ use super::{ReasonKind, Report, Until};
 use crate::state_machine::Users;
 
 /// etcd raises short times of leases to a minimum that depends on the member's election timeout.
-const RAISED_TTL_S_MAX: i64 = 15;
+pub(super) const RAISED_TTL_S_MAX: i64 = 15;
 
 /// What is kept of an outcome to compare it with the others. Only one outcome is in memory at a time.
 struct Candidate {
@@ -89,19 +89,23 @@ pub(super) fn choose(evidence: &mut Evidence<'_>, chain: &Chain, until: Until, r
     };
     let counted: BTreeMap<Option<usize>, usize> = rivals().map(count).collect();
     let votes = |one: &Candidate| counted[&one.origin];
-    let best = rivals()
-        .max_by_key(|one| (Reverse(one.uncertain), votes(one), !one.is_rewound, one.origin.is_some(), one.begun))?;
+    let rank =
+        |one: &&Candidate| (Reverse(one.uncertain), votes(one), !one.is_rewound, one.origin.is_some(), one.begun);
+    let winner = rivals().max_by_key(rank)?;
+    // Only a state that was not rewound has the leases and users of an earlier moment.
+    let exact = rivals().filter(|one| winner.is_rewound && !one.is_rewound && one.uncertain == 0);
+    let best = exact.filter(|one| one.has_keys_of(winner)).max_by_key(rank).unwrap_or(winner);
     let kept = kept.filter(|kept| kept.origin == best.origin);
     let mut outcome = kept.or_else(|| continued(evidence, chain, best.origin, until))?;
-    outcome.is_confirmed = votes(best) > 1;
+    outcome.is_confirmed = votes(winner) > 1;
     outcome.overrules_log = rivals().any(|one| one.origin.is_none() && one.revision != best.revision);
     for rival in rivals().filter(|one| !one.agrees(best) && one.uncertain == best.uncertain) {
         match rival.origin {
-            _ if until != Until::End && rival.keys == best.keys => {}
-            Some(at) if votes(rival) < votes(best) => {
+            _ if until != Until::End && rival.has_keys_of(best) => {}
+            Some(at) if votes(rival) < votes(winner) => {
                 evidence.databases[at].damage = Some("it leads to another state than the other copies".to_owned());
             }
-            None if votes(rival) < votes(best) => {}
+            None if votes(rival) < votes(winner) => {}
             _ => {
                 outcome.doubtful.extend(best.different_keys(rival));
                 let [one, other] = [best, rival].map(|one| one.name(evidence));
@@ -187,6 +191,15 @@ impl Candidate {
             compacted_to: store.compacted_to,
             leases: store.leases.clone(),
             users: store.users.clone(),
+        }
+    }
+
+    /// A rewound key may have lost its lease, so only its revision and value can be compared.
+    fn has_keys_of(&self, other: &Candidate) -> bool {
+        let change = |row: &RowSum| (row.at, row.key, row.value);
+        match self.is_rewound || other.is_rewound {
+            true => self.keys.values().map(change).eq(other.keys.values().map(change)),
+            false => self.keys == other.keys,
         }
     }
 

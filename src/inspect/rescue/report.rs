@@ -52,6 +52,8 @@ pub struct Report {
     pub doubtful_keys: Keys,
     /// Keys from a database that no checksum, log or other database confirms.
     pub unchecked_keys: Keys,
+    /// The same for leases, users and roles, each as `lease ID`, `user NAME` or `role NAME`.
+    pub unchecked_metadata: Keys,
     /// Keys in the store of etcd 2, which no backup holds.
     pub v2_keys: Keys,
     /// Whether only the keys are those of an earlier moment. Leases and users are those after entry `last`.
@@ -105,6 +107,8 @@ pub enum ReasonKind {
     Unchecked,
     /// A file that was not used may have more.
     Unused,
+    /// Only the keys are those of the earlier moment.
+    Rewound,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

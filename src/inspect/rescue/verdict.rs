@@ -11,7 +11,7 @@ use super::chain::Chain;
 use super::evidence::{Entry, Evidence, Log, RowSum};
 use super::overlap::Contents;
 use super::replay::Outcome;
-use super::{Keys, Listed, Missing, ReasonKind, Report, Sources, Until};
+use super::{Keys, Listed, Missing, ReasonKind, Report, Sources, Until, metadata};
 use crate::codec::Kind;
 use crate::codec::etcd_log::{Piece, Record, Records};
 use crate::raft::{Config, NodeId};
@@ -42,6 +42,13 @@ impl Case<'_> {
         let mut doubtful: BTreeSet<&[u8]> = self.outcome.doubtful.iter().map(|key| &key[..]).collect();
         self.check_origin(report, &mut doubtful);
         report.doubtful_keys = Keys::of(doubtful);
+        if self.outcome.is_rewound {
+            let says = format!(
+                "leases and users are as of entry {}, not of that moment: keys whose lease had ended by then have none",
+                self.outcome.last
+            );
+            report.add_reason(ReasonKind::Rewound, says);
+        }
         if let Some(first) = self.outcome.uncertain.first() {
             let says = format!(
                 "the log does not tell whether etcd carried out entry {first} ({} such entries in all)",
@@ -319,10 +326,14 @@ impl Case<'_> {
             report.add_reason(ReasonKind::CopiesDiffer, says);
         }
         report.unchecked_keys = Keys::of(unchecked);
+        if !stored.is_backup {
+            metadata::check(chain, outcome, &stored.path, report, doubtful);
+        }
+        let unchecked = report.unchecked_keys.count + report.unchecked_metadata.count;
         // A cluster of one member never had a second copy.
-        if report.unchecked_keys.count > 0 && self.config().is_none_or(|config| config.voters.len() > 1) {
+        if unchecked > 0 && self.config().is_none_or(|config| config.voters.len() > 1) {
             let says =
-                format!("no other member confirms some keys of {}, which has no checksums", stored.path.display());
+                format!("no other member confirms some data in {}, which has no checksums", stored.path.display());
             report.add_reason(ReasonKind::Unchecked, says);
         }
     }

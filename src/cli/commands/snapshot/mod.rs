@@ -125,6 +125,9 @@ struct Verified {
 }
 
 pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
+    if let Command::Save(arguments) = &command {
+        save::refuse_source_as_output(arguments)?;
+    }
     match command {
         Command::Save(arguments) if are_of_etcd(&arguments.from) => from::run(context, &arguments),
         Command::Save(arguments) if arguments.moment.moment().is_some() => {
