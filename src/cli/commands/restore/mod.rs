@@ -140,10 +140,15 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     }
     let is_empty = found.state.loaded.image.map().entries_in(&restore.keys).next().is_none();
     if is_empty {
-        context.printer.warning("no such key existed then; check the moment");
+        context.printer.warning("no such key existed then; check the moment, and the key or --prefix");
     }
+    // A relative time means a later moment in the next command.
+    let is_time = matches!(arguments.moment.moment(), Some(Target::Time { .. }));
+    let fixed = is_time.then(|| format!("--at index:{} instead of the time", found.state.loaded.meta.last.index));
     if arguments.dry_run {
-        return preview(context, arguments, &plan, as_of);
+        let shown = preview(context, arguments, &plan, as_of);
+        fixed.inspect(|fixed| context.printer.note(format_args!("to restore exactly this moment, use {fixed}")));
+        return shown;
     }
     // `--before REVISION` undoes one known write, which may well have created all the keys.
     let undoes_write = matches!(arguments.moment.before, Some(Target::Revision { .. }));
@@ -164,11 +169,21 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
             () = interrupt.wait() => Err(Interrupt::interrupted("the restore").cause("the last transaction may or may not have been applied")),
         }
     });
-    done.map_err(|failure| match outcome.written() {
-        0 => failure,
-        written => failure.also(&format!("{} restored already; the same command restores the others", count(written))),
-    })?;
+    done.map_err(|failure| unfinished(failure, &outcome, fixed.as_deref()))?;
     report(context, &outcome, as_of)
+}
+
+/// Adds what was done to the failure of a write. `fixed` names the moment, if the user gave a time.
+fn unfinished(mut failure: Failure, outcome: &Outcome, fixed: Option<&str>) -> Failure {
+    if outcome.written() > 0 {
+        failure = failure.also(&format!("{} restored already", count(outcome.written())));
+    }
+    let again =
+        fixed.map_or_else(|| "the same command again".to_owned(), |fixed| format!("the command again with {fixed}"));
+    match failure.fix.clone().filter(|_| failure.exit != Exit::Interrupted) {
+        Some(fix) => failure.fix((fix, format!("; to finish, run {again}"))),
+        None => failure.fix(format!("to finish, run {again}")),
+    }
 }
 
 /// Listens for interrupts. Reading a log cannot be cancelled, so an interrupt ends the process until the caller sets
@@ -182,7 +197,9 @@ fn listen(context: &Context) -> Result<(Interrupt, Arc<Mutex<bool>>), Failure> {
         // The lock is held until the process ends, so no write can begin after the message.
         let is_writing = flag.lock().expect("no holder of the lock panics");
         if !*is_writing {
-            printer.failure(&Interrupt::interrupted("the restore").cause("nothing was changed"));
+            let failure = Interrupt::interrupted("the restore").cause("nothing was changed");
+            printer
+                .failure(&failure.fix("run the command again; a relative time such as 10m then means a later moment"));
             std::process::exit(i32::from(Exit::Interrupted.code()));
         }
     })?;
@@ -352,4 +369,16 @@ fn report(context: &Context, outcome: &Outcome, as_of: AsOf) -> Result<Exit, Fai
         printer.note(format_args!("{} {EXPIRED}", count(expired)));
     }
     Ok(Exit::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interrupted_restore_to_a_time_is_finished_with_the_index_of_that_time() {
+        let (outcome, fixed) = (Outcome { put: 2, ..Outcome::default() }, "--at index:7 instead of the time");
+        let failure = unfinished(Interrupt::interrupted("the restore"), &outcome, Some(fixed));
+        assert_eq!(failure.fix_text(), format!("to finish, run the command again with {fixed}"));
+    }
 }

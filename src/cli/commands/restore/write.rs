@@ -152,7 +152,7 @@ impl Restore<'_> {
             "E0504",
             format!("{} keys are not back: other clients write them again and again", plan.len()),
         )
-        .fix("stop the programs that write them, then run the same command again"))
+        .fix("stop the programs that write them"))
     }
 }
 
