@@ -2,6 +2,7 @@
 //! a running cluster, or in directories; a backup can take the place of a snapshot that is gone.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -27,6 +28,7 @@ use crate::progress::{Progress, with_spinner};
 use crate::raft::{Index, NodeId, Term};
 use crate::remote;
 use crate::remote_log::RemoteLog;
+use crate::storage::restore::ETCD_CLUSTER;
 use crate::words::quoted_path;
 
 /// The options with which a user names a moment.
@@ -160,6 +162,9 @@ impl Found {
     /// `entry 1204, written at 2026-12-19T14:01:58Z`
     pub fn position(&self) -> String {
         let last = self.state.loaded.meta.last.index;
+        if self.state.cluster_id == ETCD_CLUSTER {
+            return format!("revision {last} of etcd");
+        }
         let time = self.state.wall_ms.and_then(time_text);
         time.map_or_else(|| format!("entry {last}"), |time| format!("entry {last}, written at {time}"))
     }
@@ -235,6 +240,9 @@ pub fn since_ms_in_cluster(context: &Context, state: &EarlierState) -> Result<Op
     Ok(found)
 }
 
+/// Time to wait for a node that is behind, before the next one is asked.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Name of the request in errors.
 const WHAT: &str = "the earlier state";
 
@@ -299,11 +307,12 @@ fn search(
     program: ProgramUse<'_>,
 ) -> Result<Found, Failure> {
     let mut best: Option<(Index, Failure)> = None;
-    for Candidate { id, name, oldest, .. } in candidates {
+    for (at, Candidate { id, name, oldest, .. }) in candidates.iter().enumerate() {
         let log = log.of(*id);
         let query = Query::Get { key: b"-".to_vec() };
         let read = RequestBody::Read { query, consistency: Consistency::Stale, at_least: committed };
-        let timeout = context.timeout_or(TIMEOUT);
+        let is_last = at + 1 == candidates.len();
+        let timeout = if is_last { context.timeout_or(TIMEOUT) } else { context.timeout_or(CATCH_UP_TIMEOUT) };
         let ready = log.with_client(async |client| client.call(read, Aim::Node(*id), timeout).await);
         // A small request first: it shows whether this user may read the log, and whether the node knows the request.
         let allowed = ready.and_then(|_| log.part("hard_state", 0, 1));
@@ -404,7 +413,12 @@ pub fn in_directories(
         return Err(Failure::new("E0404", format!("no log of a node is in {}", place.display()))
             .fix("name directories of nodes, such as ~/.local/state/raftctl/demo/nodes/n1"));
     }
-    let sources: Vec<Source> = directories.iter().flat_map(|place| logs_at(place)).collect();
+    let mut sources = Vec::new();
+    for source in directories.iter().flat_map(|place| logs_at(place)) {
+        let before_repair = source.before_repair().map_err(|error| walk_failure(&source, &error))?;
+        sources.push(source);
+        sources.extend(before_repair);
+    }
     let backup = files.first().map(|file| read_for_cluster(context, file, &Settings::default())).transpose()?;
     let name = files.first().map(|file| file.display().to_string()).unwrap_or_default();
     let backup = backup.as_ref().map(|backup| (name.as_str(), backup.cluster_id, &backup.loaded));
@@ -429,8 +443,11 @@ fn unusable_together(sources: &[Source], files: &[&PathBuf], error: &StoppedErro
         StoppedError::Walk { source_at, source } => walk_failure(&sources[*source_at], source),
         StoppedError::Histories { groups, .. } => {
             let paths: Vec<&PathBuf> = sources.iter().map(|source| &source.path).chain(files.iter().copied()).collect();
-            let places =
-                |group: &Vec<usize>| group.iter().map(|at| quoted_path(paths[*at])).collect::<Vec<_>>().join(" ");
+            let places = |group: &Vec<usize>| {
+                let mut places: Vec<String> = group.iter().map(|at| quoted_path(paths[*at])).collect();
+                places.dedup();
+                places.join(" ")
+            };
             let choices = groups.iter().map(places).collect::<Vec<_>>().join(", or only ");
             Failure::new("E0442", "the directories and files are not of one history")
                 .because(error)

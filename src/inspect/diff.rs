@@ -198,7 +198,7 @@ pub(super) fn read_log(source: &Source, progress: &Progress<'_>) -> Result<(Memb
     // A node does not need the older logs that it keeps for users.
     let kept = source.data_dir().map(|data| layout::kept_dir(&data));
     let is_kept = |damage: &Damage| kept.as_ref().is_some_and(|kept| damage.file.starts_with(kept));
-    log.is_intact = damage.iter().all(is_kept) && !source.is_recovering();
+    log.is_intact = damage.iter().all(is_kept) && !source.is_recovering() && !source.is_outdated();
     Ok((log, damage))
 }
 

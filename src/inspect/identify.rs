@@ -510,7 +510,8 @@ impl LogOverview {
 
 /// Describes what a repair has moved out of a log. These parts are kept for people, and not checked.
 fn set_aside(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
-    let mut finding = Finding::new(path, "set-aside", "parts of a damaged log; no longer used, and safe to delete");
+    let what = "parts of a damaged log; keep them until a leader has repaired the log";
+    let mut finding = Finding::new(path, "set-aside", what);
     for entry in sorted_entries(disk, path)? {
         let inside = match disk.list(&entry).is_ok() {
             true => set_aside(disk, &entry)?,

@@ -13,6 +13,7 @@ use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
 use crate::codec::{Entry, EntryError, RECORD_HEADER_BYTES, RecordHeader, decode_entry};
 use crate::raft::{ClusterId, HardState, Index, LogId, NodeId, StorageId, Term};
+use crate::storage::before_repair::BeforeRepair;
 use crate::storage::disk::{Disk, DiskFile, RealDisk};
 use crate::storage::hard_state::{self, Inspection, Slot};
 use crate::storage::layout;
@@ -203,6 +204,25 @@ impl Source {
     /// Whether the node may hold less than it has acknowledged, and so grants no votes (R64).
     pub fn is_recovering(&self) -> bool {
         let note = self.data_dir().map(|data| layout::recovering_file(&data));
+        note.is_some_and(|note| self.disk.exists(&note).unwrap_or(false))
+    }
+
+    /// The log with the part that the node has set aside because of damage, until a leader has repaired the log.
+    ///
+    /// # Errors
+    /// The set-aside parts cannot be listed.
+    pub fn before_repair(&self) -> Result<Option<Source>, WalkError> {
+        let Some(data) = self.data_dir().filter(|_| self.is_recovering()) else { return Ok(None) };
+        let unread = |source| WalkError::Io { path: layout::damaged_dir(&data), source };
+        Ok(BeforeRepair::of(self.disk.clone(), &data).map_err(unread)?.map(|disk| {
+            let node = Some(disk.aside().display().to_string());
+            Source { node, ..Source::on(Arc::new(disk), self.path.clone()) }
+        }))
+    }
+
+    /// Whether the node has found out that this directory is an outdated copy (E0611).
+    pub fn is_outdated(&self) -> bool {
+        let note = self.data_dir().and_then(|data| Some(layout::outdated_file(data.parent()?)));
         note.is_some_and(|note| self.disk.exists(&note).unwrap_or(false))
     }
 

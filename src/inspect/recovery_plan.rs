@@ -60,7 +60,9 @@ pub struct Dropped {
 
 impl Dropped {
     fn after<'a>(last: u64, scans: impl Iterator<Item = &'a Scan>) -> Option<Dropped> {
-        let scans: Vec<&Scan> = scans.filter(|scan| scan.damage.is_some() || scan.commit > scan.last).collect();
+        // A node that is recovering has set the part after the damage aside.
+        let is_damaged = |scan: &&Scan| scan.damage.is_some() || scan.recovering || scan.commit > scan.last;
+        let scans: Vec<&Scan> = scans.filter(is_damaged).collect();
         let committed_until = Some(scans.iter().map(|scan| scan.commit).max()?).filter(|commit| *commit > last);
         let damaged: BTreeSet<String> = scans.iter().map(|scan| scan.node.clone()).collect();
         Some(Dropped { first: last.saturating_add(1), committed_until, damaged: damaged.into_iter().collect() })
@@ -162,6 +164,18 @@ impl Plan {
     pub fn dropped(&self, now: Option<&Scan>) -> Option<Dropped> {
         let chosen = self.survivors.iter().find(|scan| scan.node == self.chosen)?;
         Dropped::after(chosen.last, self.survivors.iter().chain(now))
+    }
+
+    /// The survivors whose logs cannot be of the same history as that of the chosen one, as after both nodes of a pair
+    /// have gone on alone. Scans do not show logs that differ only within one term and end at different entries.
+    pub fn forked(&self) -> Vec<&Scan> {
+        let Some(chosen) = self.survivors.iter().position(|scan| scan.node == self.chosen) else { return Vec::new() };
+        let (conflicts, best) = (decide(&member_logs(&self.survivors)).conflicts, &self.survivors[chosen]);
+        let is_forked = |(at, scan): &(usize, &Scan)| {
+            conflicts.iter().any(|conflict| conflict.between == [chosen.min(*at), chosen.max(*at)])
+                || ((scan.last, scan.last_term) == (best.last, best.last_term) && scan.last_check != best.last_check)
+        };
+        self.survivors.iter().enumerate().filter(is_forked).map(|(_, scan)| scan).collect()
     }
 
     /// Checks that `now` is a scan of the chosen directory, unchanged since the plan was made.
@@ -313,6 +327,18 @@ mod tests {
         let whole = scan(1, &[(1, 1, 1), (2, 2, 9)], 9);
         let plan = Plan::make(vec![whole, scan(2, &[(1, 1, 1), (3, 2, 3)], 3)], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!((plan.chosen.as_str(), plan.losses[0].first, plan.losses[0].committed), ("n2", 2, true));
+    }
+
+    #[test]
+    fn logs_of_different_histories_are_named() {
+        let forked = |other: Scan| {
+            let plan = Plan::make(vec![scan(1, &[(1, 1, 1), (3, 2, 9)], 9), other], &lost("n3 n4 n5")).expect("a plan");
+            plan.forked().len()
+        };
+        assert_eq!(forked(scan(2, &[(1, 1, 1), (2, 2, 5)], 5)), 1, "both have committed entry 2");
+        assert_eq!(forked(Scan { last_check: "other".to_owned(), ..scan(2, &[(1, 1, 1), (3, 2, 9)], 9) }), 1);
+        assert_eq!(forked(scan(2, &[(1, 1, 1), (2, 2, 5)], 1)), 0, "a deposed leader");
+        assert_eq!(forked(scan(2, &[(1, 1, 1), (3, 2, 9)], 9)), 0);
     }
 
     #[test]

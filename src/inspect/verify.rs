@@ -128,7 +128,12 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
         found.notes.push(format!("{}: {REDACTED}", source.name()));
     }
     if source.is_recovering() {
-        found.notes.push("the log was damaged and is being repaired by the other nodes".to_owned());
+        let note = "the log may lack acknowledged entries until a leader has repaired it; keep data/damaged until then";
+        found.notes.push(note.to_owned());
+    }
+    if source.is_of_etcd() {
+        let note = "values in a database of etcd have no checksums; `raftctl snapshot save --from` compares the copies";
+        found.notes.push(note.to_owned());
     }
     found.whole = damage.is_empty();
     found.damage = damage.iter().map(DamageView::new).collect();

@@ -133,6 +133,15 @@ fn survivors_that_are_a_majority_are_told_to_start() {
 
 #[test]
 fn a_recovery_from_damaged_logs_says_what_it_drops_and_how_to_get_it() {
+    recover_from_damaged_logs(false);
+}
+
+#[test]
+fn the_part_of_a_damaged_log_that_a_start_has_set_aside_is_still_restored() {
+    recover_from_damaged_logs(true);
+}
+
+fn recover_from_damaged_logs(is_started: bool) {
     let home = crate::common::Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "2"]);
     let values = ["FIRST", "SECOND", "THIRD"];
@@ -148,7 +157,13 @@ fn a_recovery_from_damaged_logs_says_what_it_drops_and_how_to_get_it() {
         std::fs::write(&segment, bytes).expect("it can be written");
     }
     let plan = home.0.path().join("plan.json");
-    let dropped = format!("drops the committed entries {}..", revisions[1]);
+    let mut dropped = format!("drops the committed entries {}..", revisions[1]);
+    if is_started {
+        home.ok(&["cluster", "start"]);
+        home.ok(&["cluster", "down"]);
+        assert!(node("n1").join("data/damaged/1").is_dir());
+        dropped = "may be intact after the damage on n1 n2".to_owned();
+    }
     let planned = home.ok(&["recover", "plan", "n1", "n2", "--out", text(&plan), "-o", "json"]);
     assert!(planned.stderr.contains(&dropped), "{planned:?}");
     let applied = home.ok(&["recover", "apply", text(&plan), "--data-dir", text(&node("n2")), "--yes", "-q"]);

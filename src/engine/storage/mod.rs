@@ -8,7 +8,8 @@
 //! - **term and vote**: `hard_state`. `in_use` marks a directory that is not cleanly closed, and `starts` tells copies
 //!   of a directory apart.
 //! - **reading and recovery**: `scanner` and `reader` read what is on disk, for `recovery`, which is strict, and for
-//!   the inspector, which is tolerant. `salvage` keeps the intact part of a damaged log.
+//!   the inspector, which is tolerant. `salvage` keeps the intact part of a damaged log, and `before_repair`
+//!   shows the log with the other part again.
 //! - **snapshots**: `snapshot` keeps them, `snapshot_file` knows their bytes, and `snapshot_worker` does a node's work
 //!   on them. `etcd_file` reads those of etcd.
 //! - **new directories**: `bootstrap` makes that of a new node, `restore` one from a snapshot, and `rebuild` the
@@ -27,6 +28,7 @@
 
 pub mod aligned_buffer;
 pub mod archive;
+pub mod before_repair;
 pub mod bootstrap;
 #[cfg(test)]
 mod compaction_tests;

@@ -36,6 +36,9 @@ use crate::raft::{Config, Index, NodeId, Term};
 /// Maximum number of times that parts of a log are set aside; a disk that needs it more often is not to be trusted.
 const REPAIRS_MAX: u32 = 16;
 
+/// Stands between the name of a segment and an offset in the name of the part that was set aside.
+pub(super) const REST_OF_SEGMENT: &str = ".from-byte-";
+
 /// Bytes copied at once.
 const COPY_CHUNK_BYTES: usize = 1024 * 1024;
 
@@ -244,7 +247,7 @@ fn move_damaged_part(disk: &dyn Disk, data_dir: &Path, survey: &Survey) -> io::R
     let file = disk.open(kept)?;
     let length_bytes = scanner::used_bytes(file.as_ref(), newest.end)?;
     if length_bytes > 0 {
-        let name = format!("{}.from-byte-{}", name_of(kept), newest.end);
+        let name = format!("{}{REST_OF_SEGMENT}{}", name_of(kept), newest.end);
         let unreadable = copy(file.as_ref(), newest.end, length_bytes, disk.create(&unfinished.join(&name))?.as_ref())?;
         let (file, to) = (newest.item.file.clone(), aside.join(name));
         notes.extend(unreadable.into_iter().map(|range| Note::unreadable(&file, range)));
@@ -283,7 +286,7 @@ fn next_aside(disk: &dyn Disk, data_dir: &Path) -> io::Result<PathBuf> {
 }
 
 /// Number of times that parts of this log were set aside.
-fn repairs(disk: &dyn Disk, data_dir: &Path) -> io::Result<u32> {
+pub(super) fn repairs(disk: &dyn Disk, data_dir: &Path) -> io::Result<u32> {
     let dir = layout::damaged_dir(data_dir);
     if !disk.exists(&dir)? {
         return Ok(0);

@@ -118,6 +118,13 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
 fn scan(context: &Context, arguments: &ScanArgs) -> Result<Exit, Failure> {
     let source = source(context, &arguments.source)?;
     let scan = read_survivor(context, &source)?.scan;
+    if source.is_outdated() {
+        context.printer.alert(format_args!(
+            "{node} is an outdated copy (E0611), which its scan does not show; if another node has survived, keep this \
+             directory, and plan with --lost {node} instead of this scan",
+            node = scan.node
+        ));
+    }
     if let Some(damage) = &scan.damage {
         context.printer.alert(format_args!("a recovery ignores everything after entry {}: {damage}", scan.last));
     }

@@ -164,6 +164,13 @@ fn refused(error: &PlanError) -> Failure {
 /// Prints a plan for users, or as a document.
 pub(super) fn print(context: &Context, plan: &Plan) -> Result<(), Failure> {
     let printer = &context.printer;
+    for Scan { node, .. } in plan.forked() {
+        printer.alert(format_args!(
+            "{node} has another history than {}, and may have acknowledged writes that this recovery drops\n\
+             save them on its machine: raftctl snapshot save {node}.snap --from DIR-OF-{node}",
+            plan.chosen
+        ));
+    }
     if !printer.is_table() {
         return printer.document(PLAN_SCHEMA, plan);
     }
