@@ -17,10 +17,11 @@ use super::live::LiveStory;
 pub(super) const ACTION_BYTES_MAX: u64 = 64 * 1024;
 
 /// The key that the buttons write and read.
-const KEY: &str = "colour";
+const KEY: &str = "city";
 
-/// Values for writes, used in turn, so that users can tell the writes in the log apart.
-const COLOURS: [&str; 6] = ["green", "violet", "amber", "blue", "crimson", "teal"];
+/// Values for writes, used in turn, so that users can tell the writes in the log apart. They are no colours,
+/// because the page uses those for terms.
+const CITIES: [&str; 6] = ["Oslo", "Lima", "Rome", "Cairo", "Tokyo", "Paris"];
 
 /// Timeout of a command, short enough for its answer to reach the page.
 const COMMAND_TIMEOUT: &str = "8s";
@@ -159,9 +160,9 @@ impl Action {
         }
     }
 
-    /// The command, and its arguments. `colour` is the value for a write.
-    fn command<'a>(&'a self, colour: &'a str) -> ([&'a str; 2], Vec<Cow<'a, str>>) {
-        let (command, arguments) = self.words(colour);
+    /// The command, and its arguments. `value` is what a write puts.
+    fn command<'a>(&'a self, value: &'a str) -> ([&'a str; 2], Vec<Cow<'a, str>>) {
+        let (command, arguments) = self.words(value);
         let mut arguments: Vec<Cow<'a, str>> = arguments.into_iter().map(Cow::Borrowed).collect();
         if let Action::Split { from, .. } = self {
             arguments.extend(["--from".into(), from.join(",").into()]);
@@ -169,7 +170,7 @@ impl Action {
         (command, arguments)
     }
 
-    fn words<'a>(&'a self, colour: &'a str) -> ([&'a str; 2], Vec<&'a str>) {
+    fn words<'a>(&'a self, value: &'a str) -> ([&'a str; 2], Vec<&'a str>) {
         match self {
             Action::Kill { node } => (["cluster", "kill"], vec![node]),
             Action::Pause { node } => (["cluster", "pause"], vec![node]),
@@ -188,7 +189,7 @@ impl Action {
             }
             Action::Write { node } => {
                 let at_node = node.iter().flat_map(|node| ["--node", node]);
-                (["submit", "put"], [KEY, colour].into_iter().chain(at_node).collect())
+                (["submit", "put"], [KEY, value].into_iter().chain(at_node).collect())
             }
             Action::Read { node } => (["get", KEY], vec!["--node", node]),
         }
@@ -210,11 +211,11 @@ impl Controls {
         if let Some(unknown) = action.nodes().into_iter().find(|node| !story.has_node(node)) {
             return Err(format!("There is no node called {unknown:?}."));
         }
-        let colour = match action {
-            Action::Write { .. } => COLOURS[self.writes.fetch_add(1, Ordering::Relaxed) % COLOURS.len()],
+        let value = match action {
+            Action::Write { .. } => CITIES[self.writes.fetch_add(1, Ordering::Relaxed) % CITIES.len()],
             _ => "",
         };
-        let (command, arguments) = action.command(colour);
+        let (command, arguments) = action.command(value);
         let typed = format!("raftctl {}{} {}", command.join(" "), self.flags, arguments.join(" "));
         let typed = typed.trim_end().to_owned();
         let mut child = child::command(&self.program, Some(&self.cluster));
@@ -239,7 +240,7 @@ impl Controls {
             Err(error) => outcome.says = error.to_string(),
         }
         if matches!(action, Action::Write { .. }) {
-            outcome.value = Some(colour.to_owned());
+            outcome.value = Some(value.to_owned());
         }
         Ok(outcome)
     }

@@ -129,6 +129,7 @@ async function askReader(taken, { ask, answers, right, no }) {
   const number = +(await readerReply(taken, "answer"));
   const [guess, reply] = choices[number - 1];
   addPart(taken, { guess, right: number == right });
+  if (number != right) addPart(taken, { text: `The right answer is ${right}: ${choices[right - 1][0]}.` });
   const text = reply ?? (number == right ? "" : no);
   if (text) addPart(taken, { text });
   return number;

@@ -48,7 +48,7 @@ fn program(script: &str) -> PathBuf {
 /// A cluster that seems to run, and a program that reads one value, and otherwise fails with its arguments.
 fn live_site(has_controls: bool) -> (Site, Arc<LiveStory>) {
     let program = program(
-        r#"[ "$*" = "get colour --node n1" ] && echo '{"found":true,"value":"green","revision":4}' && exit
+        r#"[ "$*" = "get city --node n1" ] && echo '{"found":true,"value":"Oslo","revision":4}' && exit
         echo '{"message":"'$RAFTCTL_CLUSTER: $*'"}' >&2; exit 1"#,
     );
     let mut header = Header::new("demo", "cluster", "us");
@@ -348,25 +348,15 @@ fn a_button_runs_the_command_that_it_shows_and_nothing_else() {
             "cluster fault n1 --slow-disk 80ms",
             "",
         ),
-        (
-            r#"{"do":"write"}"#,
-            "submit put --cluster demo colour green",
-            "submit put colour green",
-            r#","value":"green""#,
-        ),
-        (
-            r#"{"do":"write"}"#,
-            "submit put --cluster demo colour violet",
-            "submit put colour violet",
-            r#","value":"violet""#,
-        ),
+        (r#"{"do":"write"}"#, "submit put --cluster demo city Oslo", "submit put city Oslo", r#","value":"Oslo""#),
+        (r#"{"do":"write"}"#, "submit put --cluster demo city Lima", "submit put city Lima", r#","value":"Lima""#),
         (
             r#"{"do":"write","node":"n2"}"#,
-            "submit put --cluster demo colour amber --node n2",
-            "submit put colour amber --node n2",
-            r#","value":"amber""#,
+            "submit put --cluster demo city Rome --node n2",
+            "submit put city Rome --node n2",
+            r#","value":"Rome""#,
         ),
-        (r#"{"do":"read","node":"n2"}"#, "get colour --cluster demo --node n2", "get colour --node n2", ""),
+        (r#"{"do":"read","node":"n2"}"#, "get city --cluster demo --node n2", "get city --node n2", ""),
         (
             r#"{"do":"split","nodes":["n1"],"from":["n2"]}"#,
             "cluster isolate --cluster demo n1 --from n2",
@@ -385,7 +375,7 @@ fn a_button_runs_the_command_that_it_shows_and_nothing_else() {
         let expected = format!(r#"{{"command":"raftctl {shown}","ok":false,"says":"demo: {run}"{value}}}"#);
         assert_eq!((status, done), (200, expected));
     }
-    let read = r#"{"command":"raftctl get colour --cluster demo --node n1","ok":true,"says":"","value":"green"}"#;
+    let read = r#"{"command":"raftctl get city --cluster demo --node n1","ok":true,"says":"","value":"Oslo"}"#;
     assert_eq!(site.act(r#"{"do":"read","node":"n1"}"#).2, read);
     for wrong in [
         r#"{"do":"kill","node":"n3"}"#,

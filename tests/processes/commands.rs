@@ -666,7 +666,7 @@ fn a_lesson_that_waits_takes_commands_and_ends_with_an_exercise() {
     assert!(!shown.contains("went differently"), "{shown}");
     input.write_all(b"n2\rn1\r").expect("it takes what is typed");
     let rest = std::io::read_to_string(output).expect("it can be read");
-    assert!(rest.contains("No: with n2") && rest.contains("Yes. It won."), "{rest}");
+    assert!(rest.contains("✗ Wrong: with n2") && rest.contains("✓ Right. It won."), "{rest}");
     assert!(lesson.wait().expect("it ends").success());
 }
 

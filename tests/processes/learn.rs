@@ -46,6 +46,7 @@ fn a_lesson_is_taken_by_lines_and_remembered() {
         "more than half of the voters",
         "I4: ",
         "Type a number",
+        "✗ Wrong.\nThe right answer is 3: No, not yet.",
         "Keep an eye on n5",
         "became leader in term 5",
         "Without R47",
@@ -59,6 +60,8 @@ fn a_lesson_is_taken_by_lines_and_remembered() {
         (&list["next"], &list["lessons"][5]["done"], &list["lessons"][5]["guesses"]),
         (&json!(1), &json!(true), &json!([1]))
     );
+    let right = answered(&home, &["2"], "3\n").stdout;
+    assert!(right.contains("✓ Right.") && !right.contains("Wrong"), "{right}");
     let silent = answered(&home, &["2"], "");
     assert!(silent.exit == 2 && silent.stderr.contains("E0812"), "{silent:?}");
     home.ok(&["learn", "--reset"]);

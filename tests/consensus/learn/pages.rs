@@ -69,6 +69,24 @@ fn every_lesson_breaks_the_invariant_that_it_names_and_cites_a_function_that_exi
     }
 }
 
+/// A learner who goes on to the paper must recognize its terms. In the pictures colours are terms, so no value is one.
+#[test]
+fn lessons_use_the_terms_of_the_paper_and_no_colours_as_values() {
+    let text: String =
+        shipped().iter().flat_map(|one| one.text.split_whitespace()).flat_map(|word| [word, " "]).collect();
+    let terms = "RequestVote, AppendEntries, InstallSnapshot, PreVote, heartbeat, split vote, commit index, nextIndex, no-op, \
+        state machine, joint consensus, log compaction, linearizable";
+    for term in terms.split(", ") {
+        assert!(text.contains(&format!("*{term}*")), "no lesson introduces {term}");
+        let entry = catalogue::word(term).unwrap_or_else(|| panic!("the glossary lacks {term}"));
+        assert!(entry.word.contains(term), "{term} is explained as {}", entry.word);
+    }
+    let colours = ["colour", "red", "green", "blue", "amber", "violet", "yellow", "orange"];
+    for word in text.split(|letter: char| !letter.is_alphabetic()) {
+        assert!(!colours.contains(&word.to_lowercase().as_str()), "a lesson says {word}");
+    }
+}
+
 #[test]
 fn exercises_accept_their_answer_and_no_other() {
     for Shipped { name, lesson, .. } in shipped() {
@@ -233,7 +251,8 @@ fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String)
         page.push_str("\n<details><summary>What speaks for each answer</summary>\n\n");
         for (answer, number) in step.answers.iter().zip(1..) {
             let reply = answer.reply.as_deref().or(step.no.as_deref()).unwrap_or_default();
-            let _ = writeln!(page, "{number}. {}", wrap(reply, "   "));
+            let verdict = if step.right == Some(number) { "**Right.**" } else { "**Wrong.**" };
+            let _ = writeln!(page, "{number}. {}", wrap(&format!("{verdict} {reply}"), "   "));
         }
         page.push_str("\n</details>\n");
     }

@@ -85,14 +85,14 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
     laboratory.browser.run("globalThis.first = leaderOf(story.latest); $('#challenge').click()");
     laboratory.wait("actions[0].result.ok && leaderOf(story.latest) && leaderOf(story.latest) != first");
     laboratory.browser.run("carryOut(orderFor('write'))");
-    laboratory.wait("actions[1].result.ok && actions[1].result.value == 'green'");
+    laboratory.wait("actions[1].result.ok && actions[1].result.value == 'Oslo'");
     // Back to the moment before the leader was killed.
     laboratory.browser.run("stopPlaying(); seek(story.faults.find(fault => fault.what == 'kill').position - 50)");
     laboratory.browser.run("$('#again').click()");
     laboratory
         .wait("story.live && !story.faults.some(fault => fault.what == 'kill') && leaderOf(story.latest) == first");
     laboratory.browser.run("takeLesson(3)");
-    laboratory.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put colour green'");
+    laboratory.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put city Oslo'");
     laboratory.browser.run("sendReply('')");
     laboratory.wait("lesson.parts.some(part => part.output?.startsWith('written at revision'))");
     assert_eq!(laboratory.browser.complaints(), Vec::<String>::new());

@@ -173,8 +173,8 @@ impl<'c> Session<'c> {
                 quit(Some(&line))?;
                 match line.trim() {
                     "" => break format!("`{}`. {}", exercise.answer, exercise.why),
-                    typed if exercise.try_answer(typed).is_ok() => break format!("Yes. {}", exercise.why),
-                    typed => self.screen.paragraph(&format!("No: with {typed}, the script fails."))?,
+                    typed if exercise.try_answer(typed).is_ok() => break format!("✓ Right. {}", exercise.why),
+                    typed => self.screen.paragraph(&format!("✗ Wrong: with {typed}, the script fails."))?,
                 }
             };
             self.screen.paragraph(&reply)?;
@@ -245,10 +245,12 @@ impl<'c> Session<'c> {
             let by_text = step.answers.iter().position(|answer| answer.says.eq_ignore_ascii_case(typed));
             let choice = by_text.map_or_else(|| typed.parse().unwrap_or(0), |place| place + 1);
             if let Some(reply) = run.guess(step, choice) {
+                let right = step.right.unwrap_or(choice);
                 // In a terminal, the user sees the typed answer.
                 if !self.has_reader() || self.screen.page.is_some() {
-                    self.screen.guessed(&step.answers[choice - 1], step.right == Some(choice))?;
+                    self.screen.guessed(&step.answers[choice - 1], choice == right)?;
                 }
+                self.screen.verdict(&step.answers, choice, right)?;
                 if !reply.is_empty() {
                     self.screen.paragraph(reply)?;
                 }

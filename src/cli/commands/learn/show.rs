@@ -107,6 +107,17 @@ impl<'c> Screen<'c> {
         self.line(&format!("You think: {}", answer.says))
     }
 
+    /// Whether the chosen answer is the right one, and if not, which one is. Both are numbers from 1.
+    pub(super) fn verdict(&self, answers: &[Answer], choice: usize, right: usize) -> Result<(), Failure> {
+        if choice == right {
+            let green = AnsiColor::Green.on_default().bold();
+            return self.line(&format!("\n{green}✓ Right.{green:#}"));
+        }
+        let red = AnsiColor::Red.on_default().bold();
+        self.line(&format!("\n{red}✗ Wrong.{red:#}"))?;
+        self.indented("", &format!("The right answer is {right}: {}.", answers[right - 1].says.trim_end_matches('.')))
+    }
+
     /// The meaning of a word that the user has clicked or typed. The page adds it to the card that it shows.
     pub(super) fn meaning(&self, text: &str) -> Result<(), Failure> {
         match &self.page {

@@ -14,22 +14,23 @@ steps:
   - say: >-
       Three programs run on this machine now: n1, n2 and n3. Each is a *node*, and keeps a copy of the same data. So that the
       copies agree, one of them is the *leader*: every change goes through it. The others are its *followers*. Now n1 leads,
-      and tells the others twenty times a second that it is there.
+      and tells the others twenty times a second that it is there. That message is a *heartbeat*.
   - ask: We pause n1. It is not dead, but it says nothing. Who leads next?
     answers:
       - n2, since it has the lowest number of the others: >-
-          Other systems do it like that. But then n2 and n3 would have to agree on which nodes still run, and that is the very thing
+          Then n2 and n3 would have to agree on which nodes still run, and that is the very thing
           that they cannot know.
       - Nobody, until the others are sure that n1 is dead: >-
           They can never be sure: a dead node and a slow one look the same from outside. So they do not try to find out.
       - The one of them that runs out of patience first: >-
-          Yes. Each of them waits for a random time. Watch which one is first now.
+          Each of them waits for a random time. Watch which one is first now.
     right: 3
   - do: cluster pause n1
     expect: {event: became-leader}
   - say: >-
       Read the events from the top. One node had heard no leader for too long: its *election timeout* passed. It became a
-      *candidate*, voted for itself, and asked the others for their votes. Two votes of three are a *majority*, more than half, and
+      *candidate*, voted for itself, and asked the others for their votes, with a message that the Raft paper calls *RequestVote*.
+      Two votes of three are a *majority*, more than half, and
       that is enough. All of this happened in a new *term*: terms are numbered, and each has one leader at most. Any two majorities
       have a node in common, and that node has one vote in a term, so two candidates cannot both win. This is not the first
       term, since these nodes elected a leader before the lesson began.
@@ -43,7 +44,7 @@ steps:
   - ask: n3 has voted for n1 in term 2. It crashes and starts again, and n2 asks it for its vote in term 2. What does n3 say?
     answers:
       - No, since it has voted in this term: >-
-          Yes. Its vote for n1 was on disk before n1 got the answer.
+          Its vote for n1 was on disk before n1 got the answer.
       - Yes, since a node that starts has voted for nobody yet: >-
           Its memory is empty, that is true. But votes are not kept in memory alone.
       - Yes, if the log of n2 is as long as its own: >-
@@ -51,7 +52,7 @@ steps:
     right: 1
   - watch: rest
   - say: >-
-      The logs have an entry 2 now, though no client has written anything. n1 wrote it: every new leader begins with an *empty entry*, which
+      The logs have an entry 2 now, though no client has written anything. n1 wrote it: every new leader begins with an empty entry, a *no-op*, which
       changes no data. Entry 2 of term 2 is also called `2@2`. It is *committed* when a majority has it, and then nothing can take it back any
       more.
 break:

@@ -8,21 +8,22 @@ source: src/engine/raft/election.rs draw_timeout
 story: equal_votes_are_followed_by_another_try
 steps:
   - say: >-
-      A *candidate* is a node that wants to lead, and it needs the votes of more than half of the nodes. Here are four of them,
+      A *candidate* is a node that wants to lead, and it needs the votes of more than half of the nodes. It asks for them with
+      *RequestVote* messages. Here are four nodes,
       in a story: nothing runs on your machine, and the messages arrive in the order that we want to see.
     watch: 2
   - ask: n1 and n4 have two votes each, and three are needed. What happens next?
     answers:
       - The votes are taken back, and given again: >-
-          People would do it like that. But a vote that can be taken back is worth nothing: a candidate may have counted it already.
+          A vote that can be taken back is worth nothing: a candidate may have counted it already.
       - n1 and n4 ask again in the same term until one has three: >-
           Nobody has a vote left in this term, so they could ask for ever.
       - Nobody wins, and each node waits for another while: >-
-          Yes. The node whose time is the shortest begins the next term. Watch which one it is.
+          The node whose time is the shortest begins the next term. Watch which one it is.
     right: 3
   - watch: rest
   - say: >-
-      Each node had drawn a new time, by chance, and that of n2 was the shortest. It asked before the others did, in a new *term*, and in a
+      That was a *split vote*. Each node had then drawn a new *election timeout*, by chance, and that of n2 was the shortest. It asked before the others did, in a new *term*, and in a
       new term each node has a new vote.
   - say: >-
       How long should a node wait? A message and its answer must fit many times into this time. If it is shorter than a message takes, nodes

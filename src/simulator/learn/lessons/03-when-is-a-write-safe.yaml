@@ -12,14 +12,15 @@ story: only_what_is_on_disk_counts_as_written
 steps:
   - say: >-
       A *client* is a program that reads and writes. It sends a write to the leader. The leader puts it at the end of its *log*,
-      the list of all changes in their order, and sends this new *entry* to its followers.
-    do: submit put colour green
-    expect: {get: colour, is: green}
+      the list of all changes in their order, and sends this new *entry* to its followers. The Raft paper calls that message
+      *AppendEntries*.
+    do: submit put city Oslo
+    expect: {get: city, is: Oslo}
   - say: >-
       The *revision* is the place of the entry in the log. It is not 1, because the cluster has already written a few entries about
       itself, such as the list of its nodes.
   - say: How does a client know the leader? It does not have to. Here it knows only n2.
-    do: submit put colour blue --node n2
+    do: submit put city Cairo --node n2
     expect: {exit: 4}
   - say: >-
       n2 takes no write, and says who leads. A client then asks that node, and remembers it. raftctl does that by itself, unless you bind it to
@@ -29,19 +30,20 @@ steps:
       - That it is written, since the leader has it on disk: >-
           One disk is not enough: if n1 burned down now, the others would go on without ever having heard of this write.
       - That nobody knows whether it will be written: >-
-          Yes, and that is no excuse. It is the only true answer.
+          That is no excuse. It is the only true answer.
       - That it failed, since too few nodes have it: >-
           Careful: it may still succeed. The entry is in the log of n1, and n1 sends it on as soon as the others answer. A client that
           believes in a failure writes again, and then the write is there twice.
     right: 2
-  - do: [cluster pause n2 n3, submit put colour amber --timeout 2s]
+  - do: [cluster pause n2 n3, submit put city Rome --timeout 2s]
     expect: {exit: 6}
   - say: Exit code 6 means that nobody knows. So scripts can distinguish it from a failure. Now the others wake up.
     do: cluster resume n2 n3
-    expect: {get: colour, is: amber}
+    expect: {get: city, is: Rome}
   - say: >-
       n2 and n3 have taken the entry. With n1 that is more than half, and the entry is committed: nothing can take it back any
-      more. The next message of n1 tells the others so.
+      more. The *commit index* of n1, the number of its last committed entry, moves on, and its next AppendEntries tells the others so.
+      Each node then applies the entry to its *state machine*, which here is the map of keys and values.
 break:
   rule: R53-ack
   falls: I8

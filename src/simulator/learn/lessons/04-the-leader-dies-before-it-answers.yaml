@@ -12,24 +12,25 @@ story: who_lacks_a_committed_entry_cannot_win
 steps:
   - say: n1 leads. From now on, the answers of the others to n1 are lost. They still get the messages of n1.
     do: cluster isolate n2 n3 --one-way --from n1
-  - say: A client writes a colour, and waits. n1 sends the entry on, and waits, too. This is the log on the disk of n2.
-    do: submit put colour violet &
-    expect: {run: log show n2 --tail 1, prints: violet}
+  - say: A client writes a city, and waits. n1 sends the entry on, and waits, too. This is the log on the disk of n2.
+    do: submit put city Lima &
+    expect: {run: log show n2 --tail 1, prints: Lima}
   - ask: n2 has the entry, and n1 does not know that. Now n1 dies. What does the client hear?
     answers:
       - That it is written: >-
-          Yes. The client asks the next leader, and that one has the entry.
+          The client asks the next leader, and that one has the entry.
       - That it failed, since n1 had not confirmed it: >-
-          Many databases undo what was not finished when they died. But the next leader of a Raft cluster keeps the entries in its log,
+          Nothing is undone when a leader dies. The next leader keeps the entries in its log,
           and finishes them.
       - That nobody knows, as in lesson 3: >-
           In lesson 3 there was no other leader that the client could ask. Now there will be one.
     right: 1
   - do: [cluster kill n1, cluster heal n2 n3]
-    expect: [{event: became-leader}, {get: colour, is: violet}]
+    expect: [{event: became-leader}, {get: city, is: Lima}]
   - say: >-
       Nobody has waited for an election timeout here, because the machine of n1 has reported that its process is gone. That only saves time.
-      Could a node without the entry have won? No. A voter compares the end of both logs, and refuses a candidate whose log is older.
+      Could a node without the entry have won? No. A *RequestVote* names the last entry of the candidate.
+      A voter compares the end of both logs, and refuses a candidate whose log is older.
       The log whose last entry has the higher term is the newer one. Only if these terms are equal does the longer log win.
       An entry that is *committed* is in the logs of a majority, and no candidate wins without the vote of one of these nodes.
 break:

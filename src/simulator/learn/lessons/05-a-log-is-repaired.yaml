@@ -19,54 +19,55 @@ steps:
   - say: >-
       Now there are two leaders. The three nodes have elected one of them, in a new term. n1 has not heard of that, and still leads the old term. On
       each side there is a client.
-  - ask: One client asks n1 to write red, the other one asks the new leader to write blue. Who hears that it is written?
+  - ask: One client asks n1 to write Tokyo, the other one asks the new leader to write Cairo. Who hears that it is written?
     answers:
       - Both, and the later write wins when the sides meet: >-
-          Some databases do it like that. Then a client hears that its write is safe, and later finds another value without a warning.
-      - Only the client that writes blue: >-
-          Yes. Its leader reaches three of five.
+          Then a client would hear that its write is safe, and later find another value without a warning.
+      - Only the client that writes Cairo: >-
+          Its leader reaches three of five.
       - Neither of them, until the network is repaired: >-
-          That would be safe, too. But three of five are a majority, and do not need the others.
+          Nothing has to wait: three of five are a majority, and do not need the others.
     right: 2
-  - do: submit put colour red --node n1 --timeout 2s
+  - do: submit put city Tokyo --node n1 --timeout 2s
     expect: {exit: 6}
-  - do: submit put colour blue
-    expect: {get: colour, is: blue}
-  - say: Nobody knows what becomes of red. n1 still has it in its log, and so has n2.
+  - do: submit put city Cairo
+    expect: {get: city, is: Cairo}
+  - say: Nobody knows what becomes of Tokyo. n1 still has it in its log, and so has n2.
     do: log show n2 --tail 1
-    expect: {prints: red}
-  - ask: The network is repaired. What becomes of red?
+    expect: {prints: Tokyo}
+  - ask: The network is repaired. What becomes of Tokyo?
     answers:
-      - It is dropped, and n1 gets blue instead: >-
-          Yes. The log of the leader with the newer term counts.
-      - n1 sends it to the others, and it follows blue: >-
+      - It is dropped, and n1 gets Cairo instead: >-
+          The log of the leader with the newer term counts.
+      - n1 sends it to the others, and it follows Cairo: >-
           n1 would have to lead for that. But the others have a newer leader, and take entries only from that one.
       - It stays on n1 and n2 alone: >-
           Nothing would be lost that way. But then five nodes would have two logs, and the answer to a read would depend on the node.
     right: 1
   - do: cluster heal
-    expect: [{event: truncated node=n1}, {event: truncated node=n2}, {get: colour, is: blue}]
+    expect: [{event: truncated node=n1}, {event: truncated node=n2}, {get: city, is: Cairo}]
   - say: >-
       n1 and n2 have *truncated* their logs: they cut off the end, from the first entry that differs, and took the entries of the leader. The client
-      that wrote red had heard that nobody knows whether it is written. Now you have seen why.
+      that wrote Tokyo had heard that nobody knows whether it is written. Now you have seen why.
   - say: >-
-      How does a leader find the first entry that differs? It does not know the logs of the others. So it says with each message which entry comes
-      before the new ones. A lost message only costs time: the leader sends entries again until the follower confirms them. Here are three nodes, in a story.
+      How does a leader find the first entry that differs? It does not know the logs of the others. So each *AppendEntries* names the index and term of the entry
+      before the new ones (prevLogIndex and prevLogTerm in the paper). A lost message only costs time: the leader sends entries again until the follower confirms them. Here are three nodes, in a story.
     watch: 1
   - ask: n2 has an entry 3, but not the one of term 3. What does it do with the new entry 4?
     answers:
       - It puts it after its own entry 3: >-
           Then both logs would end with the same entry, and differ before it. Nobody would ever notice.
       - It drops its log, and gets all of that of n1: >-
-          That would work. But a log can have millions of entries, and perhaps only the last one differs.
+          That would be wasteful: a log can have millions of entries, and perhaps only the last one differs.
       - It refuses it: >-
-          Yes. Now n1 knows that the logs differ before entry 4, and tries one entry earlier.
+          Now n1 knows that the logs differ before entry 4, and tries one entry earlier.
     right: 3
   - watch: rest
   - say: >-
-      The leader goes back until it fits, and then the follower takes over everything from there. The leader's own log only grows. This has a consequence that you will need often. If
+      The leader lowers its *nextIndex* for that follower until the logs fit, and then the follower takes over everything from there. The leader's own log only grows. This has a consequence that you will need often. If
       two logs have the same entry, with the same index and term, then everything before it is the same, too. For each node took that entry only
       after the one before it, and that one only after the one before, down to the first. So to compare two logs, it is enough to compare two entries.
+      The paper calls this the Log Matching Property.
 break:
   story: a_late_message_does_not_shorten_a_log
   rule: R32-truncate

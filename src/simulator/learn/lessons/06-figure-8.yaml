@@ -27,10 +27,11 @@ steps:
   - say: >-
       That is why a leader does not commit an entry of an earlier term by counting its copies. It waits until an entry of its own
       term is on most disks. From then on, no node without that entry can win, and all entries before it are safe, too. That is why every
-      leader begins with an *empty entry*: here it is entry 3 of n1, of term 4.
+      leader begins with a *no-op*, an empty entry: here it is entry 3 of n1, of term 4.
   - say: >-
-      With this rule, Raft keeps its five promises. A term has one leader at most. A leader only adds to its log. Two logs with the same
-      entry agree up to there. Each later leader has all that is committed. And no two nodes carry out different entries at one place.
+      With this rule, Raft keeps its five promises. A term has one leader at most (Election Safety). A leader only adds to its log
+      (Leader Append-Only). Two logs with the same entry agree up to there (Log Matching). Each later leader has all that is committed
+      (Leader Completeness). And no two nodes apply different entries at one index (State Machine Safety).
 break:
   rule: R47
   falls: I4

@@ -12,29 +12,29 @@ cluster:
 story: a_cut_off_leader_gives_no_old_answers
 steps:
   - say: >-
-      The colour is green. Then n1 is cut off from the other nodes, though not from us, and the colour changes. In lesson 5, a leader without a
+      The city is Oslo. Then n1 is cut off from the other nodes, though not from us, and the city changes. In lesson 5, a leader without a
       majority went on leading. These nodes have one more rule, as real clusters do: such a leader gives up after an election timeout.
-    do: [submit put colour green, cluster isolate n1, submit put colour blue]
-    expect: {get: colour, is: blue}
-  - ask: n2 and n3 have elected a leader without n1. We ask n1 for the colour. What does it say?
+    do: [submit put city Oslo, cluster isolate n1, submit put city Cairo]
+    expect: {get: city, is: Cairo}
+  - ask: n2 and n3 have elected a leader without n1. We ask n1 for the city. What does it say?
     answers:
-      - Green, since that is what it has: >-
-          But then a client that has just written blue would read that this never happened.
+      - Oslo, since that is what it has: >-
+          But then a client that has just written Cairo would read that this never happened.
       - Neither of them: >-
-          Yes. n1 cannot know whether green is still true, so it gives no answer.
-      - Blue, since a majority has decided that: >-
-          That would be right. But no message about blue can reach n1.
+          n1 cannot know whether Oslo is still true, so it gives no answer.
+      - Cairo, since a majority has decided that: >-
+          No message about Cairo can reach n1.
     right: 2
-  - do: get colour --node n1 --timeout 1s
+  - do: get city --node n1 --timeout 1s
     expect: {exit: 4}
   - say: >-
-      Before a node answers a read, it makes sure that there is no newer leader: the leader asks the others, and a follower asks the
-      leader how far the log is committed, and answers once it has carried out all entries up to there. n1 reaches no other node, so it cannot ask. If you prefer an old answer to none, you can ask for one.
-    do: get colour --node n1 --consistency stale
-    expect: {prints: green}
+      Before a node answers a read, it makes sure that there is no newer leader: the leader sends the others a *heartbeat*. A follower asks the
+      leader for its *commit index*, and answers once it has applied all entries up to there. Such a read is *linearizable*. n1 reaches no other node, so it cannot ask. If you prefer an old answer to none, you can ask for one.
+    do: get city --node n1 --consistency stale
+    expect: {prints: Oslo}
   - say: A *stale* read returns what that node knows at the moment. When its links are repaired, n1 gets the newer entries.
     do: cluster heal
-    expect: {run: get colour --node n1, prints: blue}
+    expect: {run: get city --node n1, prints: Cairo}
 break:
   rule: R93-quorum
   falls: I12

@@ -13,17 +13,17 @@ story: a_live_leader_keeps_its_office
 steps:
   - say: >-
       In lesson 1, a node that heard nothing began a new term at once and asked for votes. The paper describes Raft like that at first. These
-      nodes do one thing before: they ask the others whether they would vote for them.
+      nodes do one thing before: they ask the others whether they would vote for them. That step is called *PreVote*.
   - ask: n3 is cut off, and runs out of patience again and again. In which term is it when it comes back?
     answers:
       - In a much higher one: >-
-          In the plain form of Raft, yes: one term for each try. All others would have to follow it into that term, and n1 would stop leading
+          That happens only without PreVote: one term for each try. All others would have to follow it into that term, and n1 would stop leading
           without a reason. That is the weakness.
       - In the next one, where it waits for answers: >-
-          In the plain form of Raft, a node without an answer tries again, each time in a new term. So it would not stop at one, and that is the
+          These nodes begin no term without a majority. Without PreVote, a node that gets no answer tries again, each time in a new term. So it would not stop at one, and that is the
           weakness.
       - In the same as before: >-
-          Yes. It has only asked whether the others would vote for it, and that changes no term.
+          It has only asked whether the others would vote for it, and that changes no term.
     right: 3
   - do: cluster isolate n3
     expect: {event: became-pre-candidate node=n3}

@@ -15,7 +15,7 @@ steps:
   - ask: From when on does the vote of n4 count?
     answers:
       - From when it has all entries, and the log says that it votes: >-
-          Yes, both.
+          Both are needed.
       - From its start, since four nodes run then: >-
           Then three votes of four would be needed at once, while n4 has no entries yet. If another node died now, the cluster would stop.
       - From when all four nodes have agreed to it: >-
@@ -33,7 +33,7 @@ break:
   falls: I4
   say: >-
     Now two nodes join at once: three voters become five. Not all nodes hear of that at the same time. So during the change a leader needs two
-    majorities, one of the old voters and one of the new. What if the new majority were enough?
+    majorities, one of the old voters and one of the new. The paper calls this *joint consensus*. What if the new majority were enough?
   then: >-
     n1 and n2 are two of the old three. n3, n4 and n5 are three of the new five. These two majorities have no node in common, so both can elect
     a leader.

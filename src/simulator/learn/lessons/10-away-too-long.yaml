@@ -12,7 +12,7 @@ story: a_snapshot_keeps_what_follows_it
 steps:
   - say: >-
       A client adds one fifteen times. That makes fifteen entries, but only the result matters, which is 15. So a node drops the beginning of its log
-      from time to time: here after every ten entries, so that you can see it. n3 is down meanwhile.
+      from time to time: here after every ten entries, so that you can see it. That is *log compaction*. n3 is down meanwhile.
     do: cluster kill n3
   - do: submit incr visits
     times: 15
@@ -20,9 +20,9 @@ steps:
   - ask: n3 comes back. The first entries that it has missed are in nobody's log any more. How does it catch up?
     answers:
       - It cannot, and a person has to set it up again: >-
-          Some databases need that, each time that a node was away for too long.
+          No person is needed. The leader still has the data that these entries have produced.
       - It gets the result of the entries: >-
-          Yes. That is also faster than fifteen entries, or fifteen million.
+          That is also faster than fifteen entries, or fifteen million.
       - It gets only new entries, and the old number stays wrong: >-
           Then n3 would count from 0, and its data would differ from that of the others for ever. A node takes no entry if it lacks the one before it.
     right: 2
@@ -31,7 +31,7 @@ steps:
   - say: >-
       A *snapshot* is a file with the result of all entries up to a certain one. It also has the number and the term of that entry, so that
       the next entry can be checked, and it lists the voters. A node drops entries only when it has a snapshot of them. The leader
-      has sent its snapshot to n3, and then the entries after it.
+      has sent its snapshot to n3, in *InstallSnapshot* messages, and then the entries after it.
 break:
   rule: R86
   falls: I9

@@ -16,7 +16,7 @@ steps:
       - Yes, both logs end alike: >-
           By the rule of lesson 4 it may. But that rule trusts the log of n2, and this log lacks an entry that n2 has confirmed.
       - No, not before its log is repaired: >-
-          Yes. n2 knows that something is missing, though not what.
+          n2 knows that something is missing, though not what.
       - No, and it may never vote again: >-
           It may not vote now. But the others have the missing entries, and when n2 has them again, it is as good as before.
     right: 2

@@ -22,11 +22,11 @@ steps:
   - ask: Now n1 is killed. The four writes are in the logs of n2 and n3, and each client sends its own again. What is the number in the end?
     answers:
       - 4: >-
-          Yes, though every write has arrived twice.
+          Every write has arrived twice, and counts once.
       - 8: >-
           Eight writes have arrived, that is true. But a write has its effect only the first time.
       - 4 or more, depending on who was quick: >-
-          Many systems work like that, and so people are afraid to try again. Here the result does not depend on luck.
+          The result does not depend on luck, so a client can safely try again.
     right: 1
   - do: [cluster kill n1, cluster heal n2 n3]
     expect: {get: likes, is: 4}

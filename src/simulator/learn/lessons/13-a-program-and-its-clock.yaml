@@ -11,7 +11,7 @@ cluster:
 story: a_clock_within_its_bound_never_makes_a_lease_lie
 steps:
   - say: >-
-      Each node runs its own copy of a small program. It sells tickets, and writes down when it has sold the last one. A *call* is an entry of the
+      Each node runs its own copy of a small program, its *state machine*. It sells tickets, and writes down when it has sold the last one. A *call* is an entry of the
       log: when it is committed, each copy gets it.
     do: call buy
     times: 3
@@ -22,7 +22,7 @@ steps:
       - Yes, each has sold three tickets: >-
           The numbers of tickets are equal, and that is why people do not notice the difference for a long time.
       - No: >-
-          Yes, they differ. Each copy got the call a moment later than the one before, and wrote down its own time.
+          They differ. Each copy got the call a moment later than the one before, and wrote down its own time.
       - Yes, Raft makes sure of that: >-
           Raft makes sure that all copies get the same calls. The effect of a call depends on the program.
     right: 2

@@ -10,8 +10,8 @@ cluster:
 story: a_witness_lets_one_of_two_go_on_and_never_both
 steps:
   - say: n1 leads, and n2 has everything that n1 has.
-    do: submit put colour green
-    expect: {run: get colour --node n2, prints: green}
+    do: submit put city Oslo
+    expect: {run: get city --node n2, prints: Oslo}
   - ask: n2 dies. n1 still has all data. What can a client do at n1 now?
     answers:
       - Read and write, because n1 leads and has everything: >-
@@ -19,9 +19,9 @@ steps:
       - Read, but not write: >-
           n1 may not even answer reads. If n2 led by now, the answer could be old.
       - Nothing: >-
-          Yes. More than half of two nodes is two nodes.
+          More than half of two nodes is two nodes.
     right: 3
-  - do: [cluster kill n2, get colour --timeout 2s]
+  - do: [cluster kill n2, get city --timeout 2s]
     expect: {exit: 4}
   - say: >-
       So two nodes stop when n1 dies, and also when n2 dies. One node alone would stop half as often. Three nodes would go on, but you have two machines.

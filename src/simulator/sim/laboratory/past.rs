@@ -160,7 +160,7 @@ impl PastNode {
             link = append_record(&mut records, link, kind, LogId::new(index, *term), 0, |out| {
                 if kind == Kind::Command {
                     let value = VALUES[place % VALUES.len()].into();
-                    encode_command(&Command { key: b"colour".to_vec(), operation: Operation::Put { value } }, out);
+                    encode_command(&Command { key: b"city".to_vec(), operation: Operation::Put { value } }, out);
                 }
             });
         }
