@@ -132,13 +132,26 @@ function rejectionMeaning({ from, text }) {
   return [`${missing} The logs may still agree up to ${hint}.`, "", "R34"];
 }
 
+// Names of messages in the Raft paper. The first pattern that fits counts.
+const PAPER_NAMES = [
+  [/^Append /, "AppendEntries"],
+  [/^(Append|HeartbeatR)/, "AppendEntries reply"],
+  [/^Heartbeat/, "Heartbeat (empty AppendEntries)"],
+  [/^Vote /, "RequestVote"],
+  [/^Vote/, "RequestVote reply"],
+  [/^PreVote /, "PreVote"],
+  [/^PreVote/, "PreVote reply"],
+  [/^Snapshot /, "InstallSnapshot"],
+];
+
 function openMessage(message) {
   const { from, to, text, term, lossReason, endedAt } = message;
   const [pattern, explain] = MESSAGE_MEANINGS.find(([pattern]) => pattern.test(text));
   const [meaning, consequence, rule] = explain(message, pattern.exec(text));
   const fate = lossReason ? ", lost on the way" : endedAt == null ? ", not delivered" : "";
+  const name = PAPER_NAMES.find(([start]) => start.test(text))?.[1] ?? "Message";
   showCard([
-    cardTop(`Message of term ${term}${fate}`),
+    cardTop(`${name} of term ${term}${fate}`),
     html("h2", {}, meaning),
     consequence ? html("p", {}, consequence) : "",
     html("p", {}, html("code", {}, `${from} t${term} → ${to} ${text}`)),

@@ -9,7 +9,7 @@ const CHALLENGES = [
     isDone: ({ killed }) => killed,
     propose: ({ isHealthy, leader, count }) =>
       isHealthy && [
-        `${capitalized(numberWord(count))} nodes run ${PLACE}, and ${leader} leads. Kill it.`,
+        `Raft keeps the same data on ${nodeCount(count)} ${PLACE}, and ${leader} leads. Kill it.`,
         `Kill ${leader}`,
         orderFor("kill", leader),
       ],
@@ -19,16 +19,16 @@ const CHALLENGES = [
     propose: ({ leader, leaderTerm, down: [first] }) =>
       leader &&
       first && [
-        `${leader} leads term ${leaderTerm}; nothing was lost. Start ${first} again.`,
+        `${leader} leads term ${leaderTerm}; no committed write was lost. Start ${first} again.`,
         `Start ${first}`,
         orderFor("start", first),
       ],
   },
   {
     isDone: ({ isolated }) => hasWrittenSince(0) || isolated,
-    propose: ({ isHealthy, leader, count }) =>
+    propose: ({ isHealthy, leader }) =>
       isHealthy && [
-        `${leader} leads, and all ${numberWord(count)} nodes run. Now let a client write something.`,
+        `${leader} leads, and all nodes run. Now let a client write something.`,
         "Write",
         orderFor("write"),
       ],
@@ -98,7 +98,7 @@ const CHALLENGES = [
       down.length &&
       (leader || !hasQuorum) && [
         leader
-          ? `${leader} leads term ${leaderTerm}; nothing was lost. Start ${joinNames(down)} again.`
+          ? `${leader} leads term ${leaderTerm}; no committed write was lost. Start ${joinNames(down)} again.`
           : `Without a majority nobody may say yes. Start ${joinNames(down)} again.`,
         `Start ${down[0]}`,
         orderFor("start", down[0]),
@@ -117,6 +117,7 @@ const CHALLENGES = [
 ];
 
 const numberWord = number => NUMBER_WORDS[number] ?? String(number);
+const nodeCount = count => `${numberWord(count)} node${count == 1 ? "" : "s"}`;
 
 // Writes and reads of this page count, and faults of the film.
 const hasRead = () => actions.some(({ order, result }) => order.do == "read" && result?.ok);
@@ -126,14 +127,36 @@ const hasFailedToWriteSince = position =>
   actions.some(action => isWriteSince(action, position) && action.result?.ok === false);
 
 function nextChallenge() {
+  if (hasWatchedFigure8()) return AFTER_TOUR;
   if (!isReadyForChallenge()) return null;
   const facts = challengeFacts();
   const last = CHALLENGES.findLastIndex(({ isDone }) => isDone(facts));
-  const proposal = CHALLENGES[last + 1]?.propose(facts);
+  const next = CHALLENGES[last + 1];
+  const proposal = next && (next.propose(facts) || repairProposal(facts));
   if (!proposal) return null;
   const [text, label, order] = proposal;
   return { text, label, order };
 }
+
+const ELECTION_SHOWN_MS = 8000; // time after a fault in which the film has shown the election that follows it
+
+// If the user has broken more than the tour asked for, a button leads back to it. The headline describes the damage.
+function repairProposal({ leader, hasQuorum, down, paused }) {
+  const mayElect = !leader && hasQuorum && now - story.faults.at(-1)?.position < ELECTION_SHOWN_MS;
+  if (mayElect || actions.some(({ result }) => !result)) return null;
+  if (down.length) return ["", `Start ${down[0]}`, orderFor("start", down[0])];
+  if (paused.length) return ["", `Resume ${paused[0]}`, orderFor("resume", paused[0])];
+  return story.nodes.some(isNodeCut) && ["", "Heal all links", { do: "heal" }];
+}
+
+const AFTER_TOUR = {
+  text: "That was Figure 8 of the Raft paper. The lessons explain Raft rule by rule.",
+  label: "Begin lesson 1",
+  order: { lesson: 1 },
+};
+
+const hasWatchedFigure8 = () =>
+  laboratory && !setup.lesson && story.id == "figure_8" && !story.without.length && now >= story.length;
 
 function isReadyForChallenge() {
   if (setup.lesson) return false;
@@ -159,10 +182,12 @@ function challengeFacts() {
     isHealthy: leader && known.every(followsLeader),
     follower: known.find(name => name != leader && running.includes(name)),
     down: known.filter(name => !nodes[name].up && !isJoining(world, name)),
+    paused: known.filter(name => nodes[name].up && nodes[name].paused),
     cut: known.filter(name => isCut(name) && name != leader),
     killed: faultPosition("kill"),
     isolated,
-    healed: isolated && faultPosition("heal", isolated),
+    // A restart can end a cut, too.
+    healed: isolated && (faultPosition("heal", isolated) || !known.some(isCut)),
     started: story.faults.findLast(({ what, position }) => what == "start" && position <= now)?.position,
   };
 }

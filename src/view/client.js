@@ -1,7 +1,7 @@
 // Shows a client of a running cluster, and what it has written.
 
-const WRITTEN_KEY = "colour";
-const HEADLINE_MS = 4000; // time for which the headline mentions an answer
+const WRITTEN_KEY = "city"; // not a colour: in the picture, colours are terms
+const HEADLINE_MS = 4000; // time for which the headline mentions a success
 const LONG_WAIT_MS = 2500;
 const FLIGHT_MS = 500; // time that a request takes to its node
 
@@ -66,7 +66,9 @@ function valueAt(name) {
 // The headline of a write or a read, while it is recent.
 function clientHeadline() {
   const call = story.live && atPresent && lastCall();
-  if (!call || performance.now() - call.seenAt > HEADLINE_MS) return null;
+  if (!call) return null;
+  // The headline explains a failure for as long as the picture shows it.
+  if (call.result?.ok && performance.now() - call.seenAt > HEADLINE_MS) return null;
   const roles = rolesIn(story, world);
   const facts = ["client", call.result?.ok, roles.leader, roles.running].join();
   if (call.order.do == "read") return { text: readHeadline(call), facts };
@@ -95,6 +97,10 @@ function wasRefused({ order: { do: what, node }, result }) {
 
 function refusedWriteHeadline({ order: { node } }) {
   const { leader } = world.nodes[node];
+  const present = rolesIn(story, world).leader;
+  if (present && (isCut(world, present, node) || isCut(world, node, present))) {
+    return `${node} refused the write: it is cut off from ${present}, which leads. Nothing was written.`;
+  }
   const names = leader && leader != node;
   const next = names ? `It names ${leader}, where a client asks next.` : "It knows no leader either.";
   return `${node} does not lead, so it takes no write. ${next}`;

@@ -96,7 +96,7 @@ function drawHeadline(isLost, challenge) {
   // While an action is under way, the sentence that asked for it stays.
   const isActing = !challenge && drawn.hasChallenge && story.nodes.some(pendingText);
   if (notice || (isActing && !isLost)) return;
-  drawn.hasChallenge = !!challenge;
+  drawn.hasChallenge = !!challenge?.text;
   if (isLost) showHeadline({ text: lostText(), facts: "lost" });
   else showHeadline(clientHeadline() ?? challengeHeadline(challenge) ?? headline(story, world, now));
 }
@@ -106,7 +106,7 @@ function lostText() {
   return isLesson ? "The lesson is over. For the next one, type: raftctl learn --view" : NO_SERVER;
 }
 
-const challengeHeadline = challenge => challenge && { text: challenge.text, facts: challenge.text };
+const challengeHeadline = challenge => (challenge?.text ? { text: challenge.text, facts: challenge.text } : null);
 
 // Shows a headline. The last one stays until the user could read it, unless it is no longer true.
 function showHeadline({ text, facts }) {

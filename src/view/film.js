@@ -17,13 +17,14 @@ const INTRODUCTION_MS = 7000;
 const REPEATS_MS = 1800; // longest time for events that only repeat earlier ones
 const END_MS = 900;
 const BROKEN_END_MS = 3000;
+const STEP_US = 10000; // a step of a clock that only gives an order
 
 function clockText(story, time) {
   if (story.began) {
     story.beganMs ??= Date.parse(story.began);
     return new Date(story.beganMs + time / 1000).toISOString().slice(11, 21);
   }
-  return story.clock == "us" ? (time / 1e6).toFixed(3) : String(Math.floor(time / 10000));
+  return story.clock == "us" ? (time / 1e6).toFixed(3) : String(Math.floor(time / STEP_US));
 }
 
 function prepare(story) {
@@ -124,7 +125,8 @@ function placeOf(numbers, value) {
 function convert(value, from, to, place, liveRate) {
   const rest = value - from[place];
   if (place == from.length - 1) return to[place] + rest * liveRate;
-  if (rest == 0) return to[place];
+  // Before the first record, the film shows its beginning.
+  if (rest <= 0) return to[place];
   return to[place] + ((to[place + 1] - to[place]) * rest) / (from[place + 1] - from[place]);
 }
 

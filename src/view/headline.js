@@ -227,8 +227,18 @@ function writeProgress(story, world, { leader: leaderName, known, running }) {
   const hasCommittedOnlyFirst = newestCommit.term == leader.term && newestCommit.index == newestCommit.first;
   const hasEarlierEntries =
     leader.first > earlierCommit.index || termOf(leader, earlierCommit.index) == earlierCommit.term;
-  if (world.leaderCount > 1 && hasCommittedOnlyFirst && hasEarlierEntries) return `${without}; no write was lost.`;
+  const cutOff = cutOffText(world, leaderName, running);
+  if (!cutOff && world.leaderCount > 1 && hasCommittedOnlyFirst && hasEarlierEntries) {
+    return `${without}; no committed write was lost.`;
+  }
   const hasCommittedInTerm = leader.commit && termOf(leader, leader.commit) == leader.term;
-  if (hasCommittedInTerm) return ` and takes writes${without}.`;
+  if (hasCommittedInTerm) return ` and takes writes${without}.${cutOff}`;
   return story.without?.length ? "." : ". It may commit once a majority has its first entry.";
+}
+
+// A sentence about the running nodes that have no working link with the leader.
+function cutOffText(world, leader, running) {
+  const names = running.filter(name => isCut(world, leader, name) || isCut(world, name, leader));
+  if (!names.length) return "";
+  return ` ${joinNames(names)} ${names.length == 1 ? "is" : "are"} cut off from it.`;
 }

@@ -3,7 +3,7 @@
 
 const CLUSTER = "cluster"; // id of the story of the simulated nodes
 const STEP_MS = 40;
-const COLOURS = ["green", "violet", "amber", "blue", "crimson", "teal"];
+const CITIES = ["Oslo", "Lima", "Rome", "Cairo", "Tokyo", "Paris"];
 
 const waitingOrders = new Map(); // what receives the outcome of an order, by the order's number
 const openedTexts = {}; // stories and scripts that the user has opened, by id
@@ -25,7 +25,7 @@ const NODES = 3;
 const randomSeed = () => Math.floor(Math.random() * 2 ** 32);
 const beginCluster = (nodes, options = {}) =>
   askModule({ ask: "begin", cluster: { seed: randomSeed(), nodes, options } });
-const clusterBegun = laboratory && beginCluster(+addressPart.nodes || NODES);
+const clusterBegun = laboratory && beginCluster(+(addressPart("nodes", count => /^[1-9]$/.test(count)) ?? NODES));
 
 // Asks the module, and returns its answer as text.
 async function askModule(question) {
@@ -77,7 +77,7 @@ async function giveOrder(wanted) {
   const isWrite = wanted.do == "write";
   const order = { ...wanted };
   if (isWrite || wanted.do == "read") order.key = WRITTEN_KEY;
-  if (isWrite) order.value = COLOURS[writeCount++ % COLOURS.length];
+  if (isWrite) order.value = CITIES[writeCount++ % CITIES.length];
   const command = commandOf(wanted).replace("…", order.value ?? "…");
   const number = await askModule({ ask: "order", order });
   const outcome = await new Promise(resolve => waitingOrders.set(+number, resolve));
@@ -255,7 +255,7 @@ if (laboratory) {
   });
   $("#all").textContent = $("#stories h2").textContent = "Lessons and stories";
   $("#stories .hint").textContent = "A .story or a .script can be opened, too, or dropped on this page.";
-  $(".brand span").textContent = "laboratory";
+  $(".brand").replaceChildren("Raft ", html("span", {}, "laboratory"));
   $("#again").onclick = () => (story.live ? tryAgainFromHere() : continueFromHere());
   $("#save").onclick = event => {
     event.preventDefault();

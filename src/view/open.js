@@ -19,7 +19,15 @@ const SILENCE_MAX_MS = 12000; // the server sends an event every five seconds at
 const LOADING = "Loading…";
 const NO_SERVER = "raftctl view does not answer. If it has ended, start it again and open the address that it prints.";
 
-const addressPart = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+const ignoredParts = []; // parts of the address that the page cannot use; it names them when it shows a story
+
+// The value of a part of the address, such as `#at=30`. Undefined if there is none, or if it is not valid.
+function addressPart(name, isValid) {
+  const value = new URLSearchParams(location.hash.slice(1)).get(name);
+  if (value == null) return undefined;
+  if (isValid(value)) return value;
+  ignoredParts.push(`“${name}=${value.slice(0, 20)}”`);
+}
 
 // A shared page contains its story, and has no server.
 const shared = $("#shared") && JSON.parse($("#shared").textContent);
@@ -141,10 +149,15 @@ function showStory(shown, start = 0, runs = !prefersStill) {
   layout();
   drawOverview();
   draw();
+  if (ignoredParts.length) notify(`The page cannot use ${joinNames(ignoredParts.splice(0))} in its address.`);
 }
 
 function startPosition(start) {
-  if (start.t != null) return Math.max(story.start, Math.min(story.length, story.positionAt(start.t)));
+  if (start.t != null) {
+    // A script begins at step 1, so a smaller time is the number of a step, as the clock shows it.
+    const time = story.clock == "steps" && start.t < STEP_US ? start.t * STEP_US + 1 : start.t;
+    return Math.max(story.start, Math.min(story.length, story.positionAt(time)));
+  }
   if (story.live) return story.length;
   if (start == "differs") return Math.max(0, story.differs?.position - 900) || 0;
   return Math.max(story.start, start);
@@ -172,7 +185,7 @@ function drawTabs() {
 function drawStoryFrame() {
   $("#nodes").replaceChildren(...story.nodes.map(nodeElement));
   $(".tabs [aria-selected=true]").scrollIntoView({ block: "nearest", inline: "nearest" });
-  document.title = `${story.title} · raftctl view`;
+  document.title = `${story.title} · ${laboratory ? "Raft laboratory" : "raftctl view"}`;
   document.body.classList.toggle("live", !!story.live);
   // The laboratory can go on from such a story.
   document.body.classList.toggle("kept", !story.live && story.clock == "us");

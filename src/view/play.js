@@ -28,7 +28,7 @@ function updateAddress() {
   const { id, without } = story;
   const moment = new URLSearchParams({
     ...(id != setup.open && !shared && { story: id }),
-    ...(without.length && { without }),
+    ...(without.length && !shared && { without }),
     at: Math.round(story.timeAt(now)),
   });
   history.replaceState(null, "", `#${moment}`);

@@ -1,6 +1,7 @@
 // Starts the page. It runs last.
 
-setTheme(addressPart.theme || (matchMedia("(prefers-color-scheme:dark)").matches ? "dark" : "light"));
+const theme = addressPart("theme", name => name == "dark" || name == "light");
+setTheme(theme ?? (matchMedia("(prefers-color-scheme:dark)").matches ? "dark" : "light"));
 drawPlayButton();
 requestAnimationFrame(playFrame);
 
@@ -18,9 +19,22 @@ const fetchSetup = () => sendRequest("stories").then(answer => answer.json());
     document.body.classList.add("taught");
     followLesson();
   }
-  // The address can name a story, a rule to leave out, and a moment.
-  const { story: id, without, at, play } = addressPart;
-  const start = at ? { t: +at } : 0;
-  const runs = !prefersStill && play != "0" && !at;
-  openStory(id || setup.open, without ?? (id ? "" : setup.without), start, runs);
+  openAddress();
 });
+
+// The browser does not load a page again when the user edits only the end of its address.
+addEventListener("hashchange", () => location.reload());
+
+// The address can name a story, a rule to leave out, and a moment.
+function openAddress() {
+  const listed = id => setup.stories.find(one => one.id == id);
+  const id = addressPart("story", listed);
+  const isRule = part => Object.values(setup.rules).some(({ parts }) => parts.some(one => one.id == part));
+  const own = id ? "" : setup.without;
+  const canBreak = rule => !rule || rule == own || (listed(id ?? setup.open)?.simulated && isRule(rule));
+  // A saved film plays as it was saved; older ones wrote their rule into the address.
+  const without = shared ? "" : addressPart("without", canBreak);
+  const at = addressPart("at", time => /^\d{1,16}(\.\d+)?$/.test(time));
+  const play = addressPart("play", value => value == "0" || value == "1");
+  openStory(id ?? setup.open, without ?? own, at ? { t: +at } : 0, !prefersStill && play != "0" && !at);
+}

@@ -245,10 +245,12 @@ function applyFault(story, world, record) {
 function breakNode(story, world, record) {
   const node = world.nodes[record.n];
   if (/^(pause|resume|start|kill|power|stop)$/.test(record.what)) node.paused = record.what == "pause";
-  if (/^(kill|power|stop)$/.test(record.what)) node.up = false;
+  const isEnded = /^(kill|power|stop)$/.test(record.what);
+  if (isEnded) node.up = false;
   const known = story.nodes.filter(name => world.nodes[name].known);
   const hasMajority = known.filter(name => world.nodes[name].up).length * 2 > known.length;
-  if (!hasMajority) world.majorityLost ??= record.position;
+  // While nodes start for the first time, there is no majority to lose.
+  if (isEnded && !hasMajority) world.majorityLost ??= record.position;
 
   const { links, late, loss, "slow-disk": slowDisk } = record.event ?? {};
   if (late) Object.assign(node, { slow: late.peers, late_ms: late.ms });
