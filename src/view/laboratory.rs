@@ -1,6 +1,7 @@
 //! The laboratory: the page as one file, with a WebAssembly module in place of a server.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use serde::Serialize;
@@ -26,10 +27,19 @@ pub struct Course {
 
 /// The laboratory; none if this binary was built without it.
 pub fn laboratory_page(rules: &RulePages, course: &Course) -> Option<String> {
-    (!MODULE.is_empty()).then(|| page_around(MODULE, rules, course))
+    (!MODULE.is_empty()).then(|| laboratory_page_with(MODULE, rules, course))
 }
 
-fn page_around(module: &[u8], rules: &RulePages, course: &Course) -> String {
+/// The script that makes the laboratory, if the source of this binary is still where it was built.
+pub fn laboratory_script() -> Option<PathBuf> {
+    // A binary with the module has no use for the path, and packages must not depend on where they were built.
+    const PACKAGE: &str = if MODULE.is_empty() { env!("CARGO_MANIFEST_DIR") } else { "" };
+    let script = Path::new(PACKAGE).ancestors().nth(2)?.join("packaging/laboratory.sh");
+    script.is_file().then_some(script)
+}
+
+/// The laboratory with this module, compressed by gzip.
+pub fn laboratory_page_with(module: &[u8], rules: &RulePages, course: &Course) -> String {
     let entry = |id: &str, title: &str, group: &str, live: bool| json!({"id": id, "title": title, "group": group, "simulated": true, "live": live, "entries": live});
     let mut stories = vec![entry("cluster", "A new cluster", "opened", true)];
     stories.extend(library::all().map(|script| entry(script.name, script.title, script.group, false)));
@@ -53,7 +63,7 @@ mod tests {
     #[test]
     fn the_laboratory_has_its_module_and_loads_nothing() {
         let course = Course { lessons: vec!["<b>".into()], riddles: Vec::new(), words: BTreeMap::new() };
-        let page = page_around(b"module", &RulePages::new(), &course);
+        let page = laboratory_page_with(b"module", &RulePages::new(), &course);
         assert!(page.contains(r#""module":"bW9kdWxl""#) && page.contains("'wasm-unsafe-eval'"));
         assert!(page.contains(r"\u003cb>") && !page.contains("connect-src"));
         assert!(page.contains(r##""figure_8":"# Figure 8"##), "the stories are there");

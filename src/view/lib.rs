@@ -28,7 +28,7 @@ mod story_store;
 
 pub use controls::Controls;
 pub use entries::EntrySource;
-pub use laboratory::{Course, laboratory_page};
+pub use laboratory::{Course, laboratory_page, laboratory_page_with, laboratory_script};
 pub use lesson::LessonCards;
 pub use live::{LiveStory, StatusRequest};
 pub use page::{RulePage, RulePages, page_with};

@@ -10,10 +10,12 @@ use serde_json::{Value, json};
 
 use crate::common::{Home, has_program, raftctl, wait_until};
 
+mod address;
 mod browser;
 mod laboratory;
 mod lesson;
 mod page;
+mod tour;
 
 use browser::Browser;
 use page::Page;
@@ -327,7 +329,7 @@ fn a_real_leader_is_killed_by_a_button_and_another_one_takes_over() {
     let leader = browser.text("leaderOf(story.latest)");
     assert_eq!(
         browser.text("$('#caption').textContent"),
-        format!("Three nodes run on this machine, and {leader} leads. Kill it.")
+        format!("Raft keeps the same data on three nodes on this machine, and {leader} leads. Kill it.")
     );
     let press = |browser: &mut Browser, name: &str| {
         let button = format!(
@@ -343,7 +345,7 @@ fn a_real_leader_is_killed_by_a_button_and_another_one_takes_over() {
         "leaderOf(world) && leaderOf(world) != '{leader}' && /leads term/.test($('#caption').textContent)"
     ));
     assert!(browser.text("$('#tell').textContent").contains("was killed"));
-    let next = format!("nothing was lost. Start {leader} again.");
+    let next = format!("no committed write was lost. Start {leader} again.");
     browser.wait(&format!(
         "$('#caption').textContent.endsWith('{next}') && $('#challenge').textContent == 'Start {leader}'"
     ));
@@ -380,20 +382,20 @@ fn a_real_leader_is_killed_by_a_button_and_another_one_takes_over() {
     let before = browser.text(&format!("String({commit})"));
     press(&mut browser, "Write");
     browser.wait(&format!(
-        "{commit} > {before} && /submit put --cluster view-\\w+ colour violet --node n\\d$/.test($('#foot code').textContent)"
+        "{commit} > {before} && /submit put --cluster view-\\w+ city Lima --node n\\d$/.test($('#foot code').textContent)"
     ));
-    browser.wait("/^“violet” is written: [23] of 3 nodes have it\\.$/.test($('#caption').textContent)");
-    browser.wait("[...document.querySelectorAll('.val')].every(value => value.textContent == 'violet')");
+    browser.wait("/^“Lima” is written: [23] of 3 nodes have it\\.$/.test($('#caption').textContent)");
+    browser.wait("[...document.querySelectorAll('.val')].every(value => value.textContent == 'Lima')");
     browser.run(&format!("chosen = '{leader}'; draw()"));
     press(&mut browser, "Read");
-    browser.wait(&format!("$('#caption').textContent == '{leader} answers: the colour is violet.'"));
+    browser.wait(&format!("$('#caption').textContent == '{leader} answers: the city is Lima.'"));
     // The story does not contain the written value; the page reads it from the log.
     browser.wait("$(`[data-entry='n1 ${story.latest.nodes.n1.commit}']`)");
     browser.run("$(`[data-entry='n1 ${story.latest.nodes.n1.commit}']`).click()");
-    browser.wait("/put colour = violet.*raftctl log show --cluster view-\\w+ n1 --index/.test($('#card').textContent)");
+    browser.wait("/put city = Lima.*raftctl log show --cluster view-\\w+ n1 --index/.test($('#card').textContent)");
     // Any other write to the key hides the value, once the page has read that entry.
     let cluster = browser.text("setup.flags.split(' ').at(-1)");
-    let deleted = home.json(&["submit", "delete", "colour", "--cluster", &cluster])["revision"].to_string();
+    let deleted = home.json(&["submit", "delete", "city", "--cluster", &cluster])["revision"].to_string();
     browser.wait(&format!(
         "story.nodes.every(n => world.nodes[n].commit >= {deleted} && entryValues.has(`{deleted}@${{termOf(world.nodes[n], {deleted})}}`))"
     ));

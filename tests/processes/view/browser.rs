@@ -24,12 +24,14 @@ impl Browser {
     pub fn start() -> Browser {
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
         // Chromium reads from descriptor 3 and writes to 4.
-        let script = "exec chromium --headless=new --no-sandbox --disable-gpu --no-first-run --disable-extensions \
+        let script = "exec chromium --headless --disable-gpu --disable-quic --no-first-run --disable-extensions \
             --disable-background-networking --disable-component-update --disable-sync --remote-debugging-pipe \
-            --user-data-dir=\"$0\" about:blank 3<&0 4>&1 0</dev/null 1>/dev/null 2>/dev/null";
+            --user-data-dir=\"$0\" \"$@\" about:blank 3<&0 4>&1 0</dev/null 1>/dev/null 2>/dev/null";
         let mut child = Command::new("/bin/sh")
             .args(["-c", script])
             .arg(profile.path())
+            // As root, Chromium does not start with its sandbox.
+            .args(rustix::process::geteuid().is_root().then_some("--no-sandbox"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -76,6 +78,20 @@ impl Browser {
     pub fn show(&mut self) {
         self.call("Page.bringToFront", json!({}));
         self.wait("!document.hidden");
+    }
+
+    /// Clicks the middle of an element with the mouse, so a button that is hidden or covered does not react.
+    pub fn click(&mut self, selector: &str) {
+        let middle = format!(
+            "(({{ x, y, width, height }}) => JSON.stringify([x + width / 2, y + height / 2]))\
+             ($({}).getBoundingClientRect())",
+            json!(selector)
+        );
+        let [x, y]: [f64; 2] = serde_json::from_str(&self.text(&middle)).expect("two numbers");
+        for kind in ["mousePressed", "mouseReleased"] {
+            let event = json!({"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1});
+            self.call("Input.dispatchMouseEvent", event);
+        }
     }
 
     /// Runs a script in the page.

@@ -9,17 +9,40 @@ use crate::catalogue;
 use crate::failure::{Exit, Failure};
 use crate::files;
 use crate::learn::{RIDDLES, shipped};
-use crate::view::{Course, laboratory_page};
+use crate::view::{Course, laboratory_page, laboratory_page_with, laboratory_script};
+use crate::words::quoted_path;
+
+/// Variable by which `packaging/laboratory.sh` passes the module that it has built.
+const MODULE_VARIABLE: &str = "RAFTCTL_LABORATORY_MODULE";
+
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 pub(super) fn save(context: &Context, path: &Path) -> Result<Exit, Failure> {
-    let page = laboratory_page(&rules(), &course()).ok_or_else(|| {
-        Failure::new("E0807", "this raftctl was built without the laboratory")
-            .cause("its module for browsers is missing")
-            .fix("use a raftctl from a package, or type packaging/laboratory.sh FILE.html in its source")
-    })?;
+    let page = match std::env::var_os(MODULE_VARIABLE).filter(|module| !module.is_empty()) {
+        Some(module) => laboratory_page_with(&read_module(Path::new(&module), path)?, &rules(), &course()),
+        None => laboratory_page(&rules(), &course()).ok_or_else(|| {
+            missing("this raftctl was built without the laboratory", path)
+                .cause("cargo does not compile its WebAssembly module")
+        })?,
+    };
     files::write_open_file(path, page.as_bytes())?;
     context.printer.note(format_args!("saved the laboratory, which opens in any browser: {}", path.display()));
     Ok(Exit::Done)
+}
+
+fn read_module(module: &Path, page: &Path) -> Result<Vec<u8>, Failure> {
+    let unusable = || missing(&format!("cannot use {}, which {MODULE_VARIABLE} names", module.display()), page);
+    let bytes = std::fs::read(module).map_err(|error| unusable().because(&error))?;
+    if bytes.starts_with(&GZIP_MAGIC) { Ok(bytes) } else { Err(unusable().cause("it is not compressed by gzip")) }
+}
+
+/// The error for a missing module, with the command that makes `page`.
+fn missing(what: &str, page: &Path) -> Failure {
+    let arguments = format!("{}{}", quoted_path(page), if page.exists() { " --force" } else { "" });
+    Failure::new("E0807", what).fix(match laboratory_script() {
+        Some(script) => format!("build the page, which takes a few minutes: {} {arguments}", quoted_path(&script)),
+        None => format!("build the page in a clone of raftctl's repository: packaging/laboratory.sh {arguments}"),
+    })
 }
 
 fn course() -> Course {
