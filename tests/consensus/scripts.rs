@@ -171,6 +171,10 @@ fn everything_the_catalogue_points_to_exists() {
 /// Beginnings of words in the manual that are paths.
 const FOLDERS: [&str; 5] = ["src/", "tests/", "examples/", "benches/", "docs/"];
 
+fn is_metric_of_etcd(word: &str) -> bool {
+    word.starts_with("etcd_") && ["_seconds", "_total", "_bytes"].iter().any(|unit| word.ends_with(unit))
+}
+
 /// Paths, scripts and tests that the manual names exist.
 #[test]
 fn everything_the_manual_points_to_exists() {
@@ -191,7 +195,7 @@ fn everything_the_manual_points_to_exists() {
             let is_there = match word.strip_suffix(".script") {
                 Some(name) => names.contains(name.rsplit('/').next().expect("there is always a last part")),
                 None if is_path => root().join(&word).exists(),
-                None => !is_name_of_test(&word) || is_test(&word),
+                None => !is_name_of_test(&word) || is_test(&word) || is_metric_of_etcd(&word),
             };
             if !is_there {
                 wrong.push(format!("{}: {word}", page.display()));

@@ -34,8 +34,8 @@ fn a_page_opens_at_the_moment_in_its_address_and_names_parts_that_it_cannot_use(
     assert_eq!(clock, "step 1");
     assert_eq!(headline, "The page cannot use “theme=pink” and “at=-1e999” in its address.");
     let viewer = Viewer::new(home.0.path(), &["figure_8"]);
-    let (clock, headline) = shown(&mut browser, &viewer.url, "story=constructor&without=R0&at=30");
-    assert!(clock == "step 30" && headline.contains("“story=constructor” and “without=R0”"), "{clock} {headline}");
+    let (clock, headline) = shown(&mut browser, &viewer.url, "story=constructor&without=nothing&at=30");
+    assert!(clock == "step 30" && headline.contains("“story=constructor” and “without=nothing”"), "{clock} {headline}");
     shown(&mut browser, &viewer.url, "without=R47&at=30");
     assert_eq!(browser.text("story.without.join()"), "R47");
     assert_eq!(browser.complaints(), Vec::<String>::new());
