@@ -4,6 +4,7 @@
   tests/rescue/cases.py [NAME…]      RAFTCTL=target/release/raftctl ETCD=etcd
 """
 
+import contextlib
 import json
 import os
 import re
@@ -441,6 +442,51 @@ def an_earlier_moment_has_its_leases_and_roles_or_is_not_complete(etcd, folder):
     assert (kinds(report), list(content.roles), len(content.leases)) == ([], [b"app"], 1), report
     report, _ = rescue(folder, f"three/m0/{DATABASE}", "--at", f"etcd:{revision}")
     assert "rewound" in kinds(report), report
+
+
+@case
+def a_moment_between_two_revisions_has_the_leases_of_that_moment(etcd, folder):
+    etcd.start().put("k")
+    etcd.do("lease/grant", {"ID": 77, "TTL": 3600})
+    put = int(etcd.do("maintenance/status", {})["raftIndex"]) - 1
+    etcd.stop()
+    report, content = rescue(folder, "m0", "--at", f"index:{put}")
+    assert (kinds(report), content.leases, list(content.keys)) == ([], [], ["k"]), report
+    revision = etcd.start().do("kv/deleterange", {"key": coded("k")})["header"]["revision"]
+    etcd.stop()
+    report, content = rescue(folder, "m0", "--before", f"etcd:{revision}")
+    assert (kinds(report), len(content.leases), list(content.keys)) == ([], 1, ["k"]), report
+
+
+@case
+def a_moment_after_an_entry_that_was_never_committed_is_not_complete(etcd, folder):
+    with Cluster(f"{folder}/three", 3) as three:
+        revision = int(three.start().put("k")["header"]["revision"])
+        statuses = [three.ask("maintenance/status", {}, at=at) for at in range(3)]
+        leader = next(at for at, one in enumerate(statuses) if one["leader"] == one["header"]["member_id"])
+        three.kill({0, 1, 2} - {leader})
+        request = json.dumps({"key": coded("never")}).encode()
+        with contextlib.suppress(OSError):
+            urllib.request.urlopen(f"http://127.0.0.1:{three.ports[leader]}/v3/kv/put", request, timeout=1)
+    report, content = rescue(folder, f"three/m{leader}", "--at", f"etcd:{revision + 1}")
+    # On a busy machine, the leader may have stepped down before the request.
+    assert "no-majority" in kinds(report) if content else report["code"] == "E0406", report
+
+
+@case
+def copies_of_one_database_do_not_confirm_each_other(etcd, folder):
+    with Cluster(f"{folder}/three", 3) as three:
+        three.start().fill("k", 3)
+        three.etcdctl("snapshot", "save", f"{folder}/backup.db")
+        three.restore(f"{folder}/backup.db")
+        for at in range(10):
+            put_if_absent(three, f"new/{at}", "v") if at > 5 else three.do("kv/deleterange", {"key": coded(f"k/{at:03}")})
+        three.stop()
+    for length in (os.path.getsize(f"{folder}/backup.db") - trailer for trailer in (0, 32)):
+        for at in range(3):
+            os.truncate(shutil.copy(f"{folder}/backup.db", f"{three.directory(at)}/{DATABASE}"), length)
+        report, content = rescue(folder, "three")
+        assert report.get("verdict") != "complete", report
 
 
 @case

@@ -19,8 +19,18 @@ pub(super) fn until(target: Target, evidence: &mut Evidence<'_>, chain: &Chain) 
     match (is_entry && numbering != Numbering::Etcd, is_revision) {
         (true, true) => Err(RescueError::Ambiguous { number, is_before }),
         (true, false) => Ok(Until::Entry(wanted)),
+        (false, true) if is_before => Ok(before_revision(evidence, chain, number)),
         (false, true) => Ok(Until::Revision(wanted)),
         (false, false) => Err(not_reached(evidence, chain)),
+    }
+}
+
+/// Leases and users change without a revision, so the moment before a revision is the one before its entry.
+fn before_revision(evidence: &mut Evidence<'_>, chain: &Chain, revision: u64) -> Until {
+    let made = plan::choose(evidence, chain, Until::Revision(revision), &mut Report::default());
+    match made.filter(|made| made.last > made.begun.0) {
+        Some(made) => Until::Entry(made.last - 1),
+        None => Until::Revision(revision - 1),
     }
 }
 

@@ -135,7 +135,9 @@ impl<'a> Evidence<'a> {
 
     /// Number of members that these databases are from. Copies of one file share its damage, so they are one vote.
     pub(super) fn votes(&self, databases: impl IntoIterator<Item = usize>) -> usize {
-        let owners: BTreeSet<_> = databases.into_iter().map(|at| self.owner(self.databases[at].source)).collect();
+        // A backup in a data directory is not the work of that member.
+        let owner = |one: &Stored| self.owner(one.source).filter(|_| !one.is_backup);
+        let owners: BTreeSet<_> = databases.into_iter().map(|at| owner(&self.databases[at])).collect();
         owners.iter().flatten().count().max(usize::from(!owners.is_empty()))
     }
 

@@ -1,6 +1,7 @@
 //! Continues a database with the entries after it, and notes the entries whose effect is not certain.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
 
@@ -25,7 +26,7 @@ pub(super) struct Outcome {
     pub unproved: Vec<(u64, u64)>,
     /// Keys that may be wrong, missing or deleted.
     pub doubtful: BTreeSet<Bytes>,
-    /// Whether later changes were taken back from a database, whose leases and users stay those of its last entry.
+    /// Whether it is an earlier moment of a database whose leases and users may be those of a later one.
     pub is_rewound: bool,
     /// Whether a second origin leads to the same state.
     pub is_confirmed: bool,
@@ -102,6 +103,12 @@ impl Outcome {
                 self.unproved.push((entry.index(), self.database.store.revision));
             }
         }
+        let has_no_revision = |entry: &Arc<Entry>| {
+            entry.puts.is_empty()
+                && matches!(entry.request().action, Action::Grant { .. } | Action::Revoke(_) | Action::Users(_))
+        };
+        self.is_rewound |=
+            until != Until::End && self.may_be_ahead && chain.after(self.last).iter().any(has_no_revision);
         until == Until::End || is_reached(self)
     }
 

@@ -56,7 +56,7 @@ pub struct Report {
     pub unchecked_metadata: Keys,
     /// Keys in the store of etcd 2, which no backup holds.
     pub v2_keys: Keys,
-    /// Whether only the keys are those of an earlier moment. Leases and users are those after entry `last`.
+    /// Whether only the keys are those of an earlier moment. Leases and users may be newer.
     pub is_rewound: bool,
 }
 

@@ -38,15 +38,15 @@ impl Case<'_> {
             self.check_end(report);
             self.check_forced(report);
             self.check_unused(report);
+        } else if report.doubtful.count > 0 {
+            // Other members may have replaced the entries that are not proved to be committed.
+            self.check_end(report);
         }
         let mut doubtful: BTreeSet<&[u8]> = self.outcome.doubtful.iter().map(|key| &key[..]).collect();
         self.check_origin(report, &mut doubtful);
         report.doubtful_keys = Keys::of(doubtful);
         if self.outcome.is_rewound {
-            let says = format!(
-                "leases and users are as of entry {}, not of that moment: keys whose lease had ended by then have none",
-                self.outcome.last
-            );
+            let says = "leases and users may be newer than that moment; keys whose lease has ended since have none";
             report.add_reason(ReasonKind::Rewound, says);
         }
         if let Some(first) = self.outcome.uncertain.first() {
@@ -267,7 +267,10 @@ impl Case<'_> {
         let lacks_most =
             2 * last_puts.iter().filter(|(key, value)| shown.has(**key, **value)).count() < last_puts.len();
         let may_be_older = is_restored && outcome.begun.0 > chain.last() && lacks_most;
-        let is_expected = !chain.entries.is_empty() && !rows.is_empty() && (stored.is_backup || !last_puts.is_empty());
+        let ends_with_put = rows.last().is_some_and(|row| row.value.is_some());
+        let lacks_deletion = is_restored && ends_with_put && applied.iter().any(|entry| entry.may_delete);
+        let has_writes = !last_puts.is_empty() || lacks_deletion;
+        let is_expected = !chain.entries.is_empty() && !rows.is_empty() && (stored.is_backup || has_writes);
         let compacted_to = stored.summary.as_ref().map_or(0, |summary| summary.compacted_to);
         // etcd 3.4 does not store the index of a compaction, so it may follow the applied entries.
         let compaction = compaction_to(&chain.entries, compacted_to);
@@ -294,10 +297,15 @@ impl Case<'_> {
     /// Finds the keys that come from a database alone, and compares them with all other copies.
     fn check_origin<'r>(&'r self, report: &mut Report, doubtful: &mut BTreeSet<&'r [u8]>) {
         let Case { evidence, chain, outcome, .. } = self;
-        let Some(origin) = outcome.origin.filter(|_| !outcome.is_confirmed) else { return };
+        // Databases from before a restore confirm each other, but do not belong to the log after it.
+        let is_restored = evidence.logs.iter().any(|log| log.is_restored);
+        let Some(origin) = outcome.origin.filter(|_| !outcome.is_confirmed || is_restored) else { return };
         let (stored, applied) = (&evidence.databases[origin], chain.until(outcome.begun.0));
         let logged = Contents::of_entries(applied);
         self.check_connection(origin, &logged, report);
+        if outcome.is_confirmed {
+            return;
+        }
         let others = evidence.databases.iter().enumerate().filter(|(at, _)| *at != origin);
         let others: Vec<_> = others.map(|(at, one)| (one, evidence.votes([origin, at]) > 1)).collect();
         let (mut unchecked, before) = (Vec::new(), doubtful.len());
