@@ -415,9 +415,11 @@ pub fn in_directories(
     }
     let mut sources = Vec::new();
     for source in directories.iter().flat_map(|place| logs_at(place)) {
-        let before_repair = source.before_repair().map_err(|error| walk_failure(&source, &error))?;
-        sources.push(source);
-        sources.extend(before_repair);
+        let mut next = Some(source);
+        while let Some(source) = next {
+            next = source.before_repair().map_err(|error| walk_failure(&source, &error))?;
+            sources.push(source);
+        }
     }
     let backup = files.first().map(|file| read_for_cluster(context, file, &Settings::default())).transpose()?;
     let name = files.first().map(|file| file.display().to_string()).unwrap_or_default();

@@ -125,7 +125,7 @@ fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, F
         let path = PathBuf::from(argument);
         std::fs::metadata(&path)
             .map_err(|error| Failure::new("E0107", format!("cannot read {}", path.display())).because(&error))?;
-        return Ok(Source::at(path));
+        return Ok(Source::with_part_at(&path).unwrap_or_else(|| Source::at(path)));
     }
     let node = node_named(context, &argument.to_string_lossy());
     // A node comes first, because a directory with its name may be there by chance.

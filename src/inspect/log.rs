@@ -208,6 +208,7 @@ impl Source {
     }
 
     /// The log with the part that the node has set aside because of damage, until a leader has repaired the log.
+    /// Called on the result, it gives the log before the repair before that.
     ///
     /// # Errors
     /// The set-aside parts cannot be listed.
@@ -215,9 +216,19 @@ impl Source {
         let Some(data) = self.data_dir().filter(|_| self.is_recovering()) else { return Ok(None) };
         let unread = |source| WalkError::Io { path: layout::damaged_dir(&data), source };
         Ok(BeforeRepair::of(self.disk.clone(), &data).map_err(unread)?.map(|disk| {
-            let node = Some(disk.aside().display().to_string());
-            Source { node, ..Source::on(Arc::new(disk), self.path.clone()) }
+            let directory = data.parent().unwrap_or(&data);
+            let aside = disk.aside().strip_prefix(directory).unwrap_or(disk.aside());
+            let node = Some(format!("{} (with {})", directory.display(), aside.display()));
+            Source { node, ..Source::on(Arc::new(disk), layout::log_dir(&data)) }
         }))
+    }
+
+    /// The log with the part in this `data/damaged/N`; none for other paths, or after the log was repaired.
+    pub fn with_part_at(aside: &Path) -> Option<Source> {
+        let data = aside.parent()?.parent().filter(|data| aside.starts_with(layout::damaged_dir(data)))?;
+        let mut before = std::iter::successors(Some(Source::at(data)), |log| log.before_repair().ok()?).skip(1);
+        // Each of these logs hides the part that it has joined.
+        before.find(|log| log.disk.exists(aside).is_ok_and(|exists| !exists))
     }
 
     /// Whether the node has found out that this directory is an outdated copy (E0611).

@@ -161,7 +161,8 @@ impl<'a> StoppedNodes<'a> {
             return Err((self.ranked().next().unwrap_or(0), FindError::Beyond { last }));
         }
         let (state, source) = self.apply_up_to(index, progress)?;
-        Ok(self.found(state, source, index == last && !matches!(target, Target::Revision { .. })))
+        // Only a later entry that is committed shows that nothing else was written by that time.
+        Ok(self.found(state, source, index >= self.decision.proved && !matches!(target, Target::Revision { .. })))
     }
 
     /// The positions of the sources, the best first.

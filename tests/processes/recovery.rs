@@ -148,20 +148,27 @@ fn recover_from_damaged_logs(is_started: bool) {
     let revisions = values.map(|value| home.json(&["put", &value.to_lowercase(), value])["revision"].clone());
     home.ok(&["cluster", "down"]);
     let node = |name: &str| home.0.path().join("demo/nodes").join(name);
-    for (name, value) in ["n1", "n2"].into_iter().zip(values) {
+    let damage = |name: &str, value: &str| {
         let mut segments = std::fs::read_dir(node(name).join("data/log")).expect("there is a log").flatten();
         let segment = segments.find(|file| text(&file.path()).ends_with(".seg")).expect("it has a segment").path();
         let mut bytes = std::fs::read(&segment).expect("it can be read");
         let at = bytes.windows(value.len()).position(|part| part == value.as_bytes()).expect("it has the value");
         bytes[at] ^= 1;
         std::fs::write(&segment, bytes).expect("it can be written");
-    }
+    };
+    damage("n1", if is_started { "SECOND" } else { "FIRST" });
+    damage("n2", if is_started { "THIRD" } else { "SECOND" });
     let plan = home.0.path().join("plan.json");
     let mut dropped = format!("drops the committed entries {}..", revisions[1]);
     if is_started {
         home.ok(&["cluster", "start"]);
         home.ok(&["cluster", "down"]);
-        assert!(node("n1").join("data/damaged/1").is_dir());
+        // Only the part that n1 has set aside first has the third value.
+        damage("n1", "FIRST");
+        home.ok(&["cluster", "start"]);
+        home.ok(&["cluster", "down"]);
+        let shown = home.run(&["log", "show", text(&node("n1").join("data/damaged/1"))]);
+        assert!(shown.stdout.contains("THIRD") && !shown.stderr.contains("hard_state"), "{shown:?}");
         dropped = "may be intact after the damage on n1 n2".to_owned();
     }
     let planned = home.ok(&["recover", "plan", "n1", "n2", "--out", text(&plan), "-o", "json"]);
@@ -172,6 +179,8 @@ fn recover_from_damaged_logs(is_started: bool) {
     let followed = home.follow(&format!("cd '{}'\n{}", text(home.0.path()), advice.join("\n")));
     assert_eq!(followed.exit, 0, "{followed:?}");
     assert_eq!(home.ok(&["scan", "--count", "--cluster", "demo-combined"]).stdout, "3\n");
+    let missing = home.run(&["cluster", "down", "--cluster", "second", "--purge", "--yes"]);
+    assert!(missing.exit != 0 && !missing.stderr.contains("--cluster demo"), "{missing:?}");
 }
 
 struct Home(tempfile::TempDir);

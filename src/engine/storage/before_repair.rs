@@ -14,7 +14,8 @@ use super::salvage::{REST_OF_SEGMENT, repairs};
 /// Zeros that follow the set-aside part of a segment, at the least.
 const ZEROS_BYTES: u64 = 4_096;
 
-/// A disk on which the log of one data directory has its set-aside part again.
+/// A disk on which the log of one data directory has its set-aside part again. Walk only the directory of its
+/// segments: the other files describe the log after the repair.
 #[derive(Debug)]
 pub struct BeforeRepair {
     disk: Arc<dyn Disk>,
@@ -37,7 +38,7 @@ struct Joined {
 }
 
 impl BeforeRepair {
-    /// None if nothing of this log was set aside.
+    /// None if nothing of this log was set aside, or a snapshot has since replaced the segment that was cut.
     ///
     /// # Errors
     /// The set-aside parts cannot be listed.
@@ -50,6 +51,11 @@ impl BeforeRepair {
             Some((segment.to_owned(), offset.parse().ok()?))
         });
         moved.retain(|name| sequence(name).is_some());
+        if let Some((segment, _)) = &cut
+            && !disk.list(&layout::log_dir(data_dir))?.contains(segment)
+        {
+            return Ok(None);
+        }
         let after_cut = cut.as_ref().and_then(|(segment, _)| Some(sequence(segment)? + 1));
         let first_new = after_cut.or_else(|| moved.iter().filter_map(|name| sequence(name)).min());
         Ok(first_new.map(|first_new| BeforeRepair { disk, data_dir: data_dir.into(), aside, moved, cut, first_new }))
@@ -64,9 +70,9 @@ impl BeforeRepair {
         path.file_name()?.to_str().filter(|_| path.parent() == Some(&layout::log_dir(&self.data_dir)))
     }
 
-    /// The hard state describes the log after the repair.
+    /// The hard state describes the log after the repair. Without `aside`, the repair before this one is the last.
     fn is_hidden(&self, path: &Path) -> bool {
-        path == layout::hard_state_file(&self.data_dir)
+        path == layout::hard_state_file(&self.data_dir) || path == self.aside
     }
 }
 

@@ -52,11 +52,16 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let home = selection::home(&context.environment)?;
+    // With another name, the same line would delete a cluster that the user has not meant.
+    let without_guess = |failure: Failure| match arguments.purge && failure.code == "E0201" {
+        true => failure.also("nothing was deleted").fix((raftctl("cluster ls"), " lists the clusters")),
+        false => failure,
+    };
     let clusters = match (&arguments.name, arguments.all) {
         (_, true) => selection::clusters(&home)?,
-        (Some(name), false) => vec![selection::named(&home, name)?],
+        (Some(name), false) => vec![selection::named(&home, name).map_err(without_guess)?],
         (None, false) if arguments.purge && !selection::is_named(context) => vec![only_cluster(&home)?],
-        (None, false) => vec![selection::local_cluster_to_change(context)?.0],
+        (None, false) => vec![selection::local_cluster_to_change(context).map_err(without_guess)?.0],
     };
     let (mut outcomes, mut failed) = (Vec::new(), Vec::new());
     for cluster in &clusters {

@@ -93,7 +93,7 @@ pub(super) fn warn_of_dropped(
     };
     let mut places: Vec<String> = plan.survivors.iter().map(place).collect();
     let how = if places.len() > 1 {
-        "to get all that is intact, combine the logs on one machine instead"
+        "if another log has the damaged entries, combine the logs on one machine instead"
     } else {
         places.push("BACKUP".to_owned());
         "if a backup has the damaged entries, combine it with the log instead"
@@ -103,7 +103,9 @@ pub(super) fn warn_of_dropped(
         "this recovery drops {entries}, which may be intact after the damage on {damaged}\n\
          {how}, and keep the old nodes stopped:\n  \
          raftctl snapshot save combined.snap --from {places}\n  \
-         raftctl cluster up -d --nodes 1 --name {cluster}-combined --restore combined.snap"
+         raftctl cluster up -d --nodes 1 --name {cluster}-combined --restore combined.snap\n\
+         otherwise, `raftctl log show` lists the entries after the damage; once the node has started, give it \
+         DIR/data/damaged/1"
     ));
     Some(entries)
 }
