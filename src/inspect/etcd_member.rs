@@ -186,9 +186,21 @@ impl EtcdMember {
 
     /// The members, if the log does not begin with them. They count from its first entry on.
     pub(super) fn config(&self) -> Option<(Index, Arc<Config>)> {
-        let first = self.logs.first().map_or(1, |file| file.first);
-        let config = self.state_facts().roster().config().filter(|_| first > 1 || self.logs.is_empty())?;
-        Some((Index(first).prev(), Arc::new(config)))
+        Some((Index(self.first_index()).prev(), Arc::new(self.first_roster().config()?)))
+    }
+
+    fn first_index(&self) -> u64 {
+        self.logs.first().map_or(1, |file| file.first).max(self.log_facts().first.unwrap_or(1))
+    }
+
+    /// The members to which the changes in the log are applied.
+    fn first_roster(&self) -> Roster {
+        if self.first_index() <= 1 && !self.logs.is_empty() {
+            return Roster::default();
+        }
+        let stored = self.state_facts().roster().unless_stale();
+        let of_snapshot = stored.config().is_none().then(|| self.snapshot_until(u64::MAX)).flatten();
+        of_snapshot.map_or(stored, |snapshot| snapshot.roster)
     }
 
     /// The log as one of raftctl.

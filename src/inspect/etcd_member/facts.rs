@@ -22,6 +22,8 @@ pub struct LogFacts {
     pub commit: u64,
     /// Whether the cluster may have begun with the keys of a backup.
     pub is_restored: bool,
+    /// The index of the first entry, unless that is damaged. A member that joins may begin after a snapshot.
+    pub first: Option<u64>,
     /// The newest snapshot that the log names.
     pub snapshot: LogId,
     /// Whether the last file ends without the space that etcd reserves, as if it was cut.
@@ -95,6 +97,9 @@ impl Pass {
     }
 
     fn take_entry(&mut self, index: u64, term: u64) {
+        if self.number == 0 && self.commit_before_damage.is_none() {
+            self.facts.first = Some(index);
+        }
         if let Some(snapshot) = self.received.take().filter(|snapshot| index == snapshot.index.0 + 1) {
             self.install(snapshot);
         }

@@ -57,8 +57,7 @@ struct OpenFile {
 
 impl Items {
     pub(super) fn new(member: Arc<EtcdMember>, segments: Vec<SegmentItem>, first: Index) -> Items {
-        let begins = segments.first().map_or(0, |segment| segment.header.first.0);
-        let roster = if begins <= 1 { Roster::default() } else { member.state_facts().roster() };
+        let roster = member.first_roster();
         Items {
             is_untranslated: false,
             member,
@@ -209,7 +208,7 @@ impl Items {
         if kind > 0 {
             return match (self.roster.apply(kind, data), self.roster.payload()) {
                 (true, Some(payload)) => (Kind::Config, payload.freeze()),
-                _ => note("change of members that raftctl cannot have".to_owned()),
+                _ => note("change of members; the voters after it are unknown".to_owned()),
             };
         }
         if data.is_empty() {

@@ -17,6 +17,8 @@ const REMOVE: u64 = 1;
 pub struct Roster {
     members: BTreeMap<u64, About>,
     removed: BTreeSet<u64>,
+    /// Whether the members before the first change are unknown.
+    is_unknown: bool,
 }
 
 /// How etcd describes a member, in the database as in changes of the members.
@@ -24,24 +26,37 @@ pub struct Roster {
 #[serde(default)]
 struct About {
     name: String,
+    /// Null in a promotion.
     #[serde(rename = "peerURLs")]
-    peer_urls: Vec<String>,
+    peer_urls: Option<Vec<String>>,
     #[serde(rename = "isLearner")]
     is_learner: bool,
     #[serde(rename = "isPromote")]
     is_promotion: bool,
 }
 
+impl About {
+    fn urls(&self) -> &[String] {
+        self.peer_urls.as_deref().unwrap_or_default()
+    }
+}
+
 impl Roster {
+    /// A roster from a database, unless it has a learner: some releases of etcd 3.5 do not store a promotion there.
+    pub fn unless_stale(mut self) -> Roster {
+        self.is_unknown |= self.members.values().any(|about| about.is_learner);
+        self
+    }
+
     /// Adds a member with its description in JSON, or changes it. `is_learner` replaces what the description says.
     pub fn add(&mut self, id: u64, about: &[u8], is_learner: Option<bool>) {
         let new: About = serde_json::from_slice(about).unwrap_or_default();
         let known = self.members.entry(id).or_default();
         known.is_learner = is_learner.unwrap_or(new.is_learner);
         if !new.name.is_empty() {
-            known.name = new.name;
+            known.name.clone_from(&new.name);
         }
-        if !new.peer_urls.is_empty() {
+        if !new.urls().is_empty() {
             known.peer_urls = new.peer_urls;
         }
     }
@@ -92,7 +107,7 @@ impl Roster {
         let new: About = serde_json::from_slice(context).unwrap_or_default();
         let was_learner = self.members.get(&id).map(|known| known.is_learner);
         let others = || self.members.iter().filter(|(own, _)| **own != id).map(|(_, about)| about);
-        let is_taken = others().flat_map(|about| &about.peer_urls).any(|url| new.peer_urls.contains(url));
+        let is_taken = others().flat_map(About::urls).any(|url| new.urls().contains(url));
         let has_learner = others().any(|about| about.is_learner);
         match (change, was_learner) {
             _ if self.removed.contains(&id) => {}
@@ -107,14 +122,15 @@ impl Roster {
         }
     }
 
-    /// None without members, or with more than raftctl can have.
+    /// None if the members are unknown, or more than raftctl can have.
     pub fn config(&self) -> Option<Config> {
         let is_possible = |id: &u64| (1..u64::MAX).contains(id);
-        if self.members.is_empty() || self.members.len() > MEMBERS_MAX || !self.members.keys().all(is_possible) {
+        if self.is_unknown || !(1..=MEMBERS_MAX).contains(&self.members.len()) || !self.members.keys().all(is_possible)
+        {
             return None;
         }
         let member = |(id, about): (&u64, &About)| {
-            let url = about.peer_urls.first().map_or("", String::as_str);
+            let url = about.urls().first().map_or("", String::as_str);
             let address = url.split_once("://").map_or(url, |(_, address)| address).to_owned();
             let name = if about.name.is_empty() { format!("{id:x}") } else { about.name.clone() };
             Member { id: NodeId(*id), name, address, storage: StorageId(0) }
@@ -129,5 +145,21 @@ impl Roster {
         let mut payload = BytesMut::new();
         encode_config(&self.config()?, &Settings::default(), &mut payload);
         Some(payload)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_promotion_makes_a_voter_and_a_stored_learner_may_be_one() {
+        let mut roster = Roster::default();
+        roster.change(0, 1, br#"{"id":1,"peerURLs":["http://10.0.0.1:2380"],"name":"m1"}"#);
+        roster.change(3, 2, br#"{"id":2,"peerURLs":["http://10.0.0.2:2380"],"isLearner":true}"#);
+        assert_eq!(roster.clone().unless_stale().config(), None);
+        roster.change(0, 2, br#"{"id":2,"peerURLs":null,"isPromote":true}"#);
+        let config = roster.unless_stale().config().unwrap();
+        assert!(config.is_voter(NodeId(2)) && config.members[1].address == "10.0.0.2:2380", "{config:?}");
     }
 }

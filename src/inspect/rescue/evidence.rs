@@ -239,7 +239,7 @@ impl Log {
         let (after, mut roster) = match snapshot {
             Some(snapshot) => (snapshot.index, snapshot.roster),
             None if self.begins_empty => (0, Roster::default()),
-            None => (member.state_facts().applied, member.state_facts().roster()),
+            None => (member.state_facts().applied, member.state_facts().roster().unless_stale()),
         };
         let (mut reached, mut is_known) = (after, self.begins_empty || roster.config().is_some());
         self.summary.configs.extend(roster.config().map(|config| (Index(after), Arc::new(config))));
@@ -247,7 +247,9 @@ impl Log {
             // A missing entry may have changed the members.
             is_known &= entry.index() == std::mem::replace(&mut reached, entry.index()) + 1;
             if entry.header.kind == Kind::Config && is_known && roster.apply(1, &entry.data) {
-                self.summary.configs.extend(roster.config().map(|config| (entry.header.id.index, Arc::new(config))));
+                let config = roster.config();
+                is_known = config.is_some();
+                self.summary.configs.extend(config.map(|config| (entry.header.id.index, Arc::new(config))));
             }
             if entry.puts.is_empty()
                 && let Action::V2 { key, is_deletion } = entry.request().action
