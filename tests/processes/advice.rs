@@ -98,8 +98,9 @@ fn every_fault_is_undone_by_the_advice_of_requests_and_of_the_status() {
         ("kill n1; raftctl cluster pause n2", "raftctl submit put a 1 --timeout 1s", "E050"),
         ("isolate n1; raftctl cluster isolate n2", "raftctl get colour --timeout 1s", "E0502"),
         ("stop n3", "raftctl get colour --node n3 --consistency stale --timeout 300ms", "E0502"),
-        ("kill n1", "raftctl status --check", "E0702"),
-        ("pause n2", "raftctl status --check", "E0703"),
+        // During an election, the status reports only the missing leader.
+        ("kill n1; raftctl status --wait writable", "raftctl status --check", "E0702"),
+        ("pause n2; raftctl status --wait writable", "raftctl status --check", "E0703"),
         ("down", "raftctl get colour", "E0502"),
     ] {
         works(&home, &format!("raftctl cluster {fault}"));
