@@ -61,6 +61,9 @@ def an_undamaged_member_comes_back_as_it_is(etcd, folder):
     assert (report["verdict"], report["without_password"]) == ("complete", []), report
     assert b"$2a$" in buckets(f"{folder}/rescued.db")["authUsers"][b"root"]
     assert "one of the sources" in raftctl(folder, "snapshot", "save", f"m0/{DATABASE}", "--force", "--from", "m0").stderr
+    etcd.copy(0, f"{folder}/data/m0")
+    for _ in range(2):
+        assert raftctl(folder, "snapshot", "save", "data/out.db", "--force", "--from", "data").returncode == 0
     said = raftctl(folder, "snapshot", "save", "again.db", "--from", "m0")
     assert said.stderr.startswith("complete: ") and said.stdout.endswith("complete\n"), said
 

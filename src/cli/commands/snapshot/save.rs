@@ -122,13 +122,9 @@ impl Saved {
 /// Refuses to replace one of the files that the backup is made from: a damaged member may have the only copy.
 pub(super) fn refuse_source_as_output(arguments: &SaveArgs) -> Result<(), Failure> {
     let Ok(output) = arguments.file.canonicalize() else { return Ok(()) };
-    let is_stored =
-        |folder: &Path| ["wal", "snap", "log", "snapshots", "data"].iter().any(|name| folder.ends_with(name));
-    let is_source = |place: &PathBuf| {
-        place.canonicalize().is_ok_and(|place| {
-            place == output || output.parent().is_some_and(|folder| folder.starts_with(&place) && is_stored(folder))
-        })
-    };
+    let folders = ["member/wal", "member/snap", "data/log", "data/snapshots"];
+    let is_stored = output.parent().is_some_and(|folder| folders.iter().any(|name| folder.ends_with(name)));
+    let is_source = |place: &PathBuf| is_stored && place.canonicalize().is_ok_and(|place| output.starts_with(place));
     match arguments.from.iter().any(is_source) {
         true => Err(Failure::new("E0108", format!("{} is one of the sources", arguments.file.display()))
             .fix("write the backup to a new file, outside the data directories")),
