@@ -697,6 +697,14 @@ fn terminal(columns: usize, home: &Home, arguments: &str) -> Command {
     command
 }
 
+#[test]
+fn a_backup_is_not_written_to_a_terminal() {
+    if has_program("script") {
+        let output = terminal(80, &Home::new(), "snapshot save -").output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains("would damage the backup"), "{output:?}");
+    }
+}
+
 fn with_program(program: &Path, home: &Home, arguments: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(arguments).env("RAFTCTL_HOME", home.0.path()).stdin(Stdio::null()).stdout(Stdio::null());

@@ -11,7 +11,7 @@ use crate::cluster::make::read_record;
 use crate::cluster::spec::{self, Source};
 use crate::entry::habits::{command_places, refusal_of};
 use crate::local::clusters::file_of;
-use crate::targets::selection;
+use crate::targets::{saved_contexts, selection};
 use crate::text::typed_line::TypedLine;
 use crate::text::words::quoted_path;
 
@@ -118,7 +118,19 @@ fn refuse_other_file(typed: &TypedLine, environment: &Environment) -> Result<(),
 /// # Errors
 /// The file is invalid, or a cluster of that name belongs to another file.
 pub fn cluster_of_file(own: &str, environment: &Environment) -> Result<String, Failure> {
-    let (name, home) = (cluster_in(own)?, selection::home(environment)?);
+    let (spec, home) = (read(own)?, selection::home(environment)?);
+    let name = spec.cluster.clone();
+    if let Some(saved) = saved_contexts::find(&saved_contexts::home(environment)?, &name)? {
+        let hosts = saved.hosts()?;
+        let is_listed =
+            |host: &str| spec.nodes.iter().any(|node| node.host.as_ref().is_some_and(|own| own.destination == host));
+        if let Some(other) = hosts.iter().find(|host| !is_listed(&host.destination)) {
+            return Err(Failure::new("E0208", format!("the cluster {name} was not started from {own}"))
+                .cause(format!("it has a node on {}, which is not in that file", other.destination))
+                .fix("name the cluster with --cluster NAME"));
+        }
+    }
+
     let Some(cluster) = selection::find(&home, &name) else { return Ok(name) };
     let record = read_record(&cluster.directory).map_err(|error| {
         Failure::new("E0107", format!("cannot read which file {name} belongs to"))
@@ -175,8 +187,11 @@ fn is_named_by(environment: &Environment) -> bool {
 /// # Errors
 /// The file is missing or invalid.
 fn cluster_in(file: &str) -> Result<String, Failure> {
-    let spec = spec::read(&Source::File(file.into()), None, &[]).map_err(|error| Failure::from(&error))?;
-    Ok(spec.cluster)
+    Ok(read(file)?.cluster)
+}
+
+fn read(file: &str) -> Result<spec::Spec, Failure> {
+    spec::read(&Source::File(file.into()), None, &[]).map_err(|error| Failure::from(&error))
 }
 
 /// Says so if `cluster up`, `diff` or `down` has chosen this cluster by itself, and does not use the file in the current

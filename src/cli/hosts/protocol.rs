@@ -66,7 +66,7 @@ pub enum Request {
     Save(HostRecord),
     /// `Save`, then starts the node. With `restart` or `config`, a running node is stopped first.
     Start { record: HostRecord, config: Option<Box<NodeConfig>>, restart: bool },
-    /// Answered with the running services that require the node.
+    /// Answered with the running services that depend on the node.
     Stop(HostRecord),
     /// Stops the node, and removes its service and its record. With `purge`, also its data.
     Remove { record: HostRecord, purge: bool },

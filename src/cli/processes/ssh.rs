@@ -42,6 +42,7 @@ const SILENT: &str = "raftctl: no greeting";
 
 /// Parts of what `ssh` and `sudo` print, each with its meaning and its remedy. `HOST` stands for the destination.
 const REMEDIES: &[(&str, &str, &str)] = &[
+    ("REVOKED HOST KEY", "its host key is revoked", "ask the owner of the machine; `ssh HOST` shows the key"),
     (
         "IDENTIFICATION HAS CHANGED",
         "its host key has changed",

@@ -148,6 +148,8 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
 
     fs::write(machines.path("stage.yaml"), "cluster: stage\nnodes: [{name: a, host: h1, data_dir: /run/a}]").unwrap();
+    fs::write(machines.path("drill.yaml"), "cluster: prod\nnodes: [{name: a, host: h9}]").unwrap();
+    fails(&machines, "cluster down drill.yaml --purge --yes", &["use the name of the cluster"]);
     fails(&machines, "cluster up stage.yaml", &["E0241", "lost at each boot"]);
 
     // A damaged node is deleted, too. The service of another cluster keeps its binary.

@@ -110,7 +110,13 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         }
         Command::Kubernetes(KubernetesArgs { file, image, secret: own, no_create, out }) => {
             let spec = read(context, &file)?;
-            let secret = &secret(&out, &format!("{}.yaml", containers::set_name(&spec)));
+            let name = containers::set_name(&spec);
+            if !name.ends_with(&spec.cluster) {
+                context.printer.warning(format_args!(
+                    "its objects are called {name}; no other cluster in the namespace may get that name"
+                ));
+            }
+            let secret = &secret(&out, &format!("{name}.yaml"));
             let manifest =
                 containers::kubernetes(&spec, &image, own.as_deref(), &containers::Options { secret, no_create });
             deliver_with_secret(context, &[manifest], out)?;

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::owner::User;
@@ -145,7 +146,17 @@ fn describe(
         Failure::new("E0241", format!("cannot tell which binary runs the node in {}", directory.display()))
             .fix("start that node by hand, then run the same command again")
     })?;
-    let release = Release::of(store::describe(store.note(&binary)?, User::owning(directory)?.command(&binary))?);
+    if rustix::fs::getxattr(&binary, "security.capability", &mut [0; 64]).is_ok() {
+        return Err(Failure::new("E0242", "the binary of its node has file capabilities, which a copy would lose")
+            .fix(
+                "give them to its service with `AmbientCapabilities=`, and remove them from the file with `setcap -r`",
+            ));
+    }
+    // A user may not run the link of a process that has another group, or a capability.
+    let identity = |path: &Path| fs::metadata(path).ok().map(|facts| (facts.dev(), facts.ino()));
+    let path = fs::read_link(&binary).ok().filter(|path| path.is_absolute() && identity(path) == identity(&binary));
+    let command = User::owning(directory)?.command(path.as_ref().unwrap_or(&binary));
+    let release = Release::of(store::describe(store.note(&binary)?, command)?);
     Ok(HostRecord::new(&file.cluster, &file.name, directory.to_path_buf(), release))
 }
 

@@ -236,9 +236,10 @@ fn stop_unit(record: &HostRecord) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The running services that require this one. Each starts it again when it restarts.
+/// The running services that depend on this one. Each starts it again when it restarts.
 pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
-    let all = property(&record.unit, "RequiredBy").unwrap_or_default();
+    let all =
+        ["RequiredBy", "WantedBy", "UpheldBy"].map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
     let runs = |unit: &&str| property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ"));
     all.split_whitespace().filter(|unit| unit.ends_with(".service")).filter(runs).map(str::to_owned).collect()
 }

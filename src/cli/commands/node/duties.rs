@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::{Arc, Mutex, TryLockError};
+use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::time::Duration;
 
 use super::group::{Group, Reply};
@@ -185,7 +185,10 @@ fn keep_admin(context: &Context, group: &Group) -> Result<bool, Failure> {
 
 /// Brings the cluster-wide settings that the file has into force, once for each start.
 fn apply_settings(context: &Context, group: &Group) -> Result<bool, Failure> {
-    let Some(file) = &group.file else { return Ok(true) };
+    /// The sections that the last attempt could not apply. A further one must not undo a later `config set` in others.
+    static REFUSED: Mutex<BTreeSet<Option<String>>> = Mutex::new(BTreeSet::new());
+    let refused = || REFUSED.lock().unwrap_or_else(PoisonError::into_inner);
+    let Some(file) = group.file_to_apply() else { return Ok(true) };
     let Some(options) = as_admin(group) else { return Ok(false) };
     let own = options.endpoints[0].id;
     with_client(options, async |client| {
@@ -196,9 +199,14 @@ fn apply_settings(context: &Context, group: &Group) -> Result<bool, Failure> {
         let wanted = Shared { settings: file.settings.clone(), witness: file.witness.clone() }.facts();
         let differences = shared_settings::differences(&in_force, &wanted);
         let section = |key: &str| key.split('.').next().map(str::to_owned);
-        let mut result = Ok(!in_force.is_empty());
+        if in_force.is_empty() {
+            return Ok(false);
+        }
+        let (mut result, left) = (Ok(true), core::mem::take(&mut *refused()));
+        let sections =
+            differences.iter().map(|one| section(&one.key)).filter(|name| left.is_empty() || left.contains(name));
         // One section that is refused must not hold back the others.
-        for name in differences.iter().map(|one| section(&one.key)).collect::<BTreeSet<_>>() {
+        for name in sections.collect::<BTreeSet<_>>() {
             let (mut changes, mut others): (Vec<_>, Vec<_>) = differences
                 .iter()
                 .filter(|one| section(&one.key) == name)
@@ -216,6 +224,7 @@ fn apply_settings(context: &Context, group: &Group) -> Result<bool, Failure> {
                     .printer
                     .warning(format_args!("{} stays {}, because the cluster file does not set it", one.key, one.from));
             }
+            refused().extend(done.is_err().then_some(name));
             result = done.and(result);
         }
         result
@@ -234,7 +243,7 @@ async fn set_all(context: &Context, client: &mut Client, changes: &[&Difference]
 
 /// Gives the members their roles in the file, once for each start. Promotions come first.
 fn apply_roles(context: &Context, group: &Group) -> Result<bool, Failure> {
-    let Some(file) = &group.file else { return Ok(true) };
+    let Some(file) = group.file_to_apply() else { return Ok(true) };
     let Some(options) = as_admin(group) else { return Ok(false) };
     let own = options.endpoints[0].id;
     with_client(options, async |client| {

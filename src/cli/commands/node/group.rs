@@ -92,7 +92,7 @@ impl Group {
             return Err(invalid(format!("this directory does not belong to {name} of {cluster}"))
                 .cause(format!("it has {} of cluster {}", known.name, known.cluster))
                 .fix(
-                    "use the names that the directory has, or another directory; for a pod, that is a new volume claim",
+                    "use the names that the directory has, or another directory; this one may have the only copy of its data",
                 ));
         }
         let sources = Sources { flags: &flags, environment: &environment, file: own, remembered: None };
@@ -110,6 +110,11 @@ impl Group {
     pub fn role(&self, name: &str) -> MemberRole {
         let mut nodes = self.file.iter().flat_map(|file| &file.nodes);
         nodes.find(|node| node.name == name).map_or(MemberRole::Voter, |node| node.role)
+    }
+
+    /// The file, unless it makes this node a learner. That one would apply it much later, when a user promotes it.
+    pub fn file_to_apply(&self) -> Option<&Spec> {
+        self.file.as_ref().filter(|_| self.role(&self.name) == MemberRole::Voter)
     }
 
     /// The only node that creates a cluster: the first voter by name.

@@ -35,7 +35,11 @@ struct Saved {
 
 pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failure> {
     let place = arguments.file.as_path();
-    if place == Path::new("-") || place.is_dir() {
+    if place == Path::new("-") {
+        return Err(Failure::new("E0101", "--from names no directory with the log of a raftctl node")
+            .fix("check the path; the data of etcd needs the name of a new file, such as rescued.db"));
+    }
+    if place.is_dir() {
         return Err(Failure::new("E0101", "--from needs the name of a new file").fix("use a name such as rescued.db"));
     }
     check_output_file(place, arguments.force)?;

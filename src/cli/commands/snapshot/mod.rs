@@ -129,6 +129,11 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         save::refuse_source_as_output(arguments)?;
     }
     match command {
+        // A terminal changes line feeds, also when `ssh -t` or `kubectl exec -t` passes its output on to a file.
+        Command::Save(arguments) if arguments.file.as_os_str() == "-" && context.printer.stdout_is_terminal() => {
+            Err(Failure::new("E0101", "a terminal would damage the backup")
+                .fix("redirect it to a file; with `kubectl exec`, `docker exec` or `ssh`, leave out -t"))
+        }
         Command::Save(arguments) if are_of_etcd(&arguments.from) => from::run(context, &arguments),
         Command::Save(arguments) if arguments.moment.moment().is_some() => {
             let moment = arguments.moment.moment().expect("it was checked");

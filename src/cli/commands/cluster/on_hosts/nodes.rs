@@ -130,9 +130,9 @@ fn stop_one(machine: &Machine) -> Result<Vec<String>, Failure> {
 fn warn_of_dependents(context: &Context, machine: &Machine, dependents: &[String]) {
     for unit in dependents {
         let name = &machine.session.name;
-        context.printer.alert(format_args!(
-            "{name}: {unit} requires the node, and starts it again if it restarts; stop that, too"
-        ));
+        context
+            .printer
+            .alert(format_args!("{name}: {unit} depends on the node, and may start it again; stop that, too"));
     }
 }
 

@@ -251,7 +251,9 @@ impl Up<'_> {
             .fix((
                 "to restore keys in it: ",
                 raftctl("restore").with("--help"),
-                format!("\nwith --fresh, the backup replaces all data of {name}"),
+                format!(
+                    "\nfor a second cluster, add --name NAME\nwith --fresh, the backup replaces all data of {name}"
+                ),
             )))
     }
 
