@@ -2,31 +2,39 @@
 # raftctl beside its peers on this machine, in the same minutes: three members each, 256-byte values, synced to disk, all
 # requests to the leader. The systems take turns; medians are printed as the tables of docs/performance.md.
 #
-#   benches/compare.sh [-r RUNS] [-s SECONDS] [-k KILLS] [-m KEYS] [-p PEER]... [SHAPE]...
+#   benches/compare.sh [-r RUNS] [-s SECONDS] [-k KILLS] [-m KEYS] [-w WHAT] [-p PEER]... [SHAPE]...
 #
-# SHAPE is CONNECTIONSxIN_FLIGHT: 1x1 8x8 16x16 20x50. -k 0 leaves out failover, -m 0 the memory of a large state.
-# PEER is `etcd` from the distribution's packages, `etcd-new` from PyPI, or `zookeeper`, which only takes part in puts.
-# It may also be the path of another build of raftctl, to compare before and after a change.
-# Without -p the first three run; failover and memory are those of `etcd`. Needs python3, and root once to install them.
+# SHAPE is CONNECTIONSxIN_FLIGHT: 1x1 16x16 100x1 1000x1. WHAT is "put get slow-disk idle", or some of these. -k 0 leaves
+# out failover, -m 0 the memory of a large state.
+# PEER is `etcd` from the distribution's packages, `etcd-new` from PyPI, or `etcd-api`: raftctl with etcd's client.
+# `zookeeper`, `valkey` and `nats` only take part in puts. PEER may also be the path of another build of raftctl.
+# Without -p the first three run, and `valkey-server` and `nats-server` (2.11 or later) if they are on the PATH. Failover
+# and memory are those of `etcd`. Needs python3, a C compiler, and root once to install the peers.
 #
 # The peers do other things, too, so read every ratio with that. etcd keeps all versions of all keys, in a store that may
 # be larger than memory. ZooKeeper keeps one version, in memory as raftctl does, and answers reads without asking a quorum.
 set -euo pipefail
-runs=3 seconds=5 kills=20 keys=1000000 peers=()
-while getopts 'r:s:k:m:p:h' option; do
+runs=3 seconds=5 kills=20 keys=1000000 peers=() whats='put get slow-disk idle'
+while getopts 'r:s:k:m:w:p:h' option; do
     case $option in
     r) runs=$OPTARG ;;
     s) seconds=$OPTARG ;;
     k) kills=$OPTARG ;;
     m) keys=$OPTARG ;;
+        w) whats=$OPTARG ;;
     p) peers+=("$OPTARG") ;;
     *) sed -n '2,/^set/s/^# \{0,1\}//p' "$0"; exit 2 ;;
     esac
 done
 shift $((OPTIND - 1))
 shapes=("$@")
-((${#shapes[@]})) || shapes=(1x1 8x8 16x16 20x50)
-((${#peers[@]})) || peers=(etcd etcd-new zookeeper)
+((${#shapes[@]})) || shapes=(1x1 16x16 100x1 1000x1)
+if ((${#peers[@]} == 0)); then
+    peers=(etcd etcd-new etcd-api)
+    ! command -v valkey-server >/dev/null || peers+=(valkey)
+    ! [[ $(nats-server --version 2>/dev/null) =~ v2\.(1[1-9]|[2-9][0-9])|v[3-9] ]] || peers+=(nats)
+fi
+ulimit -Sn hard
 
 . "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 results=$RAFTCTL_HOME/results
@@ -54,15 +62,44 @@ measure() { # SYSTEM WHAT SHAPE
     */*) "$1" "${load[@]}" ;;
     etcd) etcd "${theirs[@]}" ;;
     etcd-new) ETCD=$(new_etcd) etcd "${theirs[@]}" ;;
+        etcd-api) "$root/benches/etcd/raftctl-anchor.sh" "${theirs[@]:1}" ;;
+    valkey | nats) "$root/benches/rivals/anchor.sh" "$1" "$connections" "$in_flight" "$seconds" ;;
     zookeeper) "$root/benches/zookeeper/zookeeper-anchor.sh" "$connections" "$in_flight" "$seconds" ;;
     esac
 }
 
-for what in put get; do
+bench() { "$raftctl" bench --cluster bench --no-session --mix put --in-flight 1 -o json "$@"; }
+slow_disk() {
+    bench --connections 1 --duration "${seconds}s" | note before slow-disk -
+    "$raftctl" cluster fault leader --slow-disk 200ms --cluster bench -q
+    bench --connections 1 --warm-up 0s --duration 5s >/dev/null
+    bench --connections 1 --warm-up 0s --duration "${seconds}s" | note after slow-disk -
+}
+idle() {
+    bench --connections 100 --duration "${seconds}s" | note before idle -
+    # Each of them sends one request, and the next one much later.
+    "$raftctl" bench --cluster bench --connections 10000 --rate 1 --warm-up 0s --duration 10m -q >/dev/null &
+    sleep 45
+    bench --connections 100 --duration "${seconds}s" | note after idle -
+    kill -KILL $!
+    wait $! 2>/dev/null || true
+}
+
+for what in $whats; do
+    if [[ $what != put && $what != get ]]; then
+        for ((run = 0; run < runs; run++)); do
+            "$raftctl" cluster up --nodes 3 --name bench --detach -q
+            "${what/-/_}"
+            "$raftctl" cluster down bench --purge --yes -q
+        done
+        continue
+    fi
     for shape in "${shapes[@]}"; do
         for ((run = 0; run < runs; run++)); do
             for system in raftctl "${peers[@]}"; do
-                [[ $system = zookeeper && $what = get ]] || measure "$system" "$what" "$shape" | note "$system" "$what" "$shape"
+                [[ $system =~ ^(zookeeper|valkey|nats)$ && $what = get ]] && continue
+                # A lone WAITAOF waits for a timer.
+                [[ $system = valkey && $shape = 1x1 ]] || measure "$system" "$what" "$shape" | note "$system" "$what" "$shape"
             done
         done
     done
@@ -84,30 +121,30 @@ for line in open(sys.argv[1]):
     runs.setdefault((what, shape), {}).setdefault(system, []).append(text)
 
 def loads(texts):
-    """Rate, p50 and p99 in ms, processor time for a request in µs: each the median of the runs."""
+    """Rate, p50 and p99 in ms, CPU time of servers and of the load for a request in µs: each the median of the runs."""
     rows = []
     for one in map(json.loads, texts):
         if "ops_per_second" in one:
-            cpu = one["client"]["cpu_ms"] + sum(node["cpu_ms"] for node in one["nodes"])
+            cpu = sum(node["cpu_ms"] for node in one["nodes"]), one["client"]["cpu_ms"]
             latency = one["latency"]
-            rows.append((one["ops_per_second"], latency["p50_ms"], latency["p99_ms"], cpu * 1e3 / one["acknowledged"]))
+            each = [ms * 1e3 / one["acknowledged"] for ms in cpu]
+            rows.append((one["ops_per_second"], latency["p50_ms"], latency["p99_ms"], *each))
         else:
-            cpu = one["client_cpu_s"] + sum(server["cpu_s"] for server in one["servers"])
-            rows.append((one["ops_per_s"], one["p50_us"] / 1e3, one["p99_us"] / 1e3, cpu * 1e6 / one["ops"]))
+            cpu = sum(server["cpu_s"] for server in one["servers"]), one["client_cpu_s"]
+            rows.append((one["ops_per_s"], one["p50_us"] / 1e3, one["p99_us"] / 1e3, *(s * 1e6 / one["ops"] for s in cpu)))
     return [statistics.median(column) for column in zip(*rows)]
 
-for what in ("put", "get"):
-    print(f"\n| {what}s | system | rate | raftctl is | p50 / p99 | processor time each |")
-    print("| --- | --- | --: | --: | --: | --: |")
+for what in dict.fromkeys(kind for kind, _ in runs if kind not in ("failover", "restart")):
+    print(f"\n| {what} | system | rate | the first is | p50 / p99 | CPU time each: servers | load generator |")
+    print("| --- | --- | --: | --: | --: | --: | --: |")
     for (kind, shape), systems in runs.items():
-        if kind == what:
-            ours = loads(systems["raftctl"])
-            for system, texts in systems.items():
-                rate, p50, p99, cpu = loads(texts)
-                times = "" if system == "raftctl" else f"{ours[0] / rate:.1f} times as fast"
-                print(f"| {shape.replace('x', ' × ')} | {system} | {rate:,.0f} /s | {times} | {p50:.2f} / {p99:.1f} ms | {cpu:.0f} µs |")
+        for number, (system, texts) in enumerate(systems.items() if kind == what else []):
+            rate, p50, p99, servers, load = loads(texts)
+            times = f"{loads(next(iter(systems.values())))[0] / rate:.2f} times as fast" if number else ""
+            print(f"| {shape.replace('x', ' × ')} | {system} | {rate:,.0f} /s | {times} | {p50:.2f} / {p99:.1f} ms | {servers:.0f} µs | {load:.0f} µs |")
 
-print("\n| | raftctl | etcd |\n| --- | --: | --: |")
+if ("failover", "-") in runs or ("restart", "-") in runs:
+    print("\n| | raftctl | etcd |\n| --- | --: | --: |")
 for systems in filter(None, [runs.get(("failover", "-"))]):
     gaps = [float(re.search(r'"closed_loop_gap_ms":([0-9.]+)', text)[1]) for text in systems["etcd"]]
     print(f"| leader killed until the next acknowledged write | {systems['raftctl'][0]} | median {statistics.median(gaps):.0f} ms of {len(gaps)} |")

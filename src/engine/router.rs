@@ -45,7 +45,7 @@ pub use pending::{Aim, REQUESTS_OPEN_MAX};
 const STATUS_REQUEST_EVERY: Duration = Duration::from_millis(20);
 
 /// Interval between requests for the list of members while the client has other requests: all the members that it began
-/// with may leave in the course of time.
+/// with may leave in the course of time. It doubles while the list stays the same, up to the interval of an idle client.
 const MEMBERS_REQUEST_EVERY: Duration = Duration::from_secs(1);
 
 /// Interval between requests for the list of members while the client has no others.
@@ -123,6 +123,8 @@ pub enum LinkChange {
     Responses(Vec<WireResponse>),
     DialFailed(Arc<DialError>),
     Lost(String),
+    /// The member has closed the link because it was not used, and has read none of the open requests.
+    Unused,
 }
 
 pub struct Router<E: Environment> {
@@ -133,6 +135,8 @@ pub struct Router<E: Environment> {
     pinned: Option<NodeId>,
     /// When the client last requested the list of members.
     members_requested: Time,
+    members_interval: Duration,
+
     /// Index of the newest configuration that a member has reported.
     config_index: Index,
     leader: Option<NodeId>,
@@ -159,6 +163,7 @@ impl<E: Environment> Router<E> {
             facts: BTreeMap::new(),
             pinned,
             members_requested: now,
+            members_interval: MEMBERS_REQUEST_EVERY,
             config_index: Index(0),
             leader: None,
             leader_term: Term(0),
@@ -203,7 +208,9 @@ impl<E: Environment> Router<E> {
         if self.pinned.is_some() || status.config_index < self.config_index {
             return;
         }
-        self.config_index = status.config_index;
+        if core::mem::replace(&mut self.config_index, status.config_index) < status.config_index {
+            self.members_interval = MEMBERS_REQUEST_EVERY;
+        }
         for MemberStatus { id, name, address, .. } in status.members.iter().filter(|member| !member.address.is_empty())
         {
             self.members.learn(&Endpoint { id: *id, name: name.clone(), address: address.clone() }, now);
@@ -309,6 +316,14 @@ impl<E: Environment> Router<E> {
             LinkChange::Lost(because) => {
                 let name = self.members.name(node);
                 self.give_up_link(node, now, &Cause::ConnectionLost { node: name, because });
+            }
+            LinkChange::Unused => {
+                member.note_disconnected(now);
+                member.redial_at = None;
+                let name = self.members.name(node);
+                for id in self.slab.select(|pending| pending.sent_to == Some(node)) {
+                    self.retry(id, Cause::Busy { node: name.clone() });
+                }
             }
         }
     }
@@ -503,8 +518,9 @@ impl<E: Environment> Router<E> {
             }
             return;
         }
-        if now.since(self.members_requested) >= MEMBERS_REQUEST_EVERY && self.pinned.is_none() {
+        if now.since(self.members_requested) >= self.members_interval && self.pinned.is_none() {
             self.members_requested = now;
+            self.members_interval = MEMBERS_REQUEST_IDLE_EVERY.min(self.members_interval * 2);
             self.request_status(node, now);
         }
         match response.answer {
@@ -1018,6 +1034,16 @@ mod tests {
         world.pass(20);
         world.report_leader(3, 3);
         assert_eq!(world.sent_to(), [3]);
+    }
+
+    #[test]
+    fn a_write_that_an_unused_link_did_not_deliver_is_sent_again() {
+        let mut world = World::led_by_n1();
+        world.write();
+        world.notify(1, world.generation(1), LinkChange::Unused);
+        world.settle();
+        assert_eq!(world.sent_to(), [1, 1]);
+        assert!(world.done().is_empty());
     }
 
     #[test]

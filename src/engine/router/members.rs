@@ -24,7 +24,7 @@ const QUIET_MAX: Duration = Duration::from_secs(1);
 /// Shortest and longest time for which a member may owe an answer before the client suspects it. In between, it gets
 /// twice as long as its answers have lately taken: the status requests of many clients would only slow a busy cluster.
 const ANSWER_TIMEOUT_MIN: Duration = Duration::from_millis(150);
-const ANSWER_TIMEOUT_MAX: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT_MAX: Duration = Duration::from_secs(3);
 
 /// Maximum number of members that a client remembers: twice the largest cluster.
 const MEMBERS_MAX: usize = 18;

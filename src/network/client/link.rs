@@ -44,8 +44,7 @@ impl Environment for Connector {
                     match balancer::dial(&dialer, (&address, &entrances), (node, cluster), timeout).await {
                         Ok(connection) => {
                             if report(LinkChange::Up) {
-                                let because = carry(Carrier::Quic(connection), requests, &report).await;
-                                report(LinkChange::Lost(because));
+                                report(carry(Carrier::Quic(connection), requests, &report).await);
                             }
                         }
                         Err(error) => {
@@ -73,14 +72,14 @@ async fn carry_in_memory(
     requests: mpsc::UnboundedReceiver<Vec<WireRequest>>,
     report: impl Fn(LinkChange) -> bool,
 ) {
-    let because = match local.connect().await {
+    let end = match local.connect().await {
         Some(connection) => {
             report(LinkChange::Up);
             carry(Carrier::Local(connection), requests, &report).await
         }
-        None => ENDED.to_owned(),
+        None => LinkChange::Lost(ENDED.to_owned()),
     };
-    report(LinkChange::Lost(because));
+    report(end);
 }
 
 /// The connection below a link.
@@ -119,12 +118,12 @@ impl Carrier {
     }
 }
 
-/// Carries requests and responses until the connection or the client ends; returns the reason.
+/// Carries requests and responses until the connection or the client ends, and returns how it has ended.
 async fn carry(
     mut carrier: Carrier,
     mut outgoing: mpsc::UnboundedReceiver<Vec<WireRequest>>,
     report: &impl Fn(LinkChange) -> bool,
-) -> String {
+) -> LinkChange {
     let mut batches = Vec::new();
     let because = loop {
         tokio::select! {
@@ -146,6 +145,7 @@ async fn carry(
             }
         }
     };
+    let was_unused = matches!(&carrier, Carrier::Quic(connection) if connection.was_unused());
     carrier.close().await;
-    because
+    if was_unused { LinkChange::Unused } else { LinkChange::Lost(because) }
 }

@@ -7,17 +7,20 @@
 use core::convert::Infallible;
 use core::future::{Future as _, poll_fn};
 use core::pin::pin;
+use core::sync::atomic::{AtomicBool, Ordering};
+use core::task::Poll;
 use core::time::Duration;
 use std::sync::Arc;
 use std::time::Instant;
 
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
-use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::access::Caller;
 use super::calls::{Calls, NewCalls};
@@ -30,7 +33,7 @@ use crate::transport::open_files::is_reserved;
 
 /// Maximum number of connections at a time; further ones are refused, also when they would take descriptors that are
 /// reserved for the node.
-const CONNECTIONS_MAX: usize = 1_024;
+const CONNECTIONS_MAX: usize = 32_768;
 
 /// Largest head of a request in bytes.
 const HEAD_BYTES_MAX: u32 = 16 * 1024;
@@ -48,8 +51,9 @@ const REFUSED_STREAMS_MAX: usize = 1_024;
 /// may wait: about 16,000. On a busy machine, the streams of a program with many leases and watches read them late.
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 
-/// Interval between checks of a connection's progress.
+/// Intervals between checks of a connection's progress, and of one that has been served and waits for nothing.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
+const IDLE_CHECK_EVERY: Duration = Duration::from_secs(10);
 
 /// Interval between pings that detect dead connections, and time limit for their answer.
 const PING_EVERY: Duration = Duration::from_secs(10);
@@ -132,8 +136,7 @@ async fn serve_http(
 ) {
     let _metered = service.meter.connected();
     let progress = Arc::new(Progress::new());
-    let io = TokioIo::new(ObservedStream::new(stream, &progress));
-    let mut calls = Calls::default();
+    let (io, mut calls) = (TokioIo::new(ObservedStream::new(stream, &progress)), Calls::default());
     let new_calls = calls.new_calls();
     let builder = builder(new_calls.clone());
     let shared = Arc::new(Connection { service, caller, progress, new_calls });
@@ -149,40 +152,49 @@ async fn serve_http(
             }
         }),
     );
-    let (mut connection, mut rights_change) = (pin!(connection), pin!(service.access.until_rights_change(caller)));
-    let mut check = interval(CHECK_EVERY);
-    check.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut is_ending, mut is_noted) = (false, false);
-    let mut note_unreadable = || {
-        if progress.is_unreadable() && !core::mem::replace(&mut is_noted, true) {
+    let mut connection = pin!(connection);
+    let (is_stopping, is_noted) = (AtomicBool::new(false), AtomicBool::new(false));
+    let note_unreadable = || {
+        if progress.is_unreadable() && !is_noted.swap(true, Ordering::Relaxed) {
             service.meter.note_unreadable();
         }
     };
-    loop {
-        tokio::select! {
-            // The result does not matter: the client is gone.
-            () = poll_fn(|cx| {
-                // Calls are polled before the connection, so that it sends their answers at once, and after it, so that
-                // the calls that it has received begin at once.
-                calls.poll(cx);
-                let end = connection.as_mut().poll(cx).map(drop);
-                calls.poll(cx);
-                end
-            }) => break,
-            // The client may connect again, and then gets the reason.
-            () = rights_change.as_mut() => break,
-            _ = check.tick() => {
-                if progress.should_close(Instant::now()) {
-                    break;
-                }
-                note_unreadable();
-            }
-            () = turn.stopping(), if !is_ending => {
-                is_ending = true;
-                connection.as_mut().graceful_shutdown();
-            }
+    let checks = async {
+        while !progress.should_close(Instant::now()) {
+            note_unreadable();
+            sleep(if progress.is_idle() { IDLE_CHECK_EVERY } else { CHECK_EVERY }).await;
         }
-    }
+    };
+    let stopping = async {
+        turn.stopping().await;
+        is_stopping.store(true, Ordering::Relaxed);
+        core::future::pending::<()>().await;
+    };
+    // This set polls its future only when that was woken, not with each request.
+    let mut reasons_to_end = FuturesUnordered::from_iter([async {
+        tokio::select! {
+            // The client may connect again, and then gets the reason.
+            () = service.access.until_rights_change(caller) => {}
+            () = checks => {}
+            () = stopping => {}
+        }
+    }]);
+    // The result does not matter: the client is gone.
+    poll_fn(|cx| {
+        if reasons_to_end.poll_next_unpin(cx).is_ready() {
+            return Poll::Ready(());
+        }
+        if is_stopping.swap(false, Ordering::Relaxed) {
+            connection.as_mut().graceful_shutdown();
+        }
+        // Calls are polled before the connection, so that it sends their answers at once, and after it, so that the
+        // calls that it has received begin at once.
+        calls.poll(cx);
+        let end = connection.as_mut().poll(cx).map(drop);
+        calls.poll(cx);
+        end
+    })
+    .await;
     // A client that gets errors may give up long before the next check.
     note_unreadable();
 }

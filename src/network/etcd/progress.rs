@@ -111,6 +111,13 @@ impl Progress {
         }
     }
 
+    /// Whether no time limit runs: that for the first bytes is over, no head is incomplete, and no output waits.
+    pub fn is_idle(&self) -> bool {
+        self.began.elapsed() > HEAD_TIME_MAX
+            && self.head_began_ms.load(Ordering::Relaxed) == 0
+            && self.unread.load(Ordering::Relaxed) == 0
+    }
+
     /// Whether requests have arrived over HTTP/2, but no valid one.
     pub fn is_unreadable(&self) -> bool {
         self.is_request_read.load(Ordering::Relaxed) && !self.has_valid_request.load(Ordering::Relaxed)

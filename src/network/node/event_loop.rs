@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc;
 
+use super::batching::Batching;
 use super::clock::{Clock, wall_ms};
 use super::copies::Copies;
 use super::cuts::Cuts;
@@ -141,7 +142,7 @@ impl EventLoop {
     /// Runs turns until the node has stopped after a signal, must not continue, or has a fault.
     pub async fn run(&mut self, shutdown: &mut Shutdown) -> Ended {
         let mut arrived = Vec::with_capacity(EVENTS_PER_TURN_MAX);
-        let mut outputs = Outputs::default();
+        let (mut outputs, mut batching) = (Outputs::default(), Batching::default());
         let mut stopping: Option<Stopping> = None;
         loop {
             let (mut done, mut renewed, mut page_request, mut state_query, mut answered) =
@@ -169,7 +170,7 @@ impl EventLoop {
             }
             // After a pause of the process, a message may be there before the timer is looked at.
             self.note_lateness(deadline).await;
-            self.take_inputs(&mut arrived, done);
+            self.take_inputs(&mut arrived, &mut batching, done);
             self.take_contacts();
             if let Some(renewed) = renewed {
                 self.take_renewal(renewed);
@@ -323,7 +324,7 @@ impl EventLoop {
         }
     }
 
-    fn take_inputs(&mut self, arrived: &mut Vec<TransportEvent>, done: Option<Input>) {
+    fn take_inputs(&mut self, arrived: &mut Vec<TransportEvent>, batching: &mut Batching, done: Option<Input>) {
         self.take_results(done);
         // A timer or another request may have begun this turn, while network events have to wait for the journal.
         let can_take = !self.journal.is_full();
@@ -336,6 +337,9 @@ impl EventLoop {
         }
         for (client, request) in self.pacing.release(now, self.replica.machine().map()) {
             self.replica.step(now, wall, Input::Client { client, request });
+        }
+        if can_take {
+            batching.arrange(arrived, now, self.replica.is_leader() && !self.journal.is_idle());
         }
         for event in arrived.drain(..) {
             self.take_event(now, wall, event);

@@ -8,6 +8,7 @@
 //! `run` starts these threads and runs until a signal. Then it hands leadership over, and closes what it has opened.
 
 mod access_control;
+mod batching;
 mod cert_renewal;
 mod clock;
 mod contacts;
@@ -54,4 +55,4 @@ pub use services::{EtcdSetup, Running, ServeEtcd};
 pub use start::{Finished, NodeError, NodeOptions, Supervision, run, run_with_etcd};
 pub use state_queries::{Changes, StateHandle, StateQueryError, View};
 
-pub use crate::transport::open_files::limit_for_children;
+pub use crate::transport::open_files::{limit_for_children, raise_limit};

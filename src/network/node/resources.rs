@@ -71,7 +71,7 @@ impl EventLoop {
     /// A problem for each resource that is nearly used up. `name`: the name of this node.
     pub(super) fn scarce_resources(&self, name: Option<&str>) -> Vec<Problem> {
         let called = name.unwrap_or("a node");
-        let files = OpenFiles::count().ok().filter(|files| files.is_nearly_used_up()).map(|files| {
+        let files = OpenFiles::recent().filter(|files| files.is_nearly_used_up()).map(|files| {
             let message = format!("{called} has {} of {} files and connections open", files.open, files.limit);
             let fix = "close idle connections, or raise the hard limit (LimitNOFILE= in a unit) and restart the node";
             Problem::new(OPEN_FILES_LOW, Severity::Warning, name, message, fix)

@@ -34,6 +34,8 @@ pub(super) enum CloseCode {
     Outdated,
     /// Another copy of the other side's data directory runs now.
     Copied,
+    /// A node with many clients ends a connection that is not used. The reason is the number of requests that it has read.
+    Unused,
 }
 
 impl CloseCode {
@@ -50,6 +52,7 @@ impl CloseCode {
             CloseCode::Removed => 8,
             CloseCode::Outdated => 9,
             CloseCode::Copied => 10,
+            CloseCode::Unused => 11,
         }
     }
 }

@@ -194,7 +194,14 @@ async fn greet(
     let outbox = Arc::new(Outbox::default());
     let writer = outbox.clone();
     tokio::spawn(async move { writer.write_to(send, None).await });
-    Ok(ClientConnection { node: id, connection: connection.clone(), outbox, messages: hello.messages, reader })
+    Ok(ClientConnection {
+        node: id,
+        connection: connection.clone(),
+        outbox,
+        messages: hello.messages,
+        reader,
+        responses: 0,
+    })
 }
 
 /// One connection to one node. Dropping it closes it.
@@ -205,9 +212,18 @@ pub struct ClientConnection {
     /// Which requests the node understands, as its hello says.
     messages: u8,
     reader: StreamReader,
+    /// Number of responses so far.
+    responses: u64,
 }
 
 impl ClientConnection {
+    /// Whether the node has closed the connection as unused, and each request that it has read was answered. All others
+    /// then had no effect.
+    pub(crate) fn was_unused(&self) -> bool {
+        let Some(ConnectionError::ApplicationClosed(close)) = self.connection.close_reason() else { return false };
+        is_code(&close, CloseCode::Unused) && close.reason == self.responses.to_string()
+    }
+
     /// The node at the other end.
     pub fn node(&self) -> NodeId {
         self.node
@@ -268,6 +284,7 @@ impl ClientConnection {
                 }
             }
             if !batch.is_empty() {
+                self.responses += batch.len() as u64;
                 return Ok(batch);
             }
             if !self.reader.fill().await {
@@ -291,6 +308,9 @@ fn lost(error: &ConnectionError) -> ConnectionLost {
         ConnectionError::TimedOut => ConnectionLost::TimedOut,
         ConnectionError::Reset => ConnectionLost::Reset,
         ConnectionError::LocallyClosed => ConnectionLost::ClosedHere,
+        ConnectionError::ApplicationClosed(close) if is_code(close, CloseCode::Unused) => {
+            ConnectionLost::ClosedByNode { because: "it was not used".to_owned() }
+        }
         ConnectionError::ApplicationClosed(close) => {
             ConnectionLost::ClosedByNode { because: String::from_utf8_lossy(&close.reason).into_owned() }
         }

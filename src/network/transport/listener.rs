@@ -14,7 +14,7 @@ use bytes::BytesMut;
 use quinn::{Connection, Incoming, SendStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::close::{CLOSE_REASON_WAIT, CloseCode, REMOVED, close};
 use super::endpoint::{CLIENT_ALPN, JOIN_ALPN, PEER_ALPN, alpn_of, client_window, peer_of, widen_for_peer};
@@ -49,6 +49,9 @@ const HANDSHAKES_MAX: usize = 256;
 /// Maximum number of handshakes from one address.
 const HANDSHAKES_OF_HOST_MAX: usize = HANDSHAKES_MAX / 2;
 
+/// First entry version whose clients send a request again that an unused connection did not deliver.
+const ENTRY_VERSION_OF_UNUSED: u16 = 13;
+
 /// Reason that a client with a revoked certificate gets.
 const REVOKED: &str = "the certificate was revoked";
 
@@ -70,6 +73,19 @@ pub(super) struct ClientSlot {
     dirty: AtomicBool,
     /// The node wants no further requests of this client for now.
     is_paused: AtomicBool,
+    usage: Mutex<Usage>,
+}
+
+/// What decides whether a connection may be closed as unused.
+#[derive(Default)]
+struct Usage {
+    /// Number of requests that were read.
+    requests: u64,
+    /// Number of checks since the last request that was not for the status.
+    idle_checks: u8,
+    /// Whether the client cannot tell this close from a failure.
+    is_kept: bool,
+    is_closed: bool,
 }
 
 /// Flow control of a client connection, for the event loop.
@@ -97,7 +113,7 @@ impl ClientFlow {
 }
 
 impl ClientSlot {
-    fn new(connection: Connection, facts: CertificateFacts, messages: u8) -> ClientSlot {
+    fn new(connection: Connection, facts: CertificateFacts, messages: u8, speaks: u16) -> ClientSlot {
         let (open, watches, dirty) = (AtomicUsize::new(0), Mutex::default(), AtomicBool::new(false));
         let (outbox, large_bytes) = (Outbox::default(), AtomicUsize::new(0));
         ClientSlot {
@@ -110,6 +126,18 @@ impl ClientSlot {
             large_bytes,
             dirty,
             is_paused: AtomicBool::new(false),
+            usage: Mutex::new(Usage { is_kept: speaks < ENTRY_VERSION_OF_UNUSED, ..Usage::default() }),
+        }
+    }
+
+    /// Closes the connection if nothing was open at the last check, and only the status was requested since.
+    fn close_if_unused(&self) {
+        let mut usage = self.usage.lock().expect("no holder of this lock panics");
+        let is_idle = !usage.is_kept && self.open_requests() == 0 && self.outbox.held_bytes() == 0;
+        usage.idle_checks = if is_idle { usage.idle_checks.saturating_add(1) } else { 0 };
+        if usage.idle_checks > 1 {
+            usage.is_closed = true;
+            close(&self.connection, CloseCode::Unused, &usage.requests.to_string());
         }
     }
 
@@ -214,8 +242,14 @@ pub(super) async fn listen(shared: Arc<Shared>) {
     let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
     let hosts = Arc::new(Mutex::default());
     let mut tasks = JoinSet::new();
+    let mut checks = interval(shared.limits.unused_time_max);
+    checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
+            // Each connection costs a ping every few seconds.
+            _ = checks.tick(), if tasks.len() > shared.limits.client_connections_kept => {
+                shared.clients.lock().expect("no holder of this lock panics").values().for_each(|slot| slot.close_if_unused());
+            }
             incoming = shared.endpoint.accept() => {
                 let Some(incoming) = incoming else {
                     return;
@@ -458,7 +492,7 @@ async fn serve(shared: &Arc<Shared>, client: Client) {
     let subject = facts.name.subject.clone();
     let renewable = facts.renewable_since_s.map(|_| Box::new(facts.clone()));
     let id = ClientId(shared.next_client());
-    let slot = Arc::new(ClientSlot::new(connection.clone(), facts, messages));
+    let slot = Arc::new(ClientSlot::new(connection.clone(), facts, messages, speaks));
     shared.clients.lock().expect("no holder of this lock panics").insert(id, slot.clone());
     // Checked again: the certificate may have been revoked before this client was in the list that `set_revoked` goes
     // through.
@@ -517,11 +551,33 @@ async fn deliver_requests(
     requests: &mut RequestReader,
     reader: &mut StreamReader,
 ) -> Result<(), FrameError> {
-    let mut batch = Vec::new();
+    let batch = take_requests(shared, slot, requests, reader)?;
+    if !batch.is_empty() {
+        shared.report(TransportEvent::ClientRequests { client: id, requests: batch }).await;
+    }
+    Ok(())
+}
+
+fn take_requests(
+    shared: &Shared,
+    slot: &ClientSlot,
+    requests: &mut RequestReader,
+    reader: &mut StreamReader,
+) -> Result<Vec<WireRequest>, FrameError> {
+    let (mut batch, mut usage) = (Vec::new(), slot.usage.lock().expect("no holder of this lock panics"));
     requests.set_max_value_size(shared.max_value_size.load(Ordering::Relaxed));
-    while let Some(arrived) = requests.next(&mut reader.buffer)? {
+    // After that close, the client sends its requests again.
+    while !usage.is_closed
+        && let Some(arrived) = requests.next(&mut reader.buffer)?
+    {
+        usage.requests += 1;
         match arrived {
-            Arrived::Request(request) => batch.push(request),
+            Arrived::Request(request) => {
+                if !matches!(request.ask, WireAsk::Plain(RequestBody::Status)) {
+                    usage.idle_checks = 0;
+                }
+                batch.push(request);
+            }
             Arrived::Refused { id, because } => {
                 shared.count_unreadable(because.code());
                 let response = Response { id, answer: Answer::Refused(because) };
@@ -539,7 +595,6 @@ async fn deliver_requests(
         if !watches.is_empty() {
             slot.watches.lock().expect("no holder of this lock panics").extend(watches);
         }
-        shared.report(TransportEvent::ClientRequests { client: id, requests: batch }).await;
     }
-    Ok(())
+    Ok(batch)
 }

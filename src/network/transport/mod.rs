@@ -149,6 +149,9 @@ pub struct Limits {
     pub lane_bytes_max: usize,
     /// Maximum number of client connections at a time; more are refused.
     pub client_connections_max: usize,
+    /// With more client connections, those are closed that were not used for `unused_time_max`, or up to twice as long.
+    pub client_connections_kept: usize,
+    pub unused_time_max: Duration,
     /// Maximum number of requests of one client connection that wait for an answer; beyond, the node stops reading from
     /// it.
     pub open_requests_max: usize,
@@ -167,7 +170,9 @@ impl Default for Limits {
         Limits {
             lane_messages_max: 4_096,
             lane_bytes_max: 16 << 20,
-            client_connections_max: 1_024,
+            client_connections_max: 32_768,
+            client_connections_kept: 1_024,
+            unused_time_max: Duration::from_secs(5),
             open_requests_max: 4_096,
             answer_bytes_max: 64 << 20,
             unread_time_max: Duration::from_secs(30),

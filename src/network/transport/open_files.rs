@@ -3,7 +3,8 @@
 
 use std::io;
 use std::os::fd::{AsFd, AsRawFd as _};
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
@@ -25,6 +26,16 @@ impl OpenFiles {
     /// The operating system does not report them.
     pub fn count() -> io::Result<OpenFiles> {
         Ok(OpenFiles { open: open_count()?, limit: limit() })
+    }
+
+    /// A count that may be up to a second old. Counting takes longer with each connection, and so may the reuse of a count.
+    pub(crate) fn recent() -> Option<OpenFiles> {
+        static LAST: Mutex<Option<(Instant, OpenFiles)>> = Mutex::new(None);
+        let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+        if last.is_none_or(|(at, files)| at.elapsed() > Duration::from_millis(files.open.min(1_000))) {
+            *last = OpenFiles::count().ok().map(|files| (Instant::now(), files));
+        }
+        last.map(|(_, files)| files)
     }
 
     /// Whether clients have used three quarters of the descriptors that they may use.

@@ -4,6 +4,8 @@
 //! takes all waiting bytes and writes them in one call, so the number of system calls and wake-ups follows the number
 //! of turns, not of messages.
 
+use core::pin::pin;
+use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::sync::{Mutex, MutexGuard};
 
@@ -28,11 +30,34 @@ pub(super) struct Outbox {
 struct State {
     waiting: Chunks,
     waiting_messages: usize,
+    /// The stream, while the writer has nothing to do. `wake` then writes by itself, which saves a task's turn.
+    idle_stream: Option<SendStream>,
+    /// Bytes that QUIC has not accepted from `wake`.
+    rest: Vec<Bytes>,
     /// Bytes that the writer has taken and QUIC has not accepted yet.
     writing_bytes: usize,
     finishing: bool,
     ended: bool,
     overflowed: bool,
+}
+
+impl State {
+    /// Returns whether QUIC has accepted all. The writer gets the rest, and any error again.
+    fn write_at_once(&mut self) -> bool {
+        let Some(stream) = self.idle_stream.as_mut().filter(|_| self.rest.is_empty()) else { return false };
+        // QUIC would send a packet for an empty write.
+        if self.waiting.is_empty() {
+            return true;
+        }
+        (self.writing_bytes, self.waiting_messages) = (self.waiting.len(), 0);
+        self.waiting.drain_into(&mut self.rest);
+        let polled = pin!(stream.write_chunks(&mut self.rest)).poll(&mut Context::from_waker(Waker::noop()));
+        if let Poll::Ready(Ok(written)) = polled {
+            self.writing_bytes -= written.bytes;
+            self.rest.drain(..written.chunks);
+        }
+        self.rest.is_empty()
+    }
 }
 
 /// Why a writer stopped.
@@ -75,9 +100,12 @@ impl Outbox {
         state.waiting.len() + state.writing_bytes
     }
 
-    /// Wakes the writer.
+    /// Writes what is waiting, or leaves that to the writer.
     pub(super) fn wake(&self) {
-        self.ready.notify_one();
+        match self.lock().write_at_once() {
+            true => self.written.notify_one(),
+            false => self.ready.notify_one(),
+        }
     }
 
     /// Asks the writer to end the stream after what is waiting.
@@ -123,7 +151,9 @@ impl Outbox {
                     let finished = stream.finish().is_ok() && stream.stopped().await.is_ok();
                     return if finished { WriteEnd::Finished } else { WriteEnd::Lost };
                 }
+                self.lock().idle_stream = Some(stream);
                 self.ready.notified().await;
+                stream = self.lock().idle_stream.take().expect("only the writer takes it");
                 continue;
             }
             let mut at = 0;
@@ -152,8 +182,10 @@ impl Outbox {
     /// Moves what is waiting to `chunks`; true when the stream should end after it.
     fn take(&self, chunks: &mut Vec<Bytes>) -> bool {
         let mut state = self.lock();
-        state.writing_bytes = state.waiting.len();
+        state.writing_bytes += state.waiting.len();
         state.waiting_messages = 0;
+        chunks.append(&mut state.rest);
+
         state.waiting.drain_into(chunks);
         state.finishing
     }
@@ -167,7 +199,9 @@ struct EndOnDrop<'a>(&'a Outbox);
 
 impl Drop for EndOnDrop<'_> {
     fn drop(&mut self) {
-        self.0.lock().ended = true;
+        let mut state = self.0.lock();
+        (state.ended, state.idle_stream) = (true, None);
+        drop(state);
         self.0.ended.notify_waiters();
     }
 }

@@ -80,6 +80,10 @@ impl Socket {
             if let Ok(received) = ready.try_io(|socket| self.state.recv(socket.get_ref().into(), buffers, meta)) {
                 let is_filled = received.as_ref().is_ok_and(|count| *count == buffers.len());
                 self.may_have_more.store(is_filled, Ordering::Relaxed);
+                // The kernel had no more, so another read would only say that.
+                if received.is_ok() && !is_filled {
+                    ready.clear_ready();
+                }
                 let bytes: usize = received.iter().flat_map(|count| &meta[..*count]).map(|one| one.len).sum();
                 self.bytes.fetch_add(bytes as u64, Ordering::Relaxed);
                 return Poll::Ready(received);

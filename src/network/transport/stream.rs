@@ -9,9 +9,12 @@ use crate::codec::frame::{FrameError, HELLO_BYTES_MAX, Hello, HelloError, split_
 /// Bytes that one read can take.
 const READ_BYTES: usize = 64 * 1024;
 
-/// Free space below which a new buffer is allocated. Frames keep their buffer alive, so a buffer must hold many small
-/// reads; otherwise a few bytes would pin it.
-const READ_SPARE_BYTES_MIN: usize = 4 * 1024;
+/// Size of the buffer while reads are short. With thousands of connections, larger ones would never be in the cache.
+const SHORT_READ_BYTES: usize = 2 * 1024;
+
+/// The part of a buffer below which its free space leads to a new one. Frames keep their buffer alive, so a buffer must
+/// hold many small reads; otherwise a few bytes would pin it.
+const READ_SPARE_DIVISOR: usize = 4;
 
 /// Why no acceptable first frame came.
 #[derive(Debug, thiserror::Error)]
@@ -27,20 +30,25 @@ pub(super) enum GreetError {
 pub(super) struct StreamReader {
     stream: RecvStream,
     pub(super) buffer: BytesMut,
+    /// Whether a read has ever been long.
+    has_long_reads: bool,
 }
 
 impl StreamReader {
     pub(super) fn new(stream: RecvStream) -> StreamReader {
-        StreamReader { stream, buffer: BytesMut::new() }
+        StreamReader { stream, buffer: BytesMut::new(), has_long_reads: false }
     }
 
     /// Waits for bytes and adds all that have arrived, up to the buffer's room. False when the stream has ended or was
     /// lost: the connection knows which. Cancel safe.
     pub(super) async fn fill(&mut self) -> bool {
-        if self.buffer.capacity() - self.buffer.len() < READ_SPARE_BYTES_MIN {
-            self.buffer.reserve(READ_BYTES);
+        let size = if self.has_long_reads { READ_BYTES } else { SHORT_READ_BYTES };
+        if self.buffer.capacity() - self.buffer.len() < size / READ_SPARE_DIVISOR {
+            self.buffer.reserve(size);
         }
-        matches!(self.stream.read_buf(&mut self.buffer).await, Ok(read) if read > 0)
+        let read = self.stream.read_buf(&mut self.buffer).await.unwrap_or(0);
+        self.has_long_reads |= read > 0 && self.buffer.len() >= SHORT_READ_BYTES;
+        read > 0
     }
 
     /// The next complete frame.

@@ -151,7 +151,7 @@ const REVISION_KEYS_MAX: u64 = 10_000_000;
 
 const VALUE_BYTES_MAX: i64 = 64 * 1024 * 1024;
 
-const CONNECTIONS_MAX: i64 = 1_024;
+const CONNECTIONS_MAX: i64 = 16_384;
 
 /// Maximum number of requests that a node accepts from one connection at a time.
 const IN_FLIGHT_MAX: i64 = 4_096;
@@ -169,6 +169,8 @@ const TEMPORARY_WORD: &str = "bench";
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     check(context, arguments)?;
+    // Each connection has its own sockets. If this fails, the one that is too many reports the limit.
+    let _ = crate::node::raise_limit();
     let interrupt = Interrupt::listen()?;
     let Some(temporary) =
         arguments.local.start(&without_short_timeout(context), TEMPORARY_WORD, &|| interrupt.is_over())?

@@ -285,6 +285,29 @@ async fn too_many_clients_are_refused_and_room_is_given_back() {
 }
 
 #[tokio::test]
+async fn among_many_clients_only_those_without_open_requests_are_closed() {
+    let authority = authority();
+    let unused_time_max = Duration::from_millis(200);
+    let limits = Limits { client_connections_kept: 1, unused_time_max, ..Limits::default() };
+    let mut node = Node::start(TransportSetup { limits, ..setup(&authority, 2, loopback(0), Vec::new()) });
+    let dialer = dialer(&authority);
+    let mut waiting = connect(&dialer, &node).await;
+    waiting.send([Request { id: 1, ask: RequestBody::Status }]).expect("the connection is there");
+    let (id, _) = node.wait_requests().await;
+    let idle = connect(&dialer, &node).await;
+    idle.closed().await;
+    assert!(idle.was_unused() && waiting.close_reason().is_none());
+
+    node.transport.answer(id, transferring(1));
+    node.transport.flush();
+    let _other = connect(&dialer, &node).await;
+    waiting.closed().await;
+    assert!(!waiting.was_unused(), "it has not taken the answer to a request that was read");
+    responses(&mut waiting).await.expect("the answer has arrived");
+    assert!(waiting.was_unused());
+}
+
+#[tokio::test]
 async fn requests_are_not_read_while_the_event_loop_is_behind() {
     let authority = authority();
     let (events, mut receiver) = mpsc::channel(1);
