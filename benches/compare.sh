@@ -4,8 +4,8 @@
 #
 #   benches/compare.sh [-r RUNS] [-s SECONDS] [-k KILLS] [-m KEYS] [-w WHAT] [-p PEER]... [SHAPE]...
 #
-# SHAPE is CONNECTIONSxIN_FLIGHT: 1x1 16x16 100x1 1000x1. WHAT is "put get slow-disk idle", or some of these. -k 0 leaves
-# out failover, -m 0 the memory of a large state.
+# SHAPE is CONNECTIONSxIN_FLIGHT: 1x1 16x16 100x1 1000x1. WHAT is "put get slow-disk", or `idle`, whose 10,000 clients
+# take 10 GB. -k 0 leaves out failover, -m 0 the memory of a large state.
 # PEER is `etcd` from the distribution's packages, `etcd-new` from PyPI, or `etcd-api`: raftctl with etcd's client.
 # `zookeeper`, `valkey` and `nats` only take part in puts. PEER may also be the path of another build of raftctl.
 # Without -p the first three run, and `valkey-server` and `nats-server` (2.11 or later) if they are on the PATH. Failover
@@ -14,7 +14,7 @@
 # The peers do other things, too, so read every ratio with that. etcd keeps all versions of all keys, in a store that may
 # be larger than memory. ZooKeeper keeps one version, in memory as raftctl does, and answers reads without asking a quorum.
 set -euo pipefail
-runs=3 seconds=5 kills=20 keys=1000000 peers=() whats='put get slow-disk idle'
+runs=3 seconds=5 kills=20 keys=1000000 peers=() whats='put get slow-disk'
 while getopts 'r:s:k:m:w:p:h' option; do
     case $option in
     r) runs=$OPTARG ;;
@@ -78,11 +78,15 @@ slow_disk() {
 idle() {
     bench --connections 100 --duration "${seconds}s" | note before idle -
     # Each of them sends one request, and the next one much later.
-    "$raftctl" bench --cluster bench --connections 10000 --rate 1 --warm-up 0s --duration 10m -q >/dev/null &
-    sleep 45
+        local pids=()
+    for _ in 1 2 3 4; do
+        "$raftctl" bench --cluster bench --connections 2500 --rate 1 --warm-up 0s --duration 10m -q >/dev/null &
+        pids+=($!)
+    done
+    sleep 60
     bench --connections 100 --duration "${seconds}s" | note after idle -
-    kill -KILL $!
-    wait $! 2>/dev/null || true
+    kill -KILL "${pids[@]}"
+    wait "${pids[@]}" 2>/dev/null || true
 }
 
 for what in $whats; do

@@ -128,6 +128,11 @@ pub(crate) fn enclosing_service(pid: u32) -> Option<String> {
     service_in("systemd", &read_text(file(pid, "cgroup")).ok()?)
 }
 
+pub(crate) fn is_in_user_service(pid: u32) -> bool {
+    let is_it = |line: &str| line.contains("/user@") && line.ends_with(".service");
+    read_text(file(pid, "cgroup")).is_ok_and(|text| text.lines().any(is_it))
+}
+
 /// The service of systemd whose first process this is.
 pub(crate) fn service_of(pid: u32) -> Option<String> {
     let parent = read_text(file(entry_of(pid)?.parent, "comm")).ok()?;

@@ -132,6 +132,11 @@ pub fn service_of(pid: u32) -> Option<String> {
     if is_linux() { proc_files::service_of(pid) } else { None }
 }
 
+/// Whether the process belongs to a service of `systemd --user`.
+pub fn is_in_user_service(pid: u32) -> bool {
+    is_linux() && proc_files::is_in_user_service(pid)
+}
+
 /// The service of systemd to which the process belongs, even if another program of that service has started it.
 pub fn enclosing_service(pid: u32) -> Option<String> {
     if is_linux() { proc_files::enclosing_service(pid) } else { None }

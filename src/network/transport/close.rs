@@ -34,7 +34,7 @@ pub(super) enum CloseCode {
     Outdated,
     /// Another copy of the other side's data directory runs now.
     Copied,
-    /// A node with many clients ends a connection that is not used. The reason is the number of requests that it has read.
+    /// A node with many clients has reset the stream of an unused connection, and the client has not closed it.
     Unused,
 }
 

@@ -217,11 +217,10 @@ pub struct ClientConnection {
 }
 
 impl ClientConnection {
-    /// Whether the node has closed the connection as unused, and each request that it has read was answered. All others
+    /// Whether the node has reset the stream as unused, and each request that it has read was answered. All others
     /// then had no effect.
     pub(crate) fn was_unused(&self) -> bool {
-        let Some(ConnectionError::ApplicationClosed(close)) = self.connection.close_reason() else { return false };
-        is_code(&close, CloseCode::Unused) && close.reason == self.responses.to_string()
+        self.reader.reset == Some(self.responses)
     }
 
     /// The node at the other end.
@@ -288,6 +287,9 @@ impl ClientConnection {
                 return Ok(batch);
             }
             if !self.reader.fill().await {
+                if self.reader.reset.is_some() {
+                    return Err(ConnectionLost::ClosedByNode { because: "it was not used".to_owned() });
+                }
                 return Err(match timeout(CLOSE_REASON_WAIT, self.connection.closed()).await {
                     Ok(error) => lost(&error),
                     Err(_) => ConnectionLost::ClosedByNode { because: "it ended the stream".to_owned() },
@@ -308,9 +310,7 @@ fn lost(error: &ConnectionError) -> ConnectionLost {
         ConnectionError::TimedOut => ConnectionLost::TimedOut,
         ConnectionError::Reset => ConnectionLost::Reset,
         ConnectionError::LocallyClosed => ConnectionLost::ClosedHere,
-        ConnectionError::ApplicationClosed(close) if is_code(close, CloseCode::Unused) => {
-            ConnectionLost::ClosedByNode { because: "it was not used".to_owned() }
-        }
+
         ConnectionError::ApplicationClosed(close) => {
             ConnectionLost::ClosedByNode { because: String::from_utf8_lossy(&close.reason).into_owned() }
         }

@@ -135,9 +135,10 @@ impl ClientSlot {
         let mut usage = self.usage.lock().expect("no holder of this lock panics");
         let is_idle = !usage.is_kept && self.open_requests() == 0 && self.outbox.held_bytes() == 0;
         usage.idle_checks = if is_idle { usage.idle_checks.saturating_add(1) } else { 0 };
-        if usage.idle_checks > 1 {
-            usage.is_closed = true;
-            close(&self.connection, CloseCode::Unused, &usage.requests.to_string());
+        if usage.is_closed {
+            close(&self.connection, CloseCode::Unused, "it was not used");
+        } else if usage.idle_checks > 1 {
+            usage.is_closed = self.outbox.reset(usage.requests);
         }
     }
 
@@ -220,6 +221,7 @@ impl ClientSlot {
 
     fn may_read(&self, shared: &Shared) -> bool {
         self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max
+            && !self.usage.lock().expect("no holder of this lock panics").is_closed
             && !self.is_behind(shared)
             && !self.is_paused.load(Ordering::Relaxed)
     }

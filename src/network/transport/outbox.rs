@@ -108,6 +108,12 @@ impl Outbox {
         }
     }
 
+    /// Ends the stream with this code, unless the writer is busy. Unlike a close, a reset is repeated until it arrives.
+    pub(super) fn reset(&self, code: u64) -> bool {
+        let mut state = self.lock();
+        state.idle_stream.as_mut().zip(code.try_into().ok()).is_some_and(|(stream, code)| stream.reset(code).is_ok())
+    }
+
     /// Asks the writer to end the stream after what is waiting.
     pub(super) fn finish(&self) {
         self.lock().finishing = true;

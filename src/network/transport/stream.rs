@@ -1,7 +1,7 @@
 //! Reading a stream into one buffer, and the hello that opens every connection.
 
 use bytes::{Bytes, BytesMut};
-use quinn::{RecvStream, SendStream};
+use quinn::{ReadError, RecvStream, SendStream};
 use tokio::io::AsyncReadExt;
 
 use crate::codec::frame::{FrameError, HELLO_BYTES_MAX, Hello, HelloError, split_frame};
@@ -32,11 +32,13 @@ pub(super) struct StreamReader {
     pub(super) buffer: BytesMut,
     /// Whether a read has ever been long.
     has_long_reads: bool,
+    /// The code with which the other side has reset the stream.
+    pub(super) reset: Option<u64>,
 }
 
 impl StreamReader {
     pub(super) fn new(stream: RecvStream) -> StreamReader {
-        StreamReader { stream, buffer: BytesMut::new(), has_long_reads: false }
+        StreamReader { stream, buffer: BytesMut::new(), has_long_reads: false, reset: None }
     }
 
     /// Waits for bytes and adds all that have arrived, up to the buffer's room. False when the stream has ended or was
@@ -46,7 +48,12 @@ impl StreamReader {
         if self.buffer.capacity() - self.buffer.len() < size / READ_SPARE_DIVISOR {
             self.buffer.reserve(size);
         }
-        let read = self.stream.read_buf(&mut self.buffer).await.unwrap_or(0);
+        let read = self.stream.read_buf(&mut self.buffer).await.unwrap_or_else(|error| {
+            if let Ok(ReadError::Reset(code)) = error.downcast() {
+                self.reset = Some(code.into_inner());
+            }
+            0
+        });
         self.has_long_reads |= read > 0 && self.buffer.len() >= SHORT_READ_BYTES;
         read > 0
     }

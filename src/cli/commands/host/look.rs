@@ -169,6 +169,10 @@ fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
     let Some(unit) = system::process::enclosing_service(run.pid).filter(|unit| !is_login(unit)) else {
         return Ok(None);
     };
+    if system::process::is_in_user_service(run.pid) && !service::has_drop_in(&unit) {
+        return Err(Failure::new("E0242", format!("{unit} is a service of `systemd --user`, which cannot be taken over"))
+            .fix("set the node's `data_dir` in the cluster file, end that service with `systemctl --user disable --now`, and try again"));
+    }
     // In a container, it may be a service of the machine around it.
     if service::property(&unit, "LoadState")? != "loaded" {
         return Ok(None);

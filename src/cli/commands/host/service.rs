@@ -48,7 +48,8 @@ pub(super) fn read_record(cluster: &str) -> Result<Option<HostRecord>, Failure> 
     };
     let record: HostRecord = serde_json::from_slice(&bytes).map_err(|error| {
         failed_at("read", &path)(error).fix(
-            "if the file is damaged, copy it from another host, and correct `node`, `unit` and `data_dir`\n\
+            "if the file is your own, move it to another directory\n\
+             if it is damaged, copy it from another host, and correct `node`, `unit` and `data_dir`\n\
              without the file, the node is taken over again, but an open upgrade cannot be rolled back",
         )
     })?;
@@ -121,7 +122,7 @@ fn drop_in(unit: &str) -> PathBuf {
 }
 
 pub(super) fn has_drop_in(unit: &str) -> bool {
-    drop_in(unit).exists()
+    fs::read(drop_in(unit)).is_ok_and(|text| text.starts_with(HEADER.as_bytes()))
 }
 
 /// The values of `ExecStart=` in the text of a unit.
@@ -141,6 +142,11 @@ fn drop_in_directories(unit: &str) -> Vec<String> {
 /// Refuses a service whose command is set by a file that systemd reads after ours. It could start a binary that raises
 /// the entry version, and so end the way back.
 pub(super) fn refuse_other_command(record: &HostRecord) -> Result<(), Failure> {
+    let own = drop_in(&record.unit);
+    if fs::read(&own).is_ok_and(|text| !text.starts_with(HEADER.as_bytes())) {
+        return Err(Failure::new("E0242", format!("{} would be overwritten", own.display()))
+            .fix("rename it to override.conf, or another name that ends with .conf, and run the same command again"));
+    }
     let roots = [UNITS, "/run/systemd/system", "/usr/local/lib/systemd/system", "/lib/systemd/system"];
     let names = drop_in_directories(&record.unit);
     let directories = roots.iter().flat_map(|root| names.iter().map(move |name| Path::new(root).join(name)));

@@ -178,8 +178,7 @@ impl Members {
 
     pub(crate) fn slowness_problem(&self, now: Time, core: &Core) -> Option<Problem> {
         let ((slowness, at), name) = (self.slow.report?, core.config().name_of(core.id()));
-        let did = if core.is_leader() { "tried to hand over" } else { "handed over" };
-        let message = format!("{name} {did} its leadership {}s ago: {slowness}", now.since(at).as_secs());
+        let message = format!("{name} began to hand over its leadership {}s ago: {slowness}", now.since(at).as_secs());
         let fix = format!("check the {} of {name}", slowness.part.word());
         Some(Problem::new(SLOW_LEADER, Severity::Info, Some(&name), message, fix))
     }

@@ -294,17 +294,16 @@ async fn among_many_clients_only_those_without_open_requests_are_closed() {
     let mut waiting = connect(&dialer, &node).await;
     waiting.send([Request { id: 1, ask: RequestBody::Status }]).expect("the connection is there");
     let (id, _) = node.wait_requests().await;
-    let idle = connect(&dialer, &node).await;
-    idle.closed().await;
+    let mut idle = connect(&dialer, &node).await;
+    responses(&mut idle).await.expect_err("the stream is reset");
     assert!(idle.was_unused() && waiting.close_reason().is_none());
 
     node.transport.answer(id, transferring(1));
     node.transport.flush();
     let _other = connect(&dialer, &node).await;
     waiting.closed().await;
-    assert!(!waiting.was_unused(), "it has not taken the answer to a request that was read");
-    responses(&mut waiting).await.expect("the answer has arrived");
-    assert!(waiting.was_unused());
+    responses(&mut waiting).await.expect_err("the reset has discarded the answer");
+    assert!(!waiting.was_unused(), "a request was read, and its answer is lost");
 }
 
 #[tokio::test]
