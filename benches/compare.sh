@@ -78,7 +78,7 @@ slow_disk() {
 idle() {
     bench --connections 100 --duration "${seconds}s" | note before idle -
     # Each of them sends one request, and the next one much later.
-        local pids=()
+            local pids=()
     for _ in 1 2 3 4; do
         "$raftctl" bench --cluster bench --connections 2500 --rate 1 --warm-up 0s --duration 10m -q >/dev/null &
         pids+=($!)

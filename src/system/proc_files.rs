@@ -105,7 +105,7 @@ pub(crate) fn program_of(pid: u32) -> PathBuf {
 }
 
 /// The first files that a process has opened. A server may have a million more.
-pub(crate) fn open_files(pid: u32) -> impl Iterator<Item = PathBuf> {
+pub(crate) fn first_open_paths(pid: u32) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(file(pid, "fd"))
         .into_iter()
         .flatten()

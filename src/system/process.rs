@@ -104,9 +104,9 @@ pub fn commands(count_max: usize) -> Box<dyn Iterator<Item = OwnedCommand>> {
 }
 
 /// The files with this name that processes have open; none except on Linux.
-pub fn open_files_named(name: &std::ffi::OsStr) -> Vec<PathBuf> {
+pub fn paths_in_use_named(name: &std::ffi::OsStr) -> Vec<PathBuf> {
     let pids = is_linux().then(proc_files::all).into_iter().flatten();
-    pids.flat_map(proc_files::open_files).filter(|path| path.file_name() == Some(name)).collect()
+    pids.flat_map(proc_files::first_open_paths).filter(|path| path.file_name() == Some(name)).collect()
 }
 
 /// The arguments with which a process was started; empty if it has ended. Systems other than Linux split arguments at

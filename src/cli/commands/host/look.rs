@@ -44,7 +44,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     let joined = fs::read_dir(Path::new(ROOT_STATE).join(cluster).join("nodes")).into_iter().flatten().flatten();
     places.extend(joined.filter_map(|entry| entry.path().canonicalize().ok()));
     // A running node has its lock open, however it got its directory.
-    let locks = system::process::open_files_named(layout::lock_file(Path::new("")).as_os_str());
+    let locks = system::process::paths_in_use_named(layout::lock_file(Path::new("")).as_os_str());
     let running = locks.iter().filter_map(|lock| lock.parent()?.parent());
     places.extend(running.filter(|directory| !is_temporary(directory)).map(Path::to_path_buf));
     if let Some(record) = saved.as_ref().filter(|record| record.is_deleting) {

@@ -100,6 +100,13 @@ fn with_client<T>(
     })
 }
 
+/// Does a duty as an admin. It is not done while this node lacks the CA key, or knows no leader.
+fn with_leader(group: &Group, duty: impl AsyncFnOnce(&mut Client) -> Result<bool, Failure>) -> Result<bool, Failure> {
+    let Some(options) = as_admin(group) else { return Ok(false) };
+    let own = options.endpoints[0].id;
+    with_client(options, async |client| Ok(leader(client, own).await.is_some() && duty(client).await?))
+}
+
 /// The leader, as this node knows it.
 async fn leader(client: &mut Client, own: NodeId) -> Option<NodeId> {
     status(client, own).await?.leader
@@ -189,12 +196,7 @@ fn apply_settings(context: &Context, group: &Group) -> Result<bool, Failure> {
     static REFUSED: Mutex<BTreeSet<Option<String>>> = Mutex::new(BTreeSet::new());
     let refused = || REFUSED.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(file) = group.file_to_apply() else { return Ok(true) };
-    let Some(options) = as_admin(group) else { return Ok(false) };
-    let own = options.endpoints[0].id;
-    with_client(options, async |client| {
-        if leader(client, own).await.is_none() {
-            return Ok(false);
-        }
+    with_leader(group, async |client| {
         let in_force = shared_settings::shared_in_force(context, client).await;
         let wanted = Shared { settings: file.settings.clone(), witness: file.witness.clone() }.facts();
         let differences = shared_settings::differences(&in_force, &wanted);
@@ -244,12 +246,7 @@ async fn set_all(context: &Context, client: &mut Client, changes: &[&Difference]
 /// Gives the members their roles in the file, once for each start. Promotions come first.
 fn apply_roles(context: &Context, group: &Group) -> Result<bool, Failure> {
     let Some(file) = group.file_to_apply() else { return Ok(true) };
-    let Some(options) = as_admin(group) else { return Ok(false) };
-    let own = options.endpoints[0].id;
-    with_client(options, async |client| {
-        if leader(client, own).await.is_none() {
-            return Ok(false);
-        }
+    with_leader(group, async |client| {
         let config = members::view(context, client).await?.config;
         let differing = file.nodes.iter().filter_map(|node| {
             let id = config.member_named(&node.name)?.id;

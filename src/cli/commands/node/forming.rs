@@ -239,9 +239,11 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
         Decision::WaitForMember(those) => {
             explained(waiting("A cluster has existed, but no member answers", described(&those)))
         }
-        Decision::Conflict(those) => Step::Conflict(
-waiting("Its peers are in different clusters", described(&those)).fix("after a restore, check its keys, and then delete the data of the peers in the cluster that you do not want"),
-),
+        Decision::Conflict(those) => {
+            let fix = "after a restore, check its keys, and then delete the data of the peers in the cluster that you \
+                       do not want";
+            Step::Conflict(waiting("Its peers are in different clusters", described(&those)).fix(fix))
+        }
         _ => {
             let cause = match group.founder().filter(|founder| *founder != group.name) {
                 Some(founder) => format!("only {founder} creates it, or gets a backup"),

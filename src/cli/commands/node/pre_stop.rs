@@ -48,9 +48,7 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
             Some(report) if report.judgement.voters.iter().all(|voter| voter.name != group.name) => {
                 return Ok(Exit::Done);
             }
-            Some(ClusterReport { judgement, .. }) => {
-                judgement.voters.iter().any(|one| one.name == group.name && judgement.can_spare(one.id))
-            }
+            Some(report) => !is_needed(&report, &group.name),
         };
         writable_at = Instant::now();
         let holder = format!("the pod {}", group.name);
@@ -71,10 +69,14 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
     }
 }
 
+fn is_needed(ClusterReport { judgement, .. }: &ClusterReport, name: &str) -> bool {
+    judgement.voters.iter().any(|voter| voter.name == name && !judgement.can_spare(voter.id))
+}
+
 /// Whether the cluster needs this voter although no other one is missing, so that waiting would not help.
 fn is_always_needed(report: &ClusterReport, name: &str) -> bool {
     let voters = &report.judgement.voters;
-    let is_needed = voters.iter().any(|voter| voter.name == name && !report.judgement.can_spare(voter.id));
+
     let is_growing = report.members.iter().any(|member| member.rising && member.reachable);
-    is_needed && !is_growing && voters.len() < 3 && voters.iter().all(|voter| voter.standing.counts())
+    is_needed(report, name) && !is_growing && voters.len() < 3 && voters.iter().all(|voter| voter.standing.counts())
 }

@@ -1,9 +1,7 @@
 //! `raftctl snapshot save --at` and `--before`: makes a backup of an earlier state, from the logs of a running cluster or
 //! from directories of nodes.
 
-use std::path::Path;
-
-use super::save::{SaveArgs, print_file, publish_at, spool_place};
+use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, check_output_file, unwritable};
@@ -15,8 +13,9 @@ use crate::terminal::progress::with_spinner;
 use crate::text::words::{counted, quoted_path};
 
 pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Result<Exit, Failure> {
-    let (to_stdout, spooled) = (arguments.file == Path::new("-"), spool_place());
-    let place = if to_stdout { &spooled } else { &arguments.file };
+    let (to_stdout, place) = arguments.output();
+    let place = place.as_path();
+
     if place.is_dir() {
         return Err(Failure::new("E0101", "--at, --before and --from need the name of a new file")
             .fix("use a name such as before.snap"));

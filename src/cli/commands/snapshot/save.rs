@@ -144,8 +144,8 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
             " to write a new file there and keep the last 7",
         )));
     }
-    let to_stdout = arguments.file == Path::new("-");
-    let place = if to_stdout { spool_place() } else { arguments.file.clone() };
+    let (to_stdout, place) = arguments.output();
+
     check_output_file(&place, to_stdout || arguments.force)?;
     let temporary = Temporary::beside(&place);
     let saving = fetch(context, arguments.node.as_deref(), temporary.path());
@@ -166,9 +166,12 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
     Ok(Exit::Done)
 }
 
-/// The path beside which a backup for stdout is kept until it is complete.
-pub(super) fn spool_place() -> PathBuf {
-    std::env::temp_dir().join("raftctl-snapshot")
+impl SaveArgs {
+    /// Whether the backup goes to stdout, and the path beside which it is kept until it is complete.
+    pub(super) fn output(&self) -> (bool, PathBuf) {
+        let to_stdout = self.file == Path::new("-");
+        (to_stdout, if to_stdout { std::env::temp_dir().join("raftctl-snapshot") } else { self.file.clone() })
+    }
 }
 
 pub(super) fn print_file(path: &Path) -> Result<(), Failure> {

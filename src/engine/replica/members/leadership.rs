@@ -47,6 +47,11 @@ impl Members {
         self.leadership.hand_over != HandOver::NotAsked
     }
 
+    /// Whether this node leads, and has not begun to give that up.
+    pub(crate) fn may_transfer(&self, core: &Core) -> bool {
+        core.is_leader() && !self.is_handing_over() && !core.is_transferring()
+    }
+
     pub(crate) fn begin_hand_over(&mut self) {
         if self.leadership.hand_over == HandOver::NotAsked {
             self.leadership.hand_over = HandOver::Asked;

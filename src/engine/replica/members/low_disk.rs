@@ -98,8 +98,7 @@ impl Members {
     /// (R152). If nodes share a disk, the others report their lack of room within `GRACE`.
     pub(super) fn hand_over_without_room(&mut self, now: Time, core: &mut Core) {
         let is_due = self.low_disk.low_since.is_some_and(|since| now.since(since) >= GRACE);
-        let is_busy = || self.is_handing_over() || core.is_transferring() || now < self.low_disk.next_transfer;
-        if !is_due || !core.is_leader() || is_busy() {
+        if !is_due || now < self.low_disk.next_transfer || !self.may_transfer(core) {
             return;
         }
         let (config, own) = (core.config(), core.id());

@@ -110,8 +110,7 @@ impl Members {
     /// Transfers the leadership when this node is out of reach and another voter is not. If no voter is known to be
     /// reachable, for example because all nodes are behind one NAT, this node stays the leader.
     pub(super) fn hand_over_out_of_reach(&mut self, now: Time, core: &mut Core) {
-        let is_busy = self.is_handing_over() || core.is_transferring() || self.contact_reports.next_transfer > now;
-        if self.leading().is_none() || is_busy {
+        if self.leading().is_none() || now < self.contact_reports.next_transfer || !self.may_transfer(core) {
             return;
         }
         let is_out_of_reach = self.is_out_of_reach(core.id(), core);

@@ -146,8 +146,7 @@ impl Members {
         }
         let disk = self.slow.of_disk();
         let is_link_slow = self.slow.link_slow_since.is_some_and(|since| now.since(since) >= LINK_PATIENCE);
-        let is_busy = || self.is_handing_over() || core.is_transferring() || now < self.slow.next_transfer;
-        if disk.is_none() && !is_link_slow || !core.is_leader() || is_busy() {
+        if disk.is_none() && !is_link_slow || now < self.slow.next_transfer || !self.may_transfer(core) {
             return;
         }
         let may_lead = |id: NodeId| {
