@@ -21,6 +21,7 @@ mod hopeless;
 mod members;
 mod pending;
 mod session;
+mod statuses;
 
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
@@ -39,10 +40,6 @@ use session::Session;
 
 pub use error::{Cause, ClientError};
 pub use pending::{Aim, REQUESTS_OPEN_MAX};
-
-/// Interval between status requests to the members while one is silent or no leader is known. A failover takes as long
-/// as the election, and up to this interval more.
-const STATUS_REQUEST_EVERY: Duration = Duration::from_millis(20);
 
 /// Interval between requests for the list of members while the client has other requests: all the members that it began
 /// with may leave in the course of time. It doubles while the list stays the same, up to the interval of an idle client.
@@ -269,19 +266,12 @@ impl<E: Environment> Router<E> {
         let poll = match self.unsent.is_empty() {
             true => {
                 let silent_at = self.members.iter().filter_map(|(_, member)| member.silent_at()).min();
-                silent_at.map(|at| at.max(now + STATUS_REQUEST_EVERY))
+                silent_at.map(|at| at.max(now + self.status_interval(now)))
             }
             false => Some(now + REST_TIME),
         };
         let check = self.members.iter().filter_map(|(_, member)| member.check_at()).min();
         [self.deadline_check, poll, check, self.idle_request_at()].into_iter().flatten().min()
-    }
-
-    /// When the client next requests the list of members although no call is open: all of them may have moved before
-    /// the next call.
-    fn idle_request_at(&self) -> Option<Time> {
-        let is_connected = self.pinned.is_none() && self.members.iter().any(|(_, member)| member.is_up);
-        is_connected.then(|| self.members_requested + MEMBERS_REQUEST_IDLE_EVERY)
     }
 
     pub fn on_event(&mut self, event: LinkEvent, now: Time) {
@@ -344,7 +334,7 @@ impl<E: Environment> Router<E> {
         }
         let silent = self.members.iter().any(|(_, member)| member.is_silent(now));
         let lost = self.is_leader_missing();
-        let due = self.statuses_requested.is_none_or(|at| now.since(at) >= STATUS_REQUEST_EVERY);
+        let due = self.statuses_requested.is_none_or(|at| now.since(at) >= self.status_interval(now));
         if self.pinned.is_none() && due && (silent || lost) {
             self.statuses_requested = Some(now);
             self.request_all_statuses(now);
@@ -481,23 +471,6 @@ impl<E: Environment> Router<E> {
         member.link = Some(NumberedLink { generation: self.generation, link });
     }
 
-    /// Requests the status of every member, except those that owe one already.
-    fn request_all_statuses(&mut self, now: Time) {
-        for node in self.members.ids() {
-            self.connect(node, now);
-            self.request_status(node, now);
-        }
-    }
-
-    fn request_status(&mut self, node: NodeId, now: Time) {
-        let Some(member) = self.members.get_mut(node) else { return };
-        if member.is_up && member.status_requested.is_none() {
-            member.status_requested = Some(now);
-            let request = WireRequest { id: STATUS_REQUEST_BIT | node.0, ask: WireAsk::Plain(RequestBody::Status) };
-            self.send(node, vec![request], now);
-        }
-    }
-
     fn on_response(&mut self, node: NodeId, mut response: WireResponse, now: Time) {
         let facts = response.facts.take();
         let response = Response::from(response);
@@ -535,48 +508,6 @@ impl<E: Environment> Router<E> {
                 let node = self.members.name(node);
                 self.finish(response.id, Ok(Reply { answer, node }));
             }
-        }
-    }
-
-    /// Takes in one member's view of who leads. A later term ends the waiting for a silent leader of an earlier term.
-    fn on_status(&mut self, status: &NodeStatus, now: Time) {
-        let Some(leader) = status.leader else { return };
-        let is_new = status.term > self.leader_term || self.leader.is_none() && status.term == self.leader_term;
-        if !is_new {
-            return;
-        }
-        if self.members.get(leader).is_none() {
-            // The member may have been forgotten because of a configuration that was rolled back, but a leader is
-            // always a member.
-            let Some(member) = status.members.iter().find(|member| member.id == leader) else { return };
-            let MemberStatus { id, name, address, .. } = member.clone();
-            self.members.learn(&Endpoint { id, name, address }, now);
-        }
-        if self.members.get(leader).is_none() {
-            return;
-        }
-        self.leader_term = status.term;
-        self.give_up_former_leaders(leader, now);
-        // Requests do not go to a leader that this client just failed to reach: the follower that names it may not have
-        // noticed its end yet.
-        if self.members.get(leader).is_some_and(|member| member.is_up || member.last_error.is_none()) {
-            self.leader = Some(leader);
-        }
-    }
-
-    /// Gives up members that owe answers to writes, are silent, and no longer lead: a killed process does not close its
-    /// connections.
-    fn give_up_former_leaders(&mut self, leader: NodeId, now: Time) {
-        let is_silent = |node: NodeId, router: &Router<E>| {
-            node != leader && router.members.get(node).is_some_and(|member| member.is_silent(now))
-        };
-        let silent: Vec<NodeId> = self.members.ids().into_iter().filter(|node| is_silent(*node, self)).collect();
-        for node in silent {
-            if self.slab.select(|pending| pending.sent_to == Some(node) && pending.aim != Aim::Node(node)).is_empty() {
-                continue;
-            }
-            let name = self.members.name(node);
-            self.give_up_link(node, now, &Cause::LeadershipLost { node: name });
         }
     }
 
@@ -676,18 +607,6 @@ impl<E: Environment> Router<E> {
             .is_some_and(|member| member.last_error.is_none() && (self.pinned.is_some() || !member.is_silent(now)));
         if is_reachable {
             self.leader = Some(hint.id);
-        }
-    }
-
-    /// A leader that was cut off and replaced may not know that, and is busy or unavailable for ever. So if a
-    /// request is refused for long, the client asks the other members who leads.
-    fn look_for_later_leader(&mut self, id: u64, now: Time) {
-        let is_refused_for_long =
-            self.slab.find(id).is_some_and(|pending| now.since(pending.submitted) >= MEMBERS_REQUEST_EVERY);
-        let is_due = self.statuses_requested.is_none_or(|at| now.since(at) >= MEMBERS_REQUEST_EVERY);
-        if is_refused_for_long && is_due && self.pinned.is_none() {
-            self.statuses_requested = Some(now);
-            self.request_all_statuses(now);
         }
     }
 
@@ -1178,6 +1097,19 @@ mod tests {
         world.write();
         world.pass(1_000);
         assert!(!world.status_requests.is_empty(), "patience has an end");
+    }
+
+    #[test]
+    fn status_requests_become_rarer_while_the_leader_stays_silent() {
+        let mut world = World::led_by_n1();
+        world.write();
+        world.pass(2_000);
+        let rounds = (0..100).filter(|_| {
+            world.report_leader_except(&[1], 1, 2);
+            world.pass(10);
+            !world.status_requests.is_empty()
+        });
+        assert!((3..=5).contains(&rounds.count()));
     }
 
     #[test]
