@@ -96,6 +96,8 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     let first = peers.formed(2);
     peers.ok(2, "submit put colour green");
 
+    peers.ok(2, "config set raft.clock_drift=10%");
+
     // The founder loses its disk, while the secret and a setting change.
     peers.wipe(0);
     fs::write(peers.path("secret"), "t".repeat(32)).unwrap();
@@ -104,6 +106,8 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     peers.start(0);
     assert_eq!(peers.formed(0), first);
     wait_until("the file is in force", || peers.ok(1, "config export").contains("election_timeout: 3s"));
+    assert!(peers.ok(1, "config export").contains("clock_drift: 10%"), "only the value that conflicts is reset");
+
     peers.stop(1);
     fs::set_permissions(peers.path("n1/node/identity/key.pem"), fs::Permissions::from_mode(0o660)).unwrap();
     peers.start(1);
@@ -144,7 +148,9 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     peers.stop(0);
     peers.start(0);
     peers.wait_for_log(0, "n2 is a learner");
-    peers.ok(0, "node --secret secret --config cluster.yaml --name n0 --data-dir n0/node --pre-stop");
+    fs::write(peers.path("short"), "s").unwrap();
+    peers.ok(0, "node --secret short --config cluster.yaml --name n0 --data-dir n0/node --pre-stop");
+
     fs::write(peers.path("cluster.yaml"), voters).unwrap();
     peers.stop(0);
     peers.start(0);
@@ -187,6 +193,15 @@ fn clients_reach_each_member_through_an_address_that_leads_to_any_of_them() {
     (0..3).for_each(|at| peers.start(at));
     peers.formed(1);
     wait_until("a voter that has joined has an admin", || peers.path("n1/home/demo/client/key.pem").exists());
+    let admin = fs::read(peers.path("n1/home/demo/client/key.pem")).unwrap();
+    peers.ok(1, "cert issue --role admin --name ops --out ops");
+    peers.ok(1, "cert revoke cli --identity ops");
+    peers.ok(1, "node --secret secret --config cluster.yaml --name n1 --data-dir n1/node --pre-stop");
+    assert!(peers.ok(1, "get raftctl/stop-permit --identity ops").contains("the pod n1"));
+    wait_until("the revoked admin is replaced", || {
+        fs::read(peers.path("n1/home/demo/client/key.pem")).is_ok_and(|key| key != admin)
+            && peers.command(1, "member list").output().unwrap().status.success()
+    });
     let secret: Value = serde_json::from_str(&peers.ok(1, "cert issue --role client --name app --out -")).unwrap();
     assert_eq!(secret["metadata"]["name"], "raftctl-app");
     for (name, content) in secret["data"].as_object().unwrap() {

@@ -85,7 +85,10 @@ pub fn take(context: &Context, wanted: &Wanted<'_>) -> Result<(), Failure> {
 }
 
 /// Returns the refusal, or none if the permit was granted.
-async fn try_once(context: &Context, client: &mut Client, wanted: &Wanted<'_>) -> Result<Option<Failure>, Failure> {
+///
+/// # Errors
+/// The cluster does not answer.
+pub async fn try_once(context: &Context, client: &mut Client, wanted: &Wanted<'_>) -> Result<Option<Failure>, Failure> {
     let Wanted { node, holder, ttl, .. } = *wanted;
     let report = status_report::view_within(context, client, STATUS_TIMEOUT).await?;
     if let Some(refusal) = lacks_majority(&report, node).filter(|_| !wanted.is_leaving) {
@@ -133,6 +136,9 @@ fn lacks_majority(report: &ClusterReport, node: &str) -> Option<Failure> {
     let missing: Vec<String> = missing.map(|voter| format!("{} is {}", voter.name, voter.standing.phrase())).collect();
     Some(match (report.writable, missing.is_empty()) {
         (false, _) => refused(node).cause("the cluster is not writable").fix(raftctl("status")),
+        (true, true) if judgement.voters.len() > 2 => {
+            refused(node).cause("no majority would remain").fix(raftctl("status"))
+        }
         (true, true) => refused(node).cause("the others are no majority").fix("add voters, or accept an outage"),
         (true, false) => {
             refused(node).cause(format!("no majority would remain: {}", missing.join(", "))).fix(raftctl("status"))

@@ -50,11 +50,14 @@ pub struct Secret {
 type Credentials = (Arc<RootCertStore>, Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
 impl Secret {
+    pub fn new(file: PathBuf, cluster: &str) -> Secret {
+        Secret { file, cluster: cluster.to_owned() }
+    }
+
     /// # Errors
     /// The file cannot be read, or the secret is too short.
-    pub fn open(file: PathBuf, cluster: &str) -> io::Result<Secret> {
-        let secret = Secret { file, cluster: cluster.to_owned() };
-        secret.credentials().map(|_| secret)
+    pub fn check(&self) -> io::Result<()> {
+        self.credentials().map(drop).map_err(|error| io::Error::other(format!("{}: {error}", self.file.display())))
     }
 
     fn credentials(&self) -> io::Result<Credentials> {
@@ -157,7 +160,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let secret = |name: &str, text: &str, cluster: &str| {
             std::fs::write(folder.path().join(name), text).unwrap();
-            Secret::open(folder.path().join(name), cluster)
+            let secret = Secret::new(folder.path().join(name), cluster);
+            secret.check().map(|()| secret)
         };
         let (one, two) = ("1".repeat(32), "2".repeat(32));
         assert!(secret("short", &one[1..], "demo").is_err());

@@ -1,8 +1,9 @@
 //! What a voter with `--secret` does in place of an admin: it invites peers, applies the cluster file,
 //! and removes the pods that a StatefulSet no longer has. It has the CA key, so it can issue itself that right.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ use crate::formation::{Admission, admission, next_to_leave, ordinal};
 use crate::raft::{NodeId, TrustChange};
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::selection;
-use crate::transport::identity::{Authority, ClientRole, Identity};
+use crate::transport::identity::{Authority, ClientRole, Identity, Revocations};
 
 /// Name in the certificate with which a node acts as an admin.
 const ADMIN: &str = "node-secret";
@@ -38,6 +39,9 @@ const TOKEN_TTL: Duration = Duration::from_secs(3_600);
 /// Interval between two checks of each duty.
 const INTERVAL: Duration = Duration::from_secs(1);
 
+/// Further pause between two checks for revocations, each of which is a request to the leader.
+const REVOCATION_PAUSE: Duration = Duration::from_secs(5);
+
 /// Makes contexts for other threads, in which this node's cluster is selected.
 pub(super) fn context_of(context: &Context, group: &Group) -> impl Fn() -> Context + Clone + Send + use<> {
     let (global, environment) =
@@ -48,7 +52,8 @@ pub(super) fn context_of(context: &Context, group: &Group) -> impl Fn() -> Conte
 /// Starts a thread for each duty. They end with the process.
 pub(super) fn begin(context: &Context, group: &Arc<Group>) -> Result<(), Failure> {
     type Duty = fn(&Context, &Group) -> Result<bool, Failure>;
-    for duty in [keep_admin as Duty, apply_settings, apply_roles, follow_replicas] {
+    for duty in [keep_admin as Duty, replace_revoked_admin, watch_secret, apply_settings, apply_roles, follow_replicas]
+    {
         let (group, context) = (Arc::clone(group), context_of(context, group));
         threads::start(move || {
             let (context, mut said) = (context(), None);
@@ -72,7 +77,7 @@ pub(super) fn begin(context: &Context, group: &Arc<Group>) -> Result<(), Failure
 }
 
 /// The options of a client that begins at this node; none while the node lacks the CA key.
-fn as_admin(group: &Group) -> Option<ClientOptions> {
+pub(super) fn as_admin(group: &Group) -> Option<ClientOptions> {
     let identity =
         Authority::load(&layout::identity_dir(&group.directory)).ok()?.issue_client(ClientRole::Admin, ADMIN).ok()?;
     let address = match group.listen {
@@ -88,7 +93,7 @@ fn as_admin(group: &Group) -> Option<ClientOptions> {
     Some(ClientOptions { cluster: identity.cluster(), endpoints: vec![own], identity, pinned: None })
 }
 
-fn with_client<T>(
+pub(super) fn with_client<T>(
     options: ClientOptions,
     work: impl AsyncFnOnce(&mut Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
@@ -184,10 +189,37 @@ fn keep_admin(context: &Context, group: &Group) -> Result<bool, Failure> {
         admin.cluster() == authority.cluster() && admin.authorities().first() != authority.certificates().first()
     };
     if present.map_or(true, is_outdated) {
-        let failed = |error| Failure::new("E0108", "cannot save an admin identity").because(&error);
-        renew::replace_client(&cluster).map_err(failed)?;
+        replace_admin(&cluster)?;
     }
     Ok(false)
+}
+
+fn replace_admin(cluster: &Path) -> Result<(), Failure> {
+    let failed = |error| Failure::new("E0108", "cannot save an admin identity").because(&error);
+    renew::replace_client(cluster).map(drop).map_err(failed)
+}
+
+/// A revocation is meant for copies of that admin: a user in the container has the CA key anyway.
+fn replace_revoked_admin(context: &Context, group: &Group) -> Result<bool, Failure> {
+    std::thread::sleep(REVOCATION_PAUSE);
+    let Ok(cluster) = selection::home(&context.environment).map(|home| home.join(&group.cluster)) else {
+        return Ok(true);
+    };
+    let Ok(admin) = Identity::load(&cluster.join(CLIENT_DIRECTORY)) else { return Ok(false) };
+    with_leader(group, async |client| {
+        // Without an answer, the next check decides.
+        let Ok(view) = members::view(context, client).await else { return Ok(false) };
+        let revoked = view.config.trust.revoked.iter().map(|one| (one.name.clone(), one.issued_until_s));
+        if Revocations(revoked.collect()).cover(admin.facts()) {
+            replace_admin(&cluster)?;
+        }
+        Ok(false)
+    })
+}
+
+/// Warns of a secret with which no node can start.
+fn watch_secret(_: &Context, group: &Group) -> Result<bool, Failure> {
+    group.check_secret().map(|()| false)
 }
 
 /// Brings the cluster-wide settings that the file has into force, once for each start.
@@ -209,19 +241,13 @@ fn apply_settings(context: &Context, group: &Group) -> Result<bool, Failure> {
             differences.iter().map(|one| section(&one.key)).filter(|name| left.is_empty() || left.contains(name));
         // One section that is refused must not hold back the others.
         for name in sections.collect::<BTreeSet<_>>() {
-            let (mut changes, mut others): (Vec<_>, Vec<_>) = differences
+            let (changes, others): (Vec<_>, Vec<_>) = differences
                 .iter()
                 .filter(|one| section(&one.key) == name)
                 .partition(|one| file.given.contains(&one.key));
-            let mut done = set_all(context, client, &changes).await;
-            // A value that the file no longer sets may conflict with a new one. The file's own values fit together.
-            if done.as_ref().is_err_and(|failure| failure.exit != Exit::Unavailable && failure.exit != Exit::Unknown)
-                && !others.is_empty()
-            {
-                changes.append(&mut others);
-                done = set_all(context, client, &changes).await;
-            }
-            for one in others {
+            let resets = conflicting(&in_force, &changes, &others);
+            let done = set_all(context, client, &changes, &resets).await;
+            for one in others.iter().filter(|one| !resets.contains(one)) {
                 context
                     .printer
                     .warning(format_args!("{} stays {}, because the cluster file does not set it", one.key, one.from));
@@ -233,13 +259,45 @@ fn apply_settings(context: &Context, group: &Group) -> Result<bool, Failure> {
     })
 }
 
-async fn set_all(context: &Context, client: &mut Client, changes: &[&Difference]) -> Result<(), Failure> {
+fn assignment(key: &str, value: &str) -> String {
+    format!("{key}={}", value.replace('$', "$$"))
+}
+
+/// Those of the values that the file does not set which must return to their defaults, so that `changes` are valid.
+fn conflicting<'a>(
+    in_force: &BTreeMap<String, String>,
+    changes: &[&Difference],
+    others: &[&'a Difference],
+) -> Vec<&'a Difference> {
+    let is_valid = |resets: &[&Difference]| {
+        let new = changes.iter().chain(resets).map(|one| (&one.key, &one.to));
+        let sets: Vec<String> = in_force.iter().chain(new).map(|(key, value)| assignment(key, value)).collect();
+        shared_settings::with_changes(&Shared::default(), &sets).is_ok()
+    };
+    let mut resets = if is_valid(&[]) { Vec::new() } else { others.to_vec() };
+    // The file's own values fit all defaults. So begin with those, and keep each value in force that fits, too.
+    while let Some(fewer) =
+        (0..resets.len()).map(|at| [&resets[..at], &resets[at + 1..]].concat()).find(|fewer| is_valid(fewer))
+    {
+        resets = fewer;
+    }
+    resets
+}
+
+async fn set_all(
+    context: &Context,
+    client: &mut Client,
+    changes: &[&Difference],
+    resets: &[&Difference],
+) -> Result<(), Failure> {
     if !changes.is_empty() {
-        let sets: Vec<String> =
-            changes.iter().map(|one| format!("{}={}", one.key, one.to.replace('$', "$$"))).collect();
+        let sets: Vec<String> = changes.iter().chain(resets).map(|one| assignment(&one.key, &one.to)).collect();
         shared_settings::bring_into_force(context, client, &sets).await?;
     }
     changes.iter().for_each(|one| context.printer.note(format_args!("from the cluster file: {one}")));
+    resets.iter().for_each(|one| {
+        context.printer.warning(format_args!("reset, because it conflicts with the cluster file: {one}"))
+    });
     Ok(())
 }
 

@@ -51,6 +51,7 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 type Idle = Arc<Mutex<Presence>>;
 
 pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16) -> Result<Exit, Failure> {
+    group.check_secret()?;
     let (group, idle) = (Arc::new(group), Arc::new(Mutex::new(Presence::Joining)));
     let other_hosts = node_settings::other_hosts(&group.flags, &NodeFlags::in_environment(&context.environment))?;
     if !has_joined(&group.directory) {
@@ -224,7 +225,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
             (name, Reply::Refused(because)) => format!("{name}: {because}"),
             (name, Reply::Presence(Presence::Member { cluster })) => format!("{name} is in the cluster {cluster}"),
             (name, Reply::Presence(Presence::Joining)) => format!("{name} is joining"),
-            (name, _) => format!("{name} has the data of a removed member"),
+            (name, _) => format!("{name} has the old data of a removed member, in its directory or in DIR.removed"),
         };
         those.iter().map(one).collect::<Vec<_>>().join("; ")
     };

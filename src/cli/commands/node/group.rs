@@ -61,7 +61,11 @@ fn invalid(what: String) -> Failure {
 
 impl Group {
     pub fn of(context: &Context, arguments: &Args, secret: &Path) -> Result<Group, Failure> {
-        let mut file = node_settings::read_file(arguments.config.as_deref())?;
+        let mut file = match node_settings::read_file(arguments.config.as_deref()) {
+            // Kubernetes stops a pod whose hook fails, and the file may be for a newer version by now.
+            Err(_) if arguments.pre_stop => None,
+            read => read?,
+        };
         let cluster = cluster_of(context, file.as_ref()).to_owned();
         let (mut flags, environment) = (arguments.settings.clone(), NodeFlags::in_environment(&context.environment));
         let host = rustix::system::uname().nodename().to_string_lossy().to_lowercase();
@@ -97,14 +101,18 @@ impl Group {
         }
         let sources = Sources { flags: &flags, environment: &environment, file: own, remembered: None };
         let settings = node_settings::resolve(&sources)?;
-        let secret = Secret::open(secret.to_path_buf(), &cluster).map_err(|error| {
-            invalid(format!("cannot use the secret in {}", secret.display()))
-                .because(&error)
-                .fix("give all nodes the same random text, such as the output of `openssl rand -hex 32`")
-        })?;
+        let secret = Secret::new(secret.to_path_buf(), &cluster);
         let directory = std::path::absolute(&arguments.data_dir).unwrap_or_else(|_| arguments.data_dir.clone());
         let (listen, advertise) = (settings.listen, settings.advertise);
         Ok(Group { cluster, name, directory, file, flags, listen, advertise, secret, set, listed })
+    }
+
+    pub fn check_secret(&self) -> Result<(), Failure> {
+        self.secret.check().map_err(|error| {
+            invalid("cannot use the secret".to_owned())
+                .because(&error)
+                .fix("give all nodes the same random text, such as the output of `openssl rand -hex 32`")
+        })
     }
 
     pub fn role(&self, name: &str) -> MemberRole {

@@ -5,10 +5,11 @@
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
-use super::duties::context_of;
+use super::duties::{as_admin, context_of, with_client};
 use super::group::Group;
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
+use crate::client::Client;
 use crate::client::view::ClusterReport;
 use crate::cluster::process;
 use crate::connection::stop_permit::{self, Wanted};
@@ -38,9 +39,7 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
             Some(Ok(replicas)) if group.is_surplus(replicas) => continue,
             _ => {}
         }
-        let report = remote::block_on(remote::with_client(&context, None, async |client| {
-            status_report::view_within(&context, client, PAUSE).await
-        }));
+        let report = ask(&context, group, async |client| status_report::view_within(&context, client, PAUSE).await);
         let can_spare = match report.ok().filter(|report| report.writable) {
             None if writable_at.elapsed() > OUTAGE_MAX => return Ok(Exit::Done),
             None => continue,
@@ -60,12 +59,28 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
             wait: Duration::ZERO,
         };
         // Kubernetes shows nothing that this process prints. `member allow-stop` shows why the permit is refused.
-        match stop_permit::take(&context, &wanted) {
-            Ok(_) => return Ok(Exit::Done),
+        let refusal = ask(&context, group, async |client| {
+            client.open_session();
+            stop_permit::try_once(&context, client, &wanted).await
+        });
+        match refusal {
+            Ok(None) => return Ok(Exit::Done),
             // `limits.max_value_size` is too small for any permit.
             Err(failure) if failure.code == "E0505" && can_spare => return Ok(Exit::Done),
-            Err(_) => {}
+            _ => {}
         }
+    }
+}
+
+/// Prefers a new identity: the one for commands may be revoked, and a refusal would look like an outage.
+fn ask<T>(
+    context: &Context,
+    group: &Group,
+    work: impl AsyncFnOnce(&mut Client) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    match as_admin(group) {
+        Some(options) => with_client(options, work),
+        None => remote::block_on(remote::with_client(context, None, work)),
     }
 }
 
