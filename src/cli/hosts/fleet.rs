@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::binaries::Binaries;
-use super::protocol::{HostState, Locked, NodeState, Request, SILENCE_MAX};
+use super::protocol::{DAMAGE_FIX, HostState, Locked, NodeState, Request, SILENCE_MAX};
 use super::record::{AppliedFiles, HostRecord};
 use super::session::{Agent, Session};
 use crate::Context;
@@ -89,6 +89,11 @@ impl Machine {
     /// It has no node.
     pub fn record(&self) -> Result<&HostRecord, Failure> {
         self.node().map(|(_, record)| record).ok_or_else(|| {
+            if let Some(damage) = &self.state.damage {
+                let what = format!("cannot read the node on {}, which may still run", self.session.name);
+                return Failure::new("E0242", what).cause(damage).fix(DAMAGE_FIX);
+            }
+
             Failure::new("E0242", format!("{} has no node of this cluster", self.session.name))
                 .cause(self.why_empty())
                 .fix((
@@ -102,9 +107,9 @@ impl Machine {
     pub fn why_empty(&self) -> String {
         match (&self.state.node, &self.state.missing) {
             (Some(node), _) => format!("it has a former member called {}", node.file.name),
-            (None, Some(path)) => {
+            (None, Some(path)) => self.state.damage.clone().unwrap_or_else(|| {
                 format!("{} has no node: its disk is not mounted, or files are damaged", path.display())
-            }
+            }),
             (None, None) => "no member was found there".to_owned(),
         }
     }

@@ -19,6 +19,10 @@ use crate::storage::layout::NodeFile;
 /// The line with which an agent begins.
 pub const GREETING: &str = "raftctl-agent";
 
+/// The remedy for a node whose file cannot be read.
+pub const DAMAGE_FIX: &str =
+    "correct that file; if you cannot, stop its service, rename its directory, and replace the node with `cluster up`";
+
 /// Time without a frame after which an agent ends, so that a lost connection does not keep its host locked.
 pub const SILENCE_MAX: Duration = Duration::from_secs(30);
 
@@ -112,6 +116,11 @@ pub struct HostState {
     pub node: Option<NodeState>,
     /// The directory in which a record or a unit expects a node, if it has none.
     pub missing: Option<PathBuf>,
+    /// Why the file of the node there cannot be read.
+    pub damage: Option<String>,
+    /// What the node has outside of its directory, through links. A purge does not follow them.
+    #[serde(default)]
+    pub linked: Vec<PathBuf>,
     /// The renamed directories of former members.
     pub set_aside: Vec<PathBuf>,
 }

@@ -53,6 +53,8 @@ const REMEDIES: &[(&str, &str, &str)] = &[
         "its host key is unknown",
         "run `ssh HOST` once, and verify the key that it shows",
     ),
+    // The banner of a server may contain the words of sudo.
+    ("Permission denied (", "the login was refused", "make `ssh HOST` work without a prompt, for example with ssh-add"),
     ("password is required", "sudo asks for a password", "allow this user sudo with NOPASSWD, or connect as root"),
     (
         "authentication is required",
@@ -63,7 +65,6 @@ const REMEDIES: &[(&str, &str, &str)] = &[
     ("must have a tty", "sudo demands a terminal", "remove `requiretty` from its sudoers file, or connect as root"),
     ("sudo: not found", "this user is not root, and there is no sudo", "connect as root"),
     ("No space left on device", "its disk is full", "free up space below /usr/local"),
-    ("Permission denied (", "the login was refused", "make `ssh HOST` work without a prompt, for example with ssh-add"),
 ];
 
 /// A running `ssh`. The script ends when its stdin closes.

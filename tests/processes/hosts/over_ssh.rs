@@ -102,7 +102,11 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     machines.ok("bundle all.tar --with-log --cluster prod");
     assert!(machines.ok("log show all.tar:n3 --key colour").stdout.contains("green"));
 
+    fs::write(machines.path("typo.yaml"), FILE.replace("host: h1", "host: h1, advertise: '10.99.0.44:7101'")).unwrap();
+    fails(&machines, "cluster up typo.yaml", &["E0241", "do not reach n1 (h1)"]);
+
     machines.wipe(2);
+
     fails(&machines, "cluster up prod.yaml", &["E0214", "create a new n2"]);
     machines.ok("cluster up prod.yaml --yes");
     let repaired = status(&machines);
@@ -154,11 +158,15 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
 
     // A damaged node is deleted, too. The service of another cluster keeps its binary.
     fs::write(machines.file(3, "lib/a b;reboot/node.yaml"), "").unwrap();
+    fails(&machines, "cluster stop n3 --cluster prod", &["may still run", "node.yaml"]);
+    machines.ok("cluster down prod");
+    assert_ne!(machines.ssh(3, "systemctl is-active raftctl-prod-n3.service").exit, 0);
+    assert_eq!(machines.ssh(1, "cd /var/lib; mv raftctl/prod/data fast; ln -s $PWD/fast raftctl/prod/data").exit, 0);
     let other = "cd /etc/systemd/system; mkdir other.service.d; echo 'ExecStart = /var/lib/run' >other.service.d/a.conf
         echo 'exec raftctl node' >/var/lib/run";
     assert_eq!(machines.ssh(2, other).exit, 0);
     assert_eq!(machines.ssh(1, "sed -i 's|/var/lib/raftctl/.home|/srv|' /etc/passwd").exit, 0);
-    machines.ok("cluster down prod --purge --yes");
+    assert!(machines.ok("cluster down prod --purge --yes").stderr.contains("/var/lib/fast was linked"));
     assert_eq!([1, 3].map(|host| machines.ssh(host, "id raftctl").exit), [0, 1], "only our own user is deleted");
     assert_eq!(machines.ssh(2, "raftctl version && rm /usr/local/bin/raftctl").exit, 0);
     assert!((1..=3).all(is_empty));
@@ -175,7 +183,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
         raftctl node --bootstrap --prepare --cluster prod --name n1 --listen 10.99.0.2:7101 --data-dir /var/lib/n1 \
             --speaks 12
         raftctl generate systemd --data-dir /var/lib/n1 --out /etc/systemd/system
-                sed -i '/^ExecStart=/s/$/ --speaks 12/' /etc/systemd/system/raftctl-prod-n1.service
+                        sed -i '/^ExecStart=/s/$/ --speaks 12/' /etc/systemd/system/raftctl-prod-n1.service
         systemctl restart raftctl-prod-n1.service
         raftctl status --wait healthy --timeout 180s
         raftctl submit put colour green";
@@ -188,6 +196,18 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     machines.ssh(1, hidden);
     assert!(machines.ok("cluster up prod.yaml --dry-run").stdout.contains("take over n1 (h1) in /var/lib/n1"));
     fs::write(unit, text).unwrap();
+
+    // A drop-in file has moved the stopped node, and its old directory is still there.
+    let moved = "set -e; u=raftctl-prod-n1.service; cd /etc/systemd/system; systemctl stop $u; mkdir $u.d
+        cp -a /var/lib/n1 /var/lib/moved; grep ^ExecStart= $u | sed s,lib/n1,lib/moved, >$u.d/override.conf";
+    assert_eq!(machines.ssh(1, moved).exit, 0);
+    fails(&machines, "cluster up prod.yaml", &["/var/lib/moved and /var/lib/n1"]);
+    let override_file = machines.file(1, "etc/systemd/system/raftctl-prod-n1.service.d/override.conf");
+    fs::write(&override_file, "ExecStart=/var/lib/script").unwrap();
+    fails(&machines, "cluster up prod.yaml", &["cannot tell which directory"]);
+    fs::remove_file(override_file).unwrap();
+    assert_eq!(machines.ssh(1, "systemctl start raftctl-prod-n1.service").exit, 0);
+
     make_other_build(&machines);
     fs::write(machines.path("other.yaml"), "cluster: prod\nnodes: [{name: a, host: h1}]").unwrap();
     fails(&machines, "cluster upgrade other.yaml --binary next --yes", &["the file calls it a"]);

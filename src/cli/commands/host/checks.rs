@@ -13,10 +13,10 @@ use crate::base::failure::Failure;
 use crate::cluster::place::{self, NODE_FILE};
 use crate::connection::shared_settings::refuse_taken_witness;
 use crate::connection::tunnel::any_port_for;
-use crate::hosts::protocol::Needs;
+use crate::hosts::protocol::{DAMAGE_FIX, Needs};
 use crate::hosts::record::DATA_HOME;
 use crate::local::unit::is_temporary;
-use crate::storage::layout;
+use crate::storage::layout::{self, NodeFile};
 
 /// Length of a probe: the smallest first packet that a QUIC server answers.
 const PROBE_BYTES: usize = 1_200;
@@ -27,7 +27,7 @@ const PROBE_START: [u8; 5] = [0xc0, 0x1a, 0x2a, 0x3a, 0x4a];
 /// Maximum number of packets that are read for one request.
 const PACKETS_MAX: usize = 1_000;
 
-/// A socket at the future address of a node.
+/// A socket at the future address of a node, or one for the answers to probes.
 pub(super) struct Listener {
     socket: UdpSocket,
     tags: BTreeSet<u64>,
@@ -56,10 +56,7 @@ pub(super) fn check(needs: &Needs) -> Result<Option<Listener>, Failure> {
     };
     let bind = |address: &SocketAddr| TcpListener::bind(address).map_err(taken("TCP", *address));
     needs.tcp.iter().map(bind).collect::<Result<Vec<_>, _>>()?;
-    let Some(address) = needs.udp else { return Ok(None) };
-    let socket = UdpSocket::bind(address).map_err(taken("UDP", address))?;
-    socket.set_nonblocking(true).map_err(taken("UDP", address))?;
-    Ok(Some(Listener { socket, tags: BTreeSet::new() }))
+    needs.udp.map(|address| Listener::at(address).map_err(taken("UDP", address))).transpose()
 }
 
 fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Result<(), Failure> {
@@ -91,6 +88,9 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         let fix = "mount it; if that disk is gone, remove it from /etc/fstab and run `systemctl daemon-reload`";
         return refused(format!("{} is not mounted", point.display()), fix);
     }
+    if let Some(error) = NodeFile::read(directory).err().filter(|_| directory.join(NODE_FILE).exists()) {
+        return refused(error.to_string(), DAMAGE_FIX);
+    }
     let files = place::blocking_files(directory, NODE_FILE).map_err(failed_at("read", directory))?;
     if !files.is_empty() && !has_former_node {
         let fix = "set another `data_dir`; if these are the files of a damaged node, rename the directory";
@@ -118,7 +118,7 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
 }
 
 /// Sends the probes from the node's address if possible: a firewall may let answers only reach that port.
-pub(super) fn probe(listener: Option<&Listener>, targets: &[(String, u64)]) -> Result<(), Failure> {
+pub(super) fn probe(listener: &mut Option<Listener>, targets: &[(String, u64)]) -> Result<(), Failure> {
     for (address, tag) in targets {
         let found = address.to_socket_addrs().map_err(failed(format!("cannot resolve {address}")))?;
         // The tag is both connection ids, so a node's answer has it at the same place as the probe.
@@ -126,17 +126,24 @@ pub(super) fn probe(listener: Option<&Listener>, targets: &[(String, u64)]) -> R
         let mut packet = [&PROBE_START[..], &id, &id].concat();
         packet.resize(PROBE_BYTES, 0);
         for target in found {
+            if listener.is_none() {
+                *listener = Listener::at(any_port_for(target)).ok();
+            }
             // A packet that cannot be sent is not heard, and the command reports that.
-            let _ = match listener {
-                Some(listener) => listener.socket.send_to(&packet, target),
-                None => UdpSocket::bind(any_port_for(target)).and_then(|socket| socket.send_to(&packet, target)),
-            };
+            if listener.as_ref().is_none_or(|listener| listener.socket.send_to(&packet, target).is_err()) {
+                let _ = UdpSocket::bind(any_port_for(target)).and_then(|socket| socket.send_to(&packet, target));
+            }
         }
     }
     Ok(())
 }
 
 impl Listener {
+    fn at(address: SocketAddr) -> std::io::Result<Listener> {
+        let socket = UdpSocket::bind(address)?;
+        socket.set_nonblocking(true).map(|()| Listener { socket, tags: BTreeSet::new() })
+    }
+
     pub(super) fn heard(&mut self) -> Result<Vec<u64>, Failure> {
         let mut packet = [0; PROBE_BYTES];
         for _ in 0..PACKETS_MAX {

@@ -32,6 +32,8 @@ struct Unit {
     text: String,
     binary: PathBuf,
     data_dir: PathBuf,
+    /// Whether a later command replaces the one that names this directory.
+    is_overridden: bool,
 }
 
 pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, Failure> {
@@ -55,17 +57,16 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
             saved.as_ref().filter(|record| record.cluster_id.is_some()).map(|record| record.data_dir.clone());
         let described = units.iter().find(|unit| unit.text.contains(&format!(" of cluster {cluster}\n")));
         state.missing = expected.or(described.map(|unit| unit.data_dir.clone()));
+        let damaged = state.missing.as_ref().filter(|directory| layout::node_file(directory).exists());
+        state.damage = damaged.and_then(|directory| NodeFile::read(directory).err()).map(|error| error.to_string());
         return Ok(HostState { is_saved: saved.is_some(), record: saved, ..state });
     };
+    state.linked = linked(&directory);
     let (is_removed, run) = (layout::is_removed(&directory), process::running(&directory));
     let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
-    let arguments = run.as_ref().map(process::arguments_of).unwrap_or_default();
-    let hold = arguments.windows(2).find(|two| two[0] == "--speaks").and_then(|two| two[1].parse().ok());
-    let hash = |program: &PathBuf| match fs::read_link(program).ok().and_then(|file| store::hash_in(&file)) {
-        Some(hash) => Ok(hash),
-        None => store.note(program),
-    };
-    let process = program.as_ref().map(hash).transpose()?.map(|hash| Process { hash, hold });
+    let process =
+        run.as_ref().zip(program.as_ref()).map(|(run, program)| process_of(store, run, program)).transpose()?;
+
     let saved = saved.filter(|record| is_same(&record.data_dir, &directory) && record.node == file.name);
     state.is_saved = saved.as_ref().is_some_and(|record| record.cluster_id.is_some());
     let unit = units.iter().find(|one| is_same(&one.data_dir, &directory));
@@ -82,6 +83,9 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         }
         Some(record) => record,
         None => {
+            if run.is_none() && in_file.is_none() {
+                unit.map_or(Ok(()), refuse_overridden)?;
+            }
             let record = describe(store, (&directory, &file), unit, program)?;
             with_unit(record, found)?
         }
@@ -98,6 +102,32 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         process,
     });
     Ok(state)
+}
+
+fn process_of(store: &mut Store, run: &RunFile, program: &Path) -> Result<Process, Failure> {
+    let arguments = process::arguments_of(run);
+    let hold = arguments.windows(2).find(|two| two[0] == "--speaks").and_then(|two| two[1].parse().ok());
+    let known = fs::read_link(program).ok().and_then(|file| store::hash_in(&file));
+    Ok(Process { hash: known.map_or_else(|| store.note(program), Ok)?, hold })
+}
+
+/// The directory in the former command of a stopped node may have an old copy of its data.
+fn refuse_overridden(unit: &Unit) -> Result<(), Failure> {
+    if !unit.is_overridden {
+        return Ok(());
+    }
+    Err(Failure::new("E0242", format!("cannot tell which directory {} uses", unit.name))
+        .cause("a drop-in file replaces its command")
+        .fix("start that service, or set the node's `data_dir` in the cluster file"))
+}
+
+/// The targets of the links in the directory of a node, and in its subdirectories.
+fn linked(directory: &Path) -> Vec<PathBuf> {
+    let inside = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+    let with_inner = |path: PathBuf| if path.is_symlink() { vec![path] } else { inside(&path).collect() };
+    let links = inside(directory).flat_map(with_inner).filter(|path| path.is_symlink());
+    let own = directory.canonicalize().unwrap_or_else(|_| directory.to_path_buf());
+    links.filter_map(|link| link.canonicalize().ok()).filter(|target| !target.starts_with(&own)).collect()
 }
 
 fn is_same(one: &Path, other: &Path) -> bool {
@@ -124,7 +154,7 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
         [(one, _), (other, _), ..] if !layout::is_removed(other) => {
             Err(Failure::new("E0242", format!("it has several nodes of {cluster}"))
                 .cause(format!("they are in {} and {}", one.display(), other.display()))
-                .fix("each host can have one; rename the directory of a node that is no longer a member"))
+                .fix("each host can have one; keep the one that its service uses (`systemctl cat`), and rename the other directory"))
         }
         _ => Ok(found.into_iter().next()),
     }
@@ -194,6 +224,9 @@ fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
         service::has_drop_in(&unit) || service::property(&unit, "ExecStart")?.contains(&format!("argv[]={program} "));
     if is_direct && service::property(&unit, "MainPID")? == run.pid.to_string() {
         return Ok(Some(unit));
+    }
+    if run.is_alive().is_ok_and(|is_alive| !is_alive) {
+        return Ok(None);
     }
     Err(Failure::new("E0242", format!("{unit} starts its node through another program"))
         .cause("only a service that runs raftctl itself can be taken over")
@@ -281,8 +314,11 @@ fn units() -> Vec<Unit> {
     let unit = |path: PathBuf| {
         let name = path.file_name()?.to_str().filter(|name| name.ends_with(".service"))?.to_owned();
         let text = fs::read_to_string(&path).ok()?;
-        let (binary, data_dir) = service::commands_in(&text).iter().rev().find_map(|command| node_in(command))?;
-        Some(Unit { name, text, binary, data_dir })
+        let drop_ins = service::drop_ins(&name).into_iter().filter_map(|path| fs::read_to_string(path).ok());
+        let commands = service::commands_in(&drop_ins.fold(text.clone(), |all, one| all + "\n" + &one));
+        let mut newest_first = commands.iter().rev().enumerate();
+        let (later, (binary, data_dir)) = newest_first.find_map(|(later, one)| Some((later, node_in(one)?)))?;
+        Some(Unit { name, text, binary, data_dir, is_overridden: later > 0 })
     };
     unit_files().filter_map(unit).collect()
 }

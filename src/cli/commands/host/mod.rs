@@ -98,7 +98,7 @@ impl Agent {
                 *listener = None;
                 value(checks::check(&needs).map(|new| *listener = new))
             }
-            Request::Probe(targets) => value(checks::probe(listener.as_ref(), &targets)),
+            Request::Probe(targets) => value(checks::probe(listener, &targets)),
             Request::Heard => value(listener.as_mut().map_or(Ok(Vec::new()), Listener::heard)),
             Request::Prepare(new) => value(node::prepare(store, wire, *new)),
             Request::Save(record) => value(node::save(store, &record)),

@@ -133,10 +133,22 @@ pub(super) fn commands_in(text: &str) -> Vec<String> {
     text.replace("\\\n", " ").lines().filter_map(command).collect()
 }
 
-/// The names of the directories in which systemd looks for drop-in files of this unit.
+/// The names of the directories in which systemd looks for drop-in files of this unit, the most specific first.
 fn drop_in_directories(unit: &str) -> Vec<String> {
-    let prefixes = unit.match_indices(['-', '@']).map(|(at, _)| format!("{}.service.d", &unit[..=at]));
-    prefixes.chain([format!("{unit}.d"), "service.d".to_owned()]).collect()
+    let prefixes = unit.rmatch_indices(['-', '@']).map(|(at, _)| format!("{}.service.d", &unit[..=at]));
+    [format!("{unit}.d")].into_iter().chain(prefixes).chain(["service.d".to_owned()]).collect()
+}
+
+/// The drop-in files of a unit, in the order in which systemd reads them. Of those with one name, only the first counts.
+pub(super) fn drop_ins(unit: &str) -> Vec<PathBuf> {
+    let roots = [UNITS, "/run/systemd/system", "/usr/local/lib/systemd/system", "/lib/systemd/system"];
+    let names = drop_in_directories(unit);
+    let directories = roots.iter().flat_map(|root| names.iter().map(move |name| Path::new(root).join(name)));
+    let files = directories.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let mut files: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "conf")).collect();
+    files.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
+    files.dedup_by(|one, other| one.file_name() == other.file_name());
+    files
 }
 
 /// Refuses a service whose command is set by a file that systemd reads after ours. It could start a binary that raises
@@ -147,15 +159,10 @@ pub(super) fn refuse_other_command(record: &HostRecord) -> Result<(), Failure> {
         return Err(Failure::new("E0242", format!("{} would be overwritten", own.display()))
             .fix("rename it to override.conf, or another name that ends with .conf, and run the same command again"));
     }
-    let roots = [UNITS, "/run/systemd/system", "/usr/local/lib/systemd/system", "/lib/systemd/system"];
-    let names = drop_in_directories(&record.unit);
-    let directories = roots.iter().flat_map(|root| names.iter().map(move |name| Path::new(root).join(name)));
-    let files = directories.flat_map(fs::read_dir).flatten().flatten();
-    let is_later = |path: &PathBuf| {
-        path.extension().is_some_and(|end| end == "conf") && path.file_name() > drop_in(&record.unit).file_name()
-    };
+    let is_later = |path: &PathBuf| path.file_name() > own.file_name();
+
     let sets_command = |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| !commands_in(&text).is_empty());
-    match files.map(|entry| entry.path()).filter(is_later).find(sets_command) {
+    match drop_ins(&record.unit).into_iter().filter(is_later).find(sets_command) {
         None => Ok(()),
         Some(path) => Err(Failure::new("E0242", format!("{} sets the command of its node", path.display())).fix(
             "delete the lines with `ExecStart=` there, and run the same command again; the node keeps its settings",

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::plan::{data_dir, with_address};
+use super::purge::warn_of_data_left;
 use super::releases;
 use crate::api::MemberChange;
 use crate::base::failure::Failure;
@@ -115,6 +116,9 @@ impl Change<'_> {
         })?;
         if let Some(record) = machine.state.record.clone() {
             machine.session.ask::<()>(&Request::Remove { record, purge: self.purge })?;
+            if self.purge {
+                warn_of_data_left(context, machine);
+            }
         }
         if let Some(record) = machine.state.record.as_ref().filter(|_| machine.state.node.is_some() && !self.purge) {
             let (host, directory) = (&machine.session.name, record.data_dir.display());
@@ -146,13 +150,15 @@ pub(super) fn retire(context: &Context, fleet: &mut Fleet, config: &Config, purg
         let (name, Some(record)) = (&machine.session.name, &machine.state.record) else { continue };
         machine.session.ask::<()>(&Request::Remove { record: record.clone(), purge })?;
         releases::clean(context, &[machine]);
-        context.printer.note(match purge || machine.state.node.is_none() {
-            true => format!("{name}: removed from its host"),
-            false => format!(
+        context.printer.note(match (machine.state.node.is_some(), purge) {
+            (false, _) => format!("{name}: its service is removed"),
+            (true, true) => format!("{name}: removed from its host"),
+            (true, false) => format!(
                 "{name}: its service is removed; its data remains in {} until you delete it",
                 record.data_dir.display()
             ),
         });
+        warn_of_data_left(context, machine);
     }
     for (place, failure) in fleet.absent.drain(..) {
         let cause = failure.cause.unwrap_or(failure.what);

@@ -33,6 +33,15 @@ struct Peer<'a> {
     is_probed: bool,
 }
 
+impl Peer<'_> {
+    /// Whether its node runs, and gets another address on the same port. The node itself answers probes then.
+    fn is_moving(&self) -> bool {
+        let is_other = self.machine.node().is_some_and(|(node, _)| node.file.advertise != self.address);
+        let is_open = self.address.parse::<SocketAddr>().is_ok_and(|one| one.port() == 0 || one.ip().is_unspecified());
+        is_other && !is_open && !self.is_probed && self.machine.is_running()
+    }
+}
+
 /// `staying`: the machines whose nodes remain members.
 pub(super) fn check(fleet: &Fleet, spec: &Spec, futures: &[Future<'_>], staying: &[&Machine]) -> Result<(), Failure> {
     if futures.iter().any(|one| one.is_new) {
@@ -48,11 +57,13 @@ pub(super) fn check(fleet: &Fleet, spec: &Spec, futures: &[Future<'_>], staying:
     };
     let probed = on_all(futures, check_one)?;
     let advertised = |config: &NodeConfig| config.advertise.clone().or(config.listen.map(|listen| listen.to_string()));
-    let new = futures.iter().zip(probed).filter(|(_, is_probed)| *is_probed);
-    let mut peers: Vec<Peer<'_>> = new
+    let mut peers: Vec<Peer<'_>> = futures
+        .iter()
+        .zip(probed)
         .filter_map(|(one, is_probed)| {
             Some(Peer { machine: one.machine, address: advertised(&one.config)?, is_probed })
         })
+        .filter(|peer| peer.is_probed || peer.is_moving())
         .collect();
     for machine in staying {
         let is_known = peers.iter().any(|peer| std::ptr::eq(peer.machine, *machine));
@@ -101,11 +112,11 @@ fn needs(spec: &Spec, Future { machine, config, is_new }: &Future<'_>) -> Result
     Ok(Needs { place, former_unit: replaced, former_directory: former, udp, tcp, witness: None })
 }
 
-/// Sends a probe between each two machines, unless both have working nodes.
+/// Sends a probe between each two machines, unless both have working nodes that keep their addresses.
 fn check_network(peers: &[Peer<'_>]) -> Result<(), Failure> {
     let pairs = peers.iter().flat_map(|from| peers.iter().map(move |to| (from, to)));
     let is_open = |(from, to): &(&Peer<'_>, &Peer<'_>)| {
-        !std::ptr::eq(*from, *to) && (to.is_probed || from.is_probed && to.machine.is_running())
+        !std::ptr::eq(*from, *to) && (to.is_probed || to.is_moving() || from.is_probed && to.machine.is_running())
     };
     let mut open: Vec<(&Peer<'_>, &Peer<'_>, u64)> =
         pairs.filter(is_open).map(|(from, to)| (from, to, rand::random())).collect();
@@ -131,9 +142,13 @@ fn check_network(peers: &[Peer<'_>]) -> Result<(), Failure> {
     // The firewall of a new node also drops the answers of the others, so its own address is reported first.
     let Some((from, to, _)) = open.iter().min_by_key(|(_, to, _)| !to.is_probed) else { return Ok(()) };
     let (sender, receiver) = (&from.machine.session.name, &to.machine.session.name);
+    let mut fix =
+        "allow that UDP port in the firewalls between all hosts; for another address, set `listen` or `advertise`"
+            .to_owned();
+    if to.is_moving() {
+        fix.push_str("\nif the address is right, but the running node cannot answer there, stop that node first");
+    }
     Err(Failure::new("E0241", format!("UDP packets from {sender} do not reach {receiver} at {}", to.address))
         .cause("nodes use QUIC, so TCP is not enough")
-        .fix(
-            "allow that UDP port in the firewalls between all hosts; for another address, set `listen` or `advertise`",
-        ))
+        .fix(fix))
 }

@@ -8,5 +8,6 @@ mod checks;
 pub(super) mod logs;
 pub(super) mod nodes;
 pub(super) mod plan;
+mod purge;
 pub(super) mod releases;
 pub(super) mod up;

@@ -1,5 +1,6 @@
 //! `cluster start`, `stop`, `restart` and `down` for nodes on hosts.
 
+use super::purge::{deletions, purge};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
@@ -17,7 +18,7 @@ use crate::hosts::session::Agent;
 use crate::local::clusters::ClusterOperator;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::processes::interrupt::Interrupt;
-use crate::targets::saved_contexts::{self, SavedContext};
+use crate::targets::saved_contexts::SavedContext;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::text::typed_line::TypedLine;
@@ -48,6 +49,26 @@ fn named<'a>(context: &Context, fleet: &'a Fleet, names: &[String]) -> Result<Ve
 fn require_all_nodes(fleet: &Fleet) -> Result<(), Failure> {
     fleet.require_all()?;
     fleet.machines.iter().try_for_each(|one| one.record().map(drop))
+}
+
+/// Names the members that a command for all nodes leaves out, such as one that has joined by hand.
+fn warn_of_other_members(context: &Context, fleet: &Fleet) {
+    if !fleet.machines.iter().any(Machine::is_running) {
+        return;
+    }
+    let config = match Access::open(context, fleet, false).and_then(|access| super::up::ask_leader(&access, fleet)) {
+        Ok(Some(leader)) => leader.config,
+        Ok(None) => return context.printer.alert("there is no leader, so members on other hosts are unknown"),
+        Err(failure) => {
+            return context.printer.alert(format_args!("members on other hosts are unknown: {}", failure.what));
+        }
+    };
+    for member in config.members.iter().filter(|member| fleet.machine(&member.name).is_err()) {
+        let (name, address) = (&member.name, &member.address);
+        context.printer.alert(format_args!(
+            "the member {name} at {address} has no host in the cluster file, and is left as it is"
+        ));
+    }
 }
 
 /// Refuses to stop all nodes of a cluster that the command does not name.
@@ -124,7 +145,8 @@ fn with_permits(
 
 /// Returns the services that may start the node again.
 fn stop_one(machine: &Machine) -> Result<Vec<String>, Failure> {
-    machine.session.ask(&Request::Stop(machine.record()?.clone()))
+    let record = machine.state.record.as_ref().map_or_else(|| machine.record(), Ok)?;
+    machine.session.ask(&Request::Stop(record.clone()))
 }
 
 fn warn_of_dependents(context: &Context, machine: &Machine, dependents: &[String]) {
@@ -159,6 +181,7 @@ pub fn restart(
     let fleet = connect(context, saved)?;
     if names.is_empty() {
         require_all_nodes(&fleet)?;
+        warn_of_other_members(context, &fleet);
     }
     let machines = named(context, &fleet, names)?;
     let starts = machines.iter().copied().map(Start::of).collect::<Result<Vec<_>, _>>()?;
@@ -181,7 +204,11 @@ pub fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool)
     require_name(context, saved)?;
     let fleet = connect(context, saved)?;
     fleet.require_all().map_err(|failure| failure.also("nothing was stopped"))?;
-    let machines: Vec<&Machine> = fleet.machines.iter().filter(|one| is_purged || one.node().is_some()).collect();
+    // A node whose files cannot be read may still run.
+    let has_service = |one: &Machine| one.node().is_some() || one.state.node.is_none() && one.state.record.is_some();
+    let machines: Vec<&Machine> = fleet.machines.iter().filter(|one| is_purged || has_service(one)).collect();
+    warn_of_other_members(context, &fleet);
+
     if is_purged {
         let parts: Vec<String> = deletions(&fleet).into_iter().chain(["delete the context".to_owned()]).collect();
         confirm(context, yes, &format!("{}: {}", fleet.cluster, parts.join("; ")))?;
@@ -192,47 +219,14 @@ pub fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool)
         let dependents = on_all(machines.iter().copied(), stop_one)?;
         machines.iter().zip(dependents).for_each(|(machine, units)| warn_of_dependents(context, machine, &units));
     }
+    let (cluster, hosts) =
+        (&fleet.cluster, machines.iter().map(|one| &*one.session.name).collect::<Vec<_>>().join(", "));
     if is_purged {
-        context.printer.note(format_args!("{}: removed; hosts that left it earlier were not changed", fleet.cluster));
+        context.printer.note(format_args!("{cluster}: removed from {hosts}; other hosts were not changed"));
     } else {
-        context.printer.note(format_args!("{}: stopped", fleet.cluster));
+        context.printer.note(format_args!("{cluster}: stopped on {hosts}"));
+
         context.printer.next_step(("its nodes start again when their hosts boot, or with: ", raftctl("cluster start")));
     }
     print(context, &fleet, &machines, |_| if is_purged { "removed" } else { "stopped" }).map(|()| Exit::Done)
-}
-
-/// What `purge` deletes, for a question.
-pub(super) fn deletions(fleet: &Fleet) -> Vec<String> {
-    let deletion = |one: &Machine| {
-        let directory = one.state.record.as_ref()?.data_dir.display();
-        let former: String = one.state.set_aside.iter().map(|path| format!(" and {}", path.display())).collect();
-        Some(format!("delete the service and all data of {} in {directory}{former}", one.session.name))
-    };
-    let absent =
-        fleet.absent.iter().map(|(place, _)| format!("leave {} as it is, which does not answer", place.name()));
-    fleet.machines.iter().filter_map(deletion).chain(absent).collect()
-}
-
-/// Deletes the cluster on all hosts that answer, and then its context.
-pub(super) fn purge(context: &Context, fleet: &Fleet) -> Result<(), Failure> {
-    let records = || fleet.machines.iter().filter_map(|one| Some((one, one.state.record.clone()?)));
-    // No node may accept a write once another one is gone.
-    on_all(records(), |(one, record)| one.session.ask::<Vec<String>>(&Request::Stop(record)))?;
-    on_all(records(), |(one, record)| one.session.ask::<()>(&Request::Remove { record, purge: true }))?;
-    for (place, _) in &fleet.absent {
-        context.printer.alert(format_args!(
-            "{} still has the old cluster; keep it off or wipe it, because a majority of the old nodes would accept writes again",
-            place.name()
-        ));
-    }
-    for machine in &fleet.machines {
-        if let Some(path) = machine.state.missing.as_ref() {
-            let (name, path) = (&machine.session.name, path.display());
-            context.printer.alert(format_args!(
-                "{name}: {path} had no readable node; check it, and its disk, for data that is left"
-            ));
-        }
-    }
-    let home = saved_contexts::home(&context.environment)?;
-    saved_contexts::find(&home, &fleet.cluster)?.map_or(Ok(()), |saved| saved_contexts::remove(&home, &saved.name))
 }

@@ -81,9 +81,8 @@ pub(super) fn plan(
     };
     let mut steps = steps(&DesiredState::Described(Box::new(description.clone())), &present);
     for machine in fleet.machines.iter().filter(|one| purge && (!one.place.is_listed || !is_member(one))) {
-        if let Some(record) = machine.state.record.as_ref().filter(|_| machine.state.node.is_some()) {
-            more_questions.push(format!("delete {} on {}", record.data_dir.display(), machine.place.destination));
-        }
+        let paths = super::purge::purged_on(machine);
+        more_questions.extend(paths.map(|paths| format!("delete {paths} on {}", machine.place.destination)));
     }
     steps.more_questions = more_questions;
     Ok(steps)

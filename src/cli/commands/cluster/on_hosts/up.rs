@@ -12,7 +12,7 @@ use super::super::show;
 use super::change::{self, CHANGE, Change};
 use super::checks::{self, Future};
 use super::plan::{self, InForce, data_dir, first_node, joining, with_address};
-use super::{nodes, releases};
+use super::{purge, releases};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::arguments::GlobalArguments;
@@ -97,7 +97,9 @@ pub(in crate::commands::cluster) fn run(
         .filter(|one| one.node().is_some() && !is_new)
         .map(|one| (one.place.node.clone(), one.is_running()))
         .collect();
+    takeovers(&fleet).filter(|_| !is_new).for_each(|step| context.printer.note(format_args!("about to {step}")));
     let report = up.apply(&mut fleet)?;
+
     print_result(context, &fleet, &report, (is_new, &before)).map(|()| Exit::Done)
 }
 
@@ -153,7 +155,7 @@ fn preview(
 }
 
 /// What the leader reports; none if there is no leader now.
-fn ask_leader(access: &Access, fleet: &Fleet) -> Result<Option<InForce>, Failure> {
+pub(super) fn ask_leader(access: &Access, fleet: &Fleet) -> Result<Option<InForce>, Failure> {
     if !fleet.machines.iter().any(Machine::is_running) {
         return Ok(None);
     }
@@ -273,7 +275,7 @@ impl Up<'_> {
 
     fn show_creation(&self, fleet: &Fleet) -> Result<Exit, Failure> {
         let spec = &self.description.spec;
-        let mut steps = if self.request.arguments.fresh { nodes::deletions(fleet) } else { Vec::new() };
+        let mut steps = if self.request.arguments.fresh { purge::deletions(fleet) } else { Vec::new() };
         steps.push(format!("create a certificate authority for {}", spec.cluster));
         steps.extend(
             self.request
@@ -303,7 +305,7 @@ impl Up<'_> {
         let (context, arguments) = (self.context, &self.request.arguments);
         self.check_creation(fleet)?;
         if arguments.fresh {
-            self.ask(nodes::deletions(fleet))?;
+            self.ask(purge::deletions(fleet))?;
         }
         let spec = &self.description.spec;
         let machines = spec.nodes.iter().map(|node| fleet.machine(&node.name)).collect::<Result<Vec<_>, _>>()?;
@@ -319,7 +321,7 @@ impl Up<'_> {
         let origin = if backup.is_some() { Origin::Backup } else { Origin::Bootstrap };
         let new = NewNode { record: HostRecord { files, ..record }, config: with_address(machine, &node.own)?, origin };
         if arguments.fresh {
-            nodes::purge(context, fleet)?;
+            purge::purge(context, fleet)?;
             context.printer.note(format_args!("{}: the old cluster is deleted on the hosts that answer", spec.cluster));
         }
         machine.session.exchange::<HostRecord>(&Request::Prepare(Box::new(new)), backup, &mut |_, _| Ok(()))?;
@@ -351,7 +353,7 @@ impl Up<'_> {
             releases.insert(node.name.clone(), release);
         }
         interrupt.check(CHANGE)?;
-        takeovers(fleet).for_each(|step| context.printer.note(step));
+
         fleet.set_files(&fleet.files().begun(&facts))?;
         start_stopped(context, fleet, &steps, false)?;
         Change { fleet, access: &access, steps: &steps, releases, purge, interrupt: &interrupt }.run()?;

@@ -1,0 +1,56 @@
+//! Deletes nodes on their hosts, and says what that removes and what it leaves.
+
+use std::path::Path;
+
+use crate::Context;
+use crate::base::failure::Failure;
+use crate::hosts::fleet::{Fleet, Machine, on_all};
+use crate::hosts::protocol::Request;
+use crate::targets::saved_contexts;
+
+/// Says what the removal of a node may have left on its host.
+pub(super) fn warn_of_data_left(context: &Context, machine: &Machine) {
+    let name = &machine.session.name;
+    if let Some(path) = machine.state.missing.as_deref().map(Path::display) {
+        context
+            .printer
+            .alert(format_args!("{name}: {path} had no readable node; check it, and its disk, for data that is left"));
+    }
+    for path in machine.state.linked.iter().map(|path| path.display()) {
+        context.printer.alert(format_args!("{name}: {path} was linked into the node's directory, and is not deleted"));
+    }
+}
+
+/// The directories that a purge deletes on a host.
+pub(super) fn purged_on(machine: &Machine) -> Option<String> {
+    let former: String = machine.state.set_aside.iter().map(|path| format!(" and {}", path.display())).collect();
+    Some(format!("{}{former}", machine.state.record.as_ref()?.data_dir.display()))
+}
+
+/// What `purge` deletes, for a question.
+pub(super) fn deletions(fleet: &Fleet) -> Vec<String> {
+    let deletion =
+        |one: &Machine| Some(format!("delete the service and all data of {} in {}", one.session.name, purged_on(one)?));
+
+    let absent =
+        fleet.absent.iter().map(|(place, _)| format!("leave {} as it is, which does not answer", place.name()));
+    fleet.machines.iter().filter_map(deletion).chain(absent).collect()
+}
+
+/// Deletes the cluster on all hosts that answer, and then its context.
+pub(super) fn purge(context: &Context, fleet: &Fleet) -> Result<(), Failure> {
+    let records = || fleet.machines.iter().filter_map(|one| Some((one, one.state.record.clone()?)));
+    // No node may accept a write once another one is gone.
+    on_all(records(), |(one, record)| one.session.ask::<Vec<String>>(&Request::Stop(record)))?;
+    on_all(records(), |(one, record)| one.session.ask::<()>(&Request::Remove { record, purge: true }))?;
+    for (place, _) in &fleet.absent {
+        context.printer.alert(format_args!(
+            "{} still has the old cluster; keep it off or wipe it, because a majority of the old nodes would accept writes again",
+            place.name()
+        ));
+    }
+    fleet.machines.iter().for_each(|machine| warn_of_data_left(context, machine));
+
+    let home = saved_contexts::home(&context.environment)?;
+    saved_contexts::find(&home, &fleet.cluster)?.map_or(Ok(()), |saved| saved_contexts::remove(&home, &saved.name))
+}
