@@ -21,7 +21,7 @@ while getopts 'r:s:k:m:w:p:h' option; do
     s) seconds=$OPTARG ;;
     k) kills=$OPTARG ;;
     m) keys=$OPTARG ;;
-        w) whats=$OPTARG ;;
+    w) whats=$OPTARG ;;
     p) peers+=("$OPTARG") ;;
     *) sed -n '2,/^set/s/^# \{0,1\}//p' "$0"; exit 2 ;;
     esac
@@ -62,7 +62,7 @@ measure() { # SYSTEM WHAT SHAPE
     */*) "$1" "${load[@]}" ;;
     etcd) etcd "${theirs[@]}" ;;
     etcd-new) ETCD=$(new_etcd) etcd "${theirs[@]}" ;;
-        etcd-api) "$root/benches/etcd/raftctl-anchor.sh" "${theirs[@]:1}" ;;
+    etcd-api) "$root/benches/etcd/raftctl-anchor.sh" "${theirs[@]:1}" ;;
     valkey | nats) "$root/benches/rivals/anchor.sh" "$1" "$connections" "$in_flight" "$seconds" ;;
     zookeeper) "$root/benches/zookeeper/zookeeper-anchor.sh" "$connections" "$in_flight" "$seconds" ;;
     esac
@@ -78,7 +78,7 @@ slow_disk() {
 idle() {
     bench --connections 100 --duration "${seconds}s" | note before idle -
     # Each of them sends one request, and the next one much later.
-            local pids=()
+    local pids=()
     for _ in 1 2 3 4; do
         "$raftctl" bench --cluster bench --connections 2500 --rate 1 --warm-up 0s --duration 10m -q >/dev/null &
         pids+=($!)

@@ -60,6 +60,10 @@ By default, a closed loop sends the next request when an earlier one completes, 
 --rate, requests follow a schedule and latency counts from the scheduled time, so that cluster stalls are visible.
 put, incr and append each use their own keys below the prefix. The keys for gets are written first, up to a million.
 
+Check `errors` and `unfinished` first: unless both are 0, the other figures mean little. `not_sent` counts requests that
+missed their schedule, because the rate was too high for the cluster or for --in-flight. `acknowledged` includes reads of
+absent keys and failed conditions. Keys stay below the prefix unless you pass --clean.
+
 Exit codes: 4 if nothing was acknowledged, 6 if nothing was acknowledged but some writes may have been applied, 130
 after Ctrl-C, which prints the results so far.")]
 pub struct Args {
