@@ -76,7 +76,7 @@ const BY_SWARM: &[(Rule, u64)] = &[
     (Rule::ConfigRolledBack, 100),
     (Rule::NoLongerVoter, 185),
     (Rule::SnapshotConfig, 10),
-    (Rule::SuffixKept, 465),
+    (Rule::SuffixKept, 513),
     (Rule::ReadQuorum, 217),
     (Rule::ReadOwnTerm, 100),
     (Rule::DedupeReplicated, 20),

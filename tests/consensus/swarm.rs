@@ -129,7 +129,9 @@ fn a_leader_that_dies_while_nothing_else_goes_wrong_has_a_successor_soon() {
     let reports = super::cores::on_all_cores(&(0..40).collect::<Vec<u64>>(), |seed| {
         let mut plan = Plan::of(*seed, &options);
         plan.faults.extend([Fault::Kill, Fault::EndReports]);
-        (plan.nodes, plan.fault_frequency) = (3 + seed % 2 * 2, 4);
+                    // Wrong copies of a program cause transfers, whose number depends on every detail of the world.
+            plan.has_program = false;
+            (plan.nodes, plan.fault_frequency) = (3 + seed % 2 * 2, 4);
         (plan.settings.election_timeout, plan.settings.heartbeat_interval) = (MILLISECOND * 500, MILLISECOND * 50);
         plan.settings.lease_reads = false;
         (plan.network.latency_max, plan.disk.latency_max) = (MILLISECOND, MILLISECOND * 3);
