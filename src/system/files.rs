@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::{is_linux, linux, proc_files};
 
@@ -23,6 +23,20 @@ pub fn open_count() -> io::Result<u64> {
     Ok((fs::read_dir(OWN_DESCRIPTORS)?.count() as u64).saturating_sub(1))
 }
 
+/// A mount point below this directory; none if there is none, or the system does not report its mounts.
+pub fn mount_below(directory: &Path) -> Option<PathBuf> {
+    mount_in(&fs::read("/proc/self/mountinfo").ok()?, &directory.canonicalize().ok()?)
+}
+
+fn mount_in(mounts: &[u8], directory: &Path) -> Option<PathBuf> {
+    let unescaped = |field: &str| {
+        PathBuf::from(field.replace("\\040", " ").replace("\\011", "\t").replace("\\012", "\n").replace("\\134", "\\"))
+    };
+    let mounts = String::from_utf8_lossy(mounts);
+    let mut points = mounts.lines().filter_map(|line| line.split(' ').nth(4)).map(unescaped);
+    points.find(|point| point.starts_with(directory) && point != directory)
+}
+
 /// The highest soft limit of open files that the system accepts with this hard limit; none is no limit.
 pub fn soft_limit_max(hard: Option<u64>) -> Option<u64> {
     /// `OPEN_MAX` of macOS, which usually has no hard limit, and refuses higher soft ones.
@@ -31,12 +45,17 @@ pub fn soft_limit_max(hard: Option<u64>) -> Option<u64> {
 }
 
 /// The open files of a process that have this name, in any directory; none in the list for a file that cannot be
-/// examined. No list if this system does not report the files of other processes.
+/// examined. No list if this system does not report the files of other processes. The list ends with `last`: a node may
+/// have thousands of connections.
 ///
 /// # Errors
 /// The process belongs to another user, or has ended.
-pub fn open_files_named(pid: u32, name: &OsStr) -> io::Result<Option<Vec<Option<FileIdentity>>>> {
-    is_linux().then(|| proc_files::open_files_named(pid, name)).transpose()
+pub fn open_files_named(
+    pid: u32,
+    name: &OsStr,
+    last: Option<FileIdentity>,
+) -> io::Result<Option<Vec<Option<FileIdentity>>>> {
+    is_linux().then(|| proc_files::open_files_named(pid, name, last)).transpose()
 }
 
 /// Descriptors that a child process would inherit, except the standard three, in order. Some of them may be closed
@@ -84,6 +103,13 @@ mod tests {
     use std::os::fd::AsRawFd as _;
 
     use super::*;
+
+    #[test]
+    fn only_mounts_below_a_directory_are_found() {
+        let mounts = b"1 0 8:1 / /srv/a\\040b rw\n2 1 8:1 /nas /srv/a\\040b/backups rw\n3 0 8:2 / /srv/nodes2 rw\n";
+        assert_eq!(mount_in(mounts, Path::new("/srv/a b")), Some("/srv/a b/backups".into()));
+        assert_eq!(["/srv/nodes", "/srv/nodes2"].map(|path| mount_in(mounts, Path::new(path))), [None, None]);
+    }
 
     #[test]
     fn open_files_are_counted_and_named() {

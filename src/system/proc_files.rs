@@ -146,7 +146,11 @@ fn service_in(parent: &str, cgroup: &str) -> Option<String> {
     (parent == "systemd").then(|| unit.to_owned())
 }
 
-pub(crate) fn open_files_named(pid: u32, name: &OsStr) -> io::Result<Vec<Option<FileIdentity>>> {
+pub(crate) fn open_files_named(
+    pid: u32,
+    name: &OsStr,
+    last: Option<FileIdentity>,
+) -> io::Result<Vec<Option<FileIdentity>>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(file(pid, "fd"))? {
         let descriptor = entry?.path();
@@ -155,6 +159,9 @@ pub(crate) fn open_files_named(pid: u32, name: &OsStr) -> io::Result<Vec<Option<
         let open = target.file_name().unwrap_or_default().as_bytes();
         if open.strip_suffix(DELETED).unwrap_or(open) == name.as_bytes() {
             found.push(fs::metadata(&descriptor).map(|facts| (facts.dev(), facts.ino())).ok());
+            if last.is_some() && found.last() == Some(&last) {
+                break;
+            }
         }
     }
     Ok(found)

@@ -129,9 +129,7 @@ fn a_leader_that_dies_while_nothing_else_goes_wrong_has_a_successor_soon() {
     let reports = super::cores::on_all_cores(&(0..40).collect::<Vec<u64>>(), |seed| {
         let mut plan = Plan::of(*seed, &options);
         plan.faults.extend([Fault::Kill, Fault::EndReports]);
-                    // Wrong copies of a program cause transfers, whose number depends on every detail of the world.
-            plan.has_program = false;
-            (plan.nodes, plan.fault_frequency) = (3 + seed % 2 * 2, 4);
+        (plan.nodes, plan.fault_frequency) = (3 + seed % 2 * 2, 4);
         (plan.settings.election_timeout, plan.settings.heartbeat_interval) = (MILLISECOND * 500, MILLISECOND * 50);
         plan.settings.lease_reads = false;
         (plan.network.latency_max, plan.disk.latency_max) = (MILLISECOND, MILLISECOND * 3);
@@ -155,6 +153,8 @@ fn nodes_that_are_paused_slow_or_wrongly_suspected_cause_no_more_elections() {
         let reports = super::cores::on_all_cores(&(0..20).collect::<Vec<u64>>(), |seed| {
             let mut plan = Plan::of(*seed, &options);
             plan.faults.extend(faults);
+            // A failing program causes transfers, whose number depends on every detail of the world.
+            plan.has_program = false;
             (plan.nodes, plan.fault_frequency) = (3 + seed % 2 * 2, 4);
             (plan.settings.election_timeout, plan.settings.heartbeat_interval) = (MILLISECOND * 500, MILLISECOND * 50);
             (plan.settings.pre_vote, plan.settings.check_quorum, plan.settings.lease_reads) = (true, true, false);

@@ -6,7 +6,6 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 
 use crate::common::{Home, Ran, TIMEOUT, has_program, is_given, pipe, wait_until};
@@ -33,21 +32,17 @@ fn many_writes_with_large_answers_all_have_a_known_outcome() {
 
 #[test]
 fn status_names_the_limit_at_which_clients_are_refused() {
-    let files = getrlimit(Resource::Nofile);
-    if !is_given(files.maximum.is_none_or(|count| count >= 4_096), "a process may not open 4,096 files") {
-        return;
-    }
-    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files }).expect("it is allowed");
     let home = Home::alone(&ETCD);
-    let endpoint = served_at(&node_dir(&home, "n1"));
-    let served = || {
-        let mut stream = TcpStream::connect(&endpoint).ok()?;
-        stream.write_all(b"GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n").ok()?;
-        stream.read_exact(&mut [0]).ok().map(|()| stream)
-    };
-    let open: Vec<TcpStream> = std::iter::from_fn(served).take(2_000).collect();
-    let problems = home.json(&["status"])["problems"].to_string();
-    assert!(problems.contains("E0627") && problems.contains("connections"), "{}: {problems}", open.len());
+    let mut stream = TcpStream::connect(served_at(&node_dir(&home, "n1"))).expect("it listens");
+    let body = r#"{"create_request":{"key":"YQ=="}}"#.repeat(32_769);
+    let request = format!("POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    let mut answers = stream.try_clone().expect("it is open");
+    std::thread::spawn(move || std::io::copy(&mut answers, &mut std::io::sink()));
+    stream.write_all(request.as_bytes()).expect("the node reads it");
+    wait_until("status names the limit", || {
+        let problems = home.json(&["status"])["problems"].to_string();
+        problems.contains("E0627") && problems.contains("watches")
+    });
 }
 
 #[test]

@@ -219,7 +219,10 @@ fn five_hosts_are_cut_apart_and_their_clients_hear_what_one_copy_would_say() {
     }
     let identity = admin.identity();
     let words = admin.words(&identity, &["check", "linearizable", "--duration", "12s", "--clients", "6"]);
+    let commit = |status: &Value| status["members"][0]["commit"].as_u64();
+    let before = commit(&admin.wait("an answer", |status| commit(status).is_some())).map(|index| index + 10);
     let check = network.command(0, &words).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("check starts");
+    admin.wait("the check has reached its only endpoint", |status| commit(status) > before);
     let leads = |status: &Value, host: usize| status["leader"] == json!(format!("n{host}"));
     let leader = |status: &Value| (1..=5).find(|host| leads(status, *host));
     for one_way in [false, true] {

@@ -152,8 +152,9 @@ pub fn is_locked(path: &Path) -> io::Result<bool> {
 pub fn uses_copy_of(path: &Path, pid: u32) -> io::Result<bool> {
     let identity = |path: &Path| fs::metadata(path).map(|facts| (facts.dev(), facts.ino())).ok();
     let name = path.file_name().unwrap_or_default();
-    let Some(open) = system::files::open_files_named(pid, name)? else { return Ok(!is_locked(path)?) };
     let own = identity(path);
+    let Some(open) = system::files::open_files_named(pid, name, own)? else { return Ok(!is_locked(path)?) };
+
     Ok(!open.is_empty() && (own.is_none() || !open.contains(&own)))
 }
 

@@ -33,7 +33,7 @@ use crate::transport::open_files::is_reserved;
 
 /// Maximum number of connections at a time; further ones are refused, also when they would take descriptors that are
 /// reserved for the node.
-const CONNECTIONS_MAX: usize = 32_768;
+const CONNECTIONS_MAX: u32 = 32_768;
 
 /// Largest head of a request in bytes.
 const HEAD_BYTES_MAX: u32 = 16 * 1024;
@@ -70,7 +70,17 @@ const READY_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Serves until the node stops.
 pub async fn run(listener: TcpListener, service: Arc<Service>, turn: StateHandle) {
-    let open = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    run_with_limit(listener, service, turn, CONNECTIONS_MAX).await;
+}
+
+pub(super) async fn run_with_limit(
+    listener: TcpListener,
+    service: Arc<Service>,
+    turn: StateHandle,
+    connections_max: u32,
+) {
+    let open = Arc::new(Semaphore::new(connections_max as usize));
+
     let mut stopping = turn.clone();
     tokio::select! {
         () = wait_until_ready(&service) => {}
@@ -99,8 +109,8 @@ pub async fn run(listener: TcpListener, service: Arc<Service>, turn: StateHandle
         });
     }
     drop(listener);
-    let all = u32::try_from(CONNECTIONS_MAX).expect("it is a small number");
-    let _ = timeout(END_TIME_MAX, open.acquire_many(all)).await;
+
+    let _ = timeout(END_TIME_MAX, open.acquire_many(connections_max)).await;
 }
 
 /// Waits until the node has what was committed before it started. Meanwhile, a client with several endpoints uses the

@@ -603,7 +603,13 @@ mod tests {
         let (_node, setup, service) = testing::serve();
         let address = setup.listener.local_addr().expect("it has an address");
         let listener = TcpListener::from_std(setup.listener).expect("it listens");
-        tokio::spawn(port::run(listener, Arc::clone(&service), setup.turn));
+        tokio::spawn(port::run(listener, Arc::clone(&service), setup.turn.clone()));
+        let full = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+        let mut refused = tokio::net::TcpStream::connect(full.local_addr().unwrap()).await.expect("it listens");
+        tokio::spawn(port::run_with_limit(full, Arc::clone(&service), setup.turn, 0));
+        assert!(!matches!(tokio::io::AsyncReadExt::read(&mut refused, &mut [0]).await, Ok(1)));
+        let is_counted = |line: &str| line.contains("limit=\"connections\"") && line.ends_with(" 1");
+        assert!(answer(address, "GET /metrics", "").await.lines().any(is_counted));
         let long = "v".repeat(2 * SMALL_ANSWER_BYTES);
         for key in ["a", "b", "c"] {
             assert!(answer(address, &format!("PUT /kv/{key}"), &long).await.starts_with("HTTP/1.1 200 "));
