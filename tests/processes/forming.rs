@@ -114,7 +114,8 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     assert_eq!(peers.formed(1), first);
 
     peers.wipe(0);
-    peers.wipe(1);
+    peers.stop(1);
+    fs::remove_dir_all(peers.path("n1/node")).unwrap();
     peers.start(0);
     peers.start(1);
     peers.wait_for_log(0, "raftctl recover");
@@ -136,6 +137,7 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     assert!(restore(1, "n0").contains("--name n1"));
     assert!(restore(1, "n1").contains("starts by itself"));
     wait_until("n0 sees both clusters", || said(0, "status --cluster demo").contains("different clusters"));
+    wait_until("n1 reports the other cluster", || peers.ok(1, "status").contains("runs on n2"));
     assert!(restore(0, "n0").contains("already has a restored cluster"));
     peers.wipe(2);
     peers.start(2);
@@ -151,7 +153,13 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     fs::write(peers.path("short"), "s").unwrap();
     peers.ok(0, "node --secret short --config cluster.yaml --name n0 --data-dir n0/node --pre-stop");
 
+    // The only node that restarts is one that the file demotes.
+    fs::write(peers.path("cluster.yaml"), voters.replace("name: n0", "name: n0, role: learner")).unwrap();
+    peers.stop(0);
+    peers.start(0);
+    peers.wait_for_log(0, "n0 is a learner");
     fs::write(peers.path("cluster.yaml"), voters).unwrap();
+
     peers.stop(0);
     peers.start(0);
     peers.formed(0);

@@ -20,6 +20,7 @@ use crate::raft::NodeId;
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalNode, Target};
+use crate::targets::waiting::{CONFLICT_FIX, Waiting};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
 use crate::text::words::quoted_path;
@@ -141,6 +142,11 @@ pub async fn watch(context: &Context, wanted: Option<WaitFor>, target: &Target, 
     if report.view.problems.iter().any(|problem| problem.code == "E0702") {
         target.cluster.iter().flat_map(selection::readable_nodes).for_each(|node| explain_outdated(&mut report, &node));
     }
+    let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Waiting::conflicts(&home));
+    for one in conflicts.filter(|one| target.cluster.as_ref().is_some_and(|cluster| cluster.name == one.cluster)) {
+        report.view.problems.push(Problem::new("E0631", Severity::Error, Some(&one.name), one.reason, CONFLICT_FIX));
+    }
+
     report
 }
 

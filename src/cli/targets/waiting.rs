@@ -1,5 +1,5 @@
 //! The note that a node with `--secret` leaves in the state directory while it waits for data. Without it, commands in
-//! its container would find no cluster, and offer to create one.
+//! its container would find no cluster, and offer to create one. A member leaves one while a peer is in another cluster.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,11 @@ use crate::base::files::{Temporary, unwritable, write_file};
 use crate::system::process::start_of;
 
 const PREFIX: &str = ".waiting-";
+const CONFLICT_PREFIX: &str = ".conflict-";
+
+/// The remedy for peers in different clusters.
+pub const CONFLICT_FIX: &str = "compare the keys of both, and delete the data of the peers in the cluster that you do not want; \
+    `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Waiting {
@@ -33,7 +38,16 @@ struct Note {
 impl Waiting {
     /// The note lasts as long as the result.
     pub fn note(self, home: &Path) -> Result<Temporary, Failure> {
-        let (file, pid) = (Temporary::beside(&home.join(format!("{PREFIX}{}", self.name))), std::process::id());
+        self.note_as(home, PREFIX)
+    }
+
+    /// As `note`, for a member that runs while peers are in another cluster.
+    pub fn note_conflict(self, home: &Path) -> Result<Temporary, Failure> {
+        self.note_as(home, CONFLICT_PREFIX)
+    }
+
+    fn note_as(self, home: &Path, prefix: &str) -> Result<Temporary, Failure> {
+        let (file, pid) = (Temporary::beside(&home.join(format!("{prefix}{}", self.name))), std::process::id());
         let note = Note { pid, start: start_of(pid).ok().flatten(), waiting: self };
         fs::create_dir_all(home).map_err(|error| unwritable(home, &error))?;
         write_file(file.path(), &serde_json::to_vec(&note).expect("a note is plain data")).map(|()| file)
@@ -41,8 +55,17 @@ impl Waiting {
 
     /// The nodes that wait now.
     pub fn all(home: &Path) -> impl Iterator<Item = Waiting> + use<> {
+        Waiting::noted(home, PREFIX)
+    }
+
+    /// The members that have peers in another cluster now.
+    pub fn conflicts(home: &Path) -> impl Iterator<Item = Waiting> + use<> {
+        Waiting::noted(home, CONFLICT_PREFIX)
+    }
+
+    fn noted(home: &Path, prefix: &'static str) -> impl Iterator<Item = Waiting> + use<> {
         let entries = fs::read_dir(home).into_iter().flatten().flatten();
-        let files = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX));
+        let files = entries.filter(move |entry| entry.file_name().to_string_lossy().starts_with(prefix));
         let notes = files.filter_map(|entry| serde_json::from_slice::<Note>(&fs::read(entry.path()).ok()?).ok());
         notes.filter(|note| start_of(note.pid).is_ok_and(|start| start == note.start)).map(|note| note.waiting)
     }

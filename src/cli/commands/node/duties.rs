@@ -7,10 +7,11 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::time::Duration;
 
-use super::group::{Group, Reply};
+use super::group::{Group, Reply, ask};
 use crate::Context;
 use crate::api::{Answer, MemberChange, NodeStatus, RequestBody};
 use crate::base::failure::{Exit, Failure};
+use crate::base::files::Temporary;
 use crate::base::threads;
 use crate::client::{Aim, Client, ClientOptions, Endpoint};
 use crate::cluster::make::CLIENT_DIRECTORY;
@@ -18,10 +19,11 @@ use crate::cluster::renew;
 use crate::cluster::spec::MemberRole;
 use crate::connection::shared_settings::{self, Difference, Shared};
 use crate::connection::{invitations, members, remote};
-use crate::formation::{Admission, admission, next_to_leave, ordinal};
+use crate::formation::{Admission, Presence, admission, next_to_leave, ordinal};
 use crate::raft::{NodeId, TrustChange};
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::selection;
+use crate::targets::waiting::Waiting;
 use crate::transport::identity::{Authority, ClientRole, Identity, Revocations};
 
 /// Name in the certificate with which a node acts as an admin.
@@ -42,6 +44,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Further pause between two checks for revocations, each of which is a request to the leader.
 const REVOCATION_PAUSE: Duration = Duration::from_secs(5);
 
+/// Further pause between two checks of all peers, each of which needs a handshake.
+const PEERS_PAUSE: Duration = Duration::from_secs(10);
+
 /// Makes contexts for other threads, in which this node's cluster is selected.
 pub(super) fn context_of(context: &Context, group: &Group) -> impl Fn() -> Context + Clone + Send + use<> {
     let (global, environment) =
@@ -52,8 +57,15 @@ pub(super) fn context_of(context: &Context, group: &Group) -> impl Fn() -> Conte
 /// Starts a thread for each duty. They end with the process.
 pub(super) fn begin(context: &Context, group: &Arc<Group>) -> Result<(), Failure> {
     type Duty = fn(&Context, &Group) -> Result<bool, Failure>;
-    for duty in [keep_admin as Duty, replace_revoked_admin, watch_secret, apply_settings, apply_roles, follow_replicas]
-    {
+    for duty in [
+        keep_admin as Duty,
+        replace_revoked_admin,
+        watch_secret,
+        watch_peers,
+        apply_settings,
+        apply_roles,
+        follow_replicas,
+    ] {
         let (group, context) = (Arc::clone(group), context_of(context, group));
         threads::start(move || {
             let (context, mut said) = (context(), None);
@@ -215,6 +227,26 @@ fn replace_revoked_admin(context: &Context, group: &Group) -> Result<bool, Failu
         }
         Ok(false)
     })
+}
+
+/// Reports peers that are in another cluster, as after a restore. Both may accept writes, and neither sees the other.
+fn watch_peers(context: &Context, group: &Group) -> Result<bool, Failure> {
+    static NOTE: Mutex<Option<Temporary>> = Mutex::new(None);
+    let mut note = NOTE.lock().unwrap_or_else(PoisonError::into_inner);
+    let (Ok(own), Ok(others)) = (NodeFile::read(&group.directory), group.others()) else { return Ok(false) };
+    let is_foreign = |reply: &Reply| matches!(reply, Reply::Presence(Presence::Member { cluster }) if *cluster != own.cluster_id.to_string());
+    let replies = others.iter().zip(ask(group, &others, None)?);
+    let names: Vec<&str> = replies.filter(|(_, reply)| is_foreign(reply)).map(|((name, _), _)| &**name).collect();
+    *note = None;
+    if names.is_empty() {
+        std::thread::sleep(PEERS_PAUSE);
+        return Ok(false);
+    }
+    let reason = format!("another cluster of this name, which may accept writes too, runs on {}", names.join(" "));
+    let (cluster, name, directory) = (group.cluster.clone(), group.name.clone(), group.directory.clone());
+    let conflict = Waiting { cluster, name, directory, reason: reason.clone(), has_conflict: true };
+    *note = Some(conflict.note_conflict(&selection::home(&context.environment)?)?);
+    Err(Failure::new("E0631", "its peers are in different clusters").cause(reason))
 }
 
 /// Warns of a secret with which no node can start.

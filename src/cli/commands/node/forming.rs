@@ -7,16 +7,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
-use tokio::task::JoinSet;
 
-use super::group::{Group, Reply, Request};
+use super::group::{Group, Reply, Request, ask};
 use super::{Args, duties};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{refuse_used, unusable};
 use crate::base::threads;
-use crate::cluster::spec::MemberRole;
 use crate::cluster::{place, process};
 use crate::codec::token::Token;
 use crate::connection::new_member::{self, Place, has_joined};
@@ -28,15 +26,8 @@ use crate::processes::signals::Signals;
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
-use crate::targets::waiting::Waiting;
+use crate::targets::waiting::{CONFLICT_FIX, Waiting};
 use crate::targets::{joined, selection};
-
-/// Time for a peer to say whether it has data.
-const PRESENCE_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Time for a member to create a token. It is longer than the member's own limit, so that no request outlives its
-/// sender's wait.
-const TOKEN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Time for the cluster to admit the node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -241,9 +232,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
             explained(waiting("A cluster has existed, but no member answers", described(&those)))
         }
         Decision::Conflict(those) => {
-            let fix = "after a restore, check its keys, and then delete the data of the peers in the cluster that you \
-                       do not want";
-            Step::Conflict(waiting("Its peers are in different clusters", described(&those)).fix(fix))
+            Step::Conflict(waiting("Its peers are in different clusters", described(&those)).fix(CONFLICT_FIX))
         }
         _ => {
             let cause = match group.founder().filter(|founder| *founder != group.name) {
@@ -280,26 +269,6 @@ fn token_of<'a>(group: &Group, members: impl Iterator<Item = &'a (String, String
         }
         false => failure.fix(("if this lasts: ", raftctl("explain").with("E0631"))),
     }))
-}
-
-/// Asks these peers at the same time. A peer that does not answer counts as one that refuses.
-fn ask(group: &Group, peers: &[(String, String)], token_for: Option<MemberRole>) -> Result<Vec<Reply>, Failure> {
-    remote::block_on(async {
-        let mut asking = JoinSet::new();
-        for (at, (name, address)) in peers.iter().cloned().enumerate() {
-            let request = serde_json::to_vec(&Request { from: group.name.clone(), to: name, token_for });
-            let (secret, request) = (group.secret.clone(), request.expect("a request is plain data"));
-            let time = if token_for.is_some() { TOKEN_TIMEOUT } else { PRESENCE_TIMEOUT };
-            asking.spawn(async move {
-                let reply =
-                    secret.ask(&address, &request, time).await.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
-                (at, reply.unwrap_or_else(|error| Reply::Refused(error.to_string())))
-            });
-        }
-        let mut replies = asking.join_all().await;
-        replies.sort_by_key(|(at, _)| *at);
-        Ok(replies.into_iter().map(|(_, reply)| reply).collect())
-    })
 }
 
 fn create(context: &Context, group: &Group, entry_version: u16) -> Result<(), Failure> {

@@ -3,21 +3,32 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use tokio::task::JoinSet;
 
 use super::{Args, cluster_of};
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::cluster::spec::{MemberRole, NODES_MAX, NodeSpec, Spec};
+use crate::connection::remote;
 use crate::formation::{Presence, ordinal};
 use crate::peers::channel::Secret;
 use crate::peers::kubernetes::StatefulSet;
-use crate::storage::layout::NodeFile;
+use crate::storage::layout::{self, NodeFile};
 use crate::targets::node_settings::{self, NodeFlags, Sources};
+use crate::transport::identity::Authority;
 
 /// Port of a pod: UDP for Raft, and TCP for its peers' questions.
 const POD_PORT: u16 = 7101;
+
+/// Time for a peer to say whether it has data.
+const PRESENCE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Time for a member to create a token. It is longer than the member's own limit, so that no request outlives its
+/// sender's wait.
+const TOKEN_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Request {
@@ -51,6 +62,8 @@ pub(super) struct Group {
     pub advertise: String,
     pub secret: Secret,
     pub set: Option<StatefulSet>,
+    /// Whether the node had the CA key at its start, which only voters get.
+    was_voter: bool,
     /// The addresses of all nodes by name; empty in a StatefulSet.
     listed: BTreeMap<String, String>,
 }
@@ -104,7 +117,8 @@ impl Group {
         let secret = Secret::new(secret.to_path_buf(), &cluster);
         let directory = std::path::absolute(&arguments.data_dir).unwrap_or_else(|_| arguments.data_dir.clone());
         let (listen, advertise) = (settings.listen, settings.advertise);
-        Ok(Group { cluster, name, directory, file, flags, listen, advertise, secret, set, listed })
+        let was_voter = Authority::load(&layout::identity_dir(&directory)).is_ok();
+        Ok(Group { cluster, name, directory, file, flags, listen, advertise, secret, set, was_voter, listed })
     }
 
     pub fn check_secret(&self) -> Result<(), Failure> {
@@ -120,9 +134,9 @@ impl Group {
         nodes.find(|node| node.name == name).map_or(MemberRole::Voter, |node| node.role)
     }
 
-    /// The file, unless it makes this node a learner. That one would apply it much later, when a user promotes it.
+    /// The file, unless this node is a learner and stays one. That one would apply it much later, when a user promotes it.
     pub fn file_to_apply(&self) -> Option<&Spec> {
-        self.file.as_ref().filter(|_| self.role(&self.name) == MemberRole::Voter)
+        self.file.as_ref().filter(|_| self.was_voter || self.role(&self.name) == MemberRole::Voter)
     }
 
     /// The only node that creates a cluster: the first voter by name.
@@ -164,6 +178,30 @@ impl Group {
         all.retain(|(name, _)| *name != self.name);
         Ok(all)
     }
+}
+
+/// Asks these peers at the same time. A peer that does not answer counts as one that refuses.
+pub(super) fn ask(
+    group: &Group,
+    peers: &[(String, String)],
+    token_for: Option<MemberRole>,
+) -> Result<Vec<Reply>, Failure> {
+    remote::block_on(async {
+        let mut asking = JoinSet::new();
+        for (at, (name, address)) in peers.iter().cloned().enumerate() {
+            let request = serde_json::to_vec(&Request { from: group.name.clone(), to: name, token_for });
+            let (secret, request) = (group.secret.clone(), request.expect("a request is plain data"));
+            let time = if token_for.is_some() { TOKEN_TIMEOUT } else { PRESENCE_TIMEOUT };
+            asking.spawn(async move {
+                let reply =
+                    secret.ask(&address, &request, time).await.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+                (at, reply.unwrap_or_else(|error| Reply::Refused(error.to_string())))
+            });
+        }
+        let mut replies = asking.join_all().await;
+        replies.sort_by_key(|(at, _)| *at);
+        Ok(replies.into_iter().map(|(_, reply)| reply).collect())
+    })
 }
 
 /// The StatefulSet of this pod. Adds the pod to the file if `kubectl scale` has made it.

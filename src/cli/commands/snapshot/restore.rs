@@ -16,6 +16,8 @@ use crate::cluster::make::Backup;
 use crate::codec::Settings;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
+use crate::raft::ClusterId;
+use crate::targets::joined;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
@@ -100,11 +102,18 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         backup: backup_ref,
         entry_version: crate::raft::ENTRY_VERSION_NEWEST,
     };
+    if is_awaited {
+        // The state directory may have outlived the data. No cluster has the id 0.
+        let home = selection::home(&context.environment)?;
+        joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))?;
+    }
     let made = make_single_node(context, &alone)?;
     report(context, arguments, &made.cluster, &made.node, &backup)?;
     if context.printer.is_table() {
         context.printer.note(match is_awaited {
-            true => format!("{name} was waiting, and starts by itself"),
+            true => format!(
+                "{name} was waiting, and starts by itself; peers that still have data stay in their old cluster"
+            ),
             false => format!("start it: raftctl cluster start {name} --cluster {cluster}"),
         });
     }
