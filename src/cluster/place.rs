@@ -155,12 +155,25 @@ pub fn listed(names: &[String]) -> String {
     }
 }
 
+/// # Errors
+/// A file system is mounted below this directory. It may have the files of others, which a removal would delete.
+pub fn refuse_mounts(directory: &Path) -> io::Result<()> {
+    match crate::system::files::mount_below(directory) {
+        Some(point) => {
+            Err(io::Error::other(format!("a file system is mounted at {}; unmount it first", point.display())))
+        }
+        None => Ok(()),
+    }
+}
+
 /// Removes a directory with everything in it. If it is a link, as for a node with its data on another disk, the target
 /// is removed, too. The root of a volume cannot be removed, and stays, with `LOST_AND_FOUND`.
 ///
 /// # Errors
-/// A file in it cannot be removed.
+/// A file in it cannot be removed, or `refuse_mounts` fails.
 pub fn remove_directory(directory: &Path) -> io::Result<()> {
+    refuse_mounts(directory)?;
+
     // With a slash at its end, the path of a link would mean the target. `as_path` leaves the slash out.
     let directory = directory.components().as_path();
     if directory.is_symlink() {

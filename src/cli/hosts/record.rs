@@ -131,9 +131,10 @@ impl AppliedFiles {
         AppliedFiles { serial, applied: facts.clone(), restored: self.restored.clone(), ..AppliedFiles::default() }
     }
 
-    /// The witness in the newest file.
-    pub fn witness(&self) -> Option<&str> {
-        self.unfinished.last().unwrap_or(&self.applied).get("witness").map(String::as_str).filter(|one| *one != "off")
+    /// The witnesses that may be in force, the newest first: the cluster may have refused an unfinished file.
+    pub fn witnesses(&self) -> impl Iterator<Item = &str> {
+        let files = self.unfinished.iter().rev().chain([&self.applied]);
+        files.filter_map(|file| file.get("witness")).map(String::as_str).filter(|one| *one != "off")
     }
 }
 

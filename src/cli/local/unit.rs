@@ -1,5 +1,6 @@
 //! The text of a systemd unit for one node.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::base::failure::Failure;
@@ -57,10 +58,10 @@ pub fn text(
     directory: &Path,
     owner: (u32, u32),
     user_program: Option<&ProgramCommand>,
-    witness: Option<&WitnessAddress>,
+    witnesses: &[WitnessAddress],
 ) -> Result<String, Failure> {
-    let witness_place = witness.and_then(WitnessAddress::writable_place);
-    let mut of_witness = witness.iter().flat_map(|witness| witness.files()).chain(witness_place);
+    let places: BTreeSet<&Path> = witnesses.iter().filter_map(WitnessAddress::writable_place).collect();
+    let mut of_witness = witnesses.iter().flat_map(|witness| witness.files()).chain(places.iter().copied());
     // A private /tmp would hide the files of the node, of its program and of its witness.
     let is_hidden = is_temporary(directory) || is_temporary(binary) || user_program.is_some_and(needs_temporary_files);
     let private_tmp = if is_hidden || of_witness.any(is_temporary) { "no" } else { "yes" };
@@ -71,8 +72,9 @@ pub fn text(
     let program_place = program_place.map_or(String::new(), |place| format!(" {place}"));
     // The template has the usual places of shares. Naming a share itself may delay the start while its server is
     // down. The dash allows the path to be missing.
-    let witness_place = witness_place.filter(|place| !place.starts_with("/mnt") && !place.starts_with("/media"));
-    let witness_place = witness_place.map(|place| escaped(place).map(|place| format!(" \"-{place}\""))).transpose()?;
+    let unusual = places.iter().filter(|place| !place.starts_with("/mnt") && !place.starts_with("/media"));
+    let listed = unusual.map(|place| escaped(place).map(|place| format!(" \"-{place}\"")));
+    let witness_place = listed.collect::<Result<String, _>>()?;
     let (command, place) = (command(binary, directory)?, quoted(directory)?);
     let (NodeFile { cluster, name, .. }, (user, group)) = (node, owner);
     Ok(format!(
@@ -87,7 +89,7 @@ pub fn text(
         private_tmp = private_tmp,
         program_place = program_place,
         user = user,
-        witness_place = witness_place.unwrap_or_default(),
+        witness_place = witness_place,
     ))
 }
 
@@ -166,7 +168,7 @@ mod tests {
     fn a_node_below_tmp_can_be_seen_by_its_own_service() {
         let binary = Path::new("/usr/bin/raftctl");
         let of = |directory: &str, program: Option<&ProgramCommand>| {
-            text(&node(), binary, Path::new(directory), (1, 1), program, None).unwrap()
+            text(&node(), binary, Path::new(directory), (1, 1), program, &[]).unwrap()
         };
         assert!(of("/srv/n1", None).contains("PrivateTmp=yes"));
         assert!(of("/tmp/n1", None).contains("PrivateTmp=no") && of("/var/tmp/n1", None).contains("PrivateTmp=no"));
@@ -182,7 +184,8 @@ mod tests {
     fn a_service_may_write_to_its_witness_and_does_not_wait_for_it() {
         let of = |witness: Option<&str>| {
             let witness: Option<WitnessAddress> = witness.map(|address| address.parse().unwrap());
-            text(&node(), Path::new("/usr/bin/raftctl"), Path::new("/srv/n1"), (1, 1), None, witness.as_ref()).unwrap()
+            text(&node(), Path::new("/usr/bin/raftctl"), Path::new("/srv/n1"), (1, 1), None, witness.as_slice())
+                .unwrap()
         };
         assert!(of(None).contains("\nReadWritePaths=-/mnt -/media\n"), "a witness may be set later");
         assert_eq!(of(Some("/mnt/share/raft")), of(None));
@@ -197,7 +200,7 @@ mod tests {
     #[test]
     fn a_service_finds_programs_as_this_shell_and_outlives_them() {
         let content = |program: Option<&ProgramCommand>| {
-            text(&node(), Path::new("/usr/bin/raftctl"), Path::new("/srv/n1"), (1, 1), program, None).unwrap()
+            text(&node(), Path::new("/usr/bin/raftctl"), Path::new("/srv/n1"), (1, 1), program, &[]).unwrap()
         };
         let found = content(Some(&ProgramCommand::new("sh bank.sh", Path::new("/srv"))));
         let path = std::env::var("PATH").unwrap();

@@ -190,7 +190,13 @@ pub(super) async fn finish(context: &Context, external: Option<ExternalAuthority
         members::change(context, &mut client, "removing the old CA", MemberChange::Trust(only)).await?;
     }
     client.close().await;
-    context.printer.note(format_args!("only {} is trusted now", authorities.names[0]));
+    match &authorities.names[..] {
+        [only] => context.printer.alert(format_args!(
+            "no rotation is open, so nothing has changed: the CA is still {only}; to replace it, leave out --finish first"
+        )),
+        names => context.printer.note(format_args!("only {} is trusted now", names[0])),
+    }
+
     if let Err(failure) = forget_old_authority(context, &authorities.certificates) {
         context.printer.alert(format_args!("{}: {}", failure.what, failure.cause.unwrap_or_default()));
     }

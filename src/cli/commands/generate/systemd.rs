@@ -54,7 +54,7 @@ pub(super) fn unit(directory: &Path, name: Option<&str>) -> Result<Generated, Fa
     let program = layout::program(&directory).map_err(|error| unusable(&error))?;
     let (_, config) = disk_status::read_config(&directory, &node);
     let witness = config.and_then(|config| config.witness()?.parse().ok());
-    let content = text(&node, &binary, &directory, (owner.uid(), owner.gid()), program.as_ref(), witness.as_ref())?;
+    let content = text(&node, &binary, &directory, (owner.uid(), owner.gid()), program.as_ref(), witness.as_slice())?;
     Ok(Generated { name: format!("{name}.service"), content })
 }
 

@@ -169,9 +169,14 @@ fn describe(
 ) -> Result<HostRecord, Failure> {
     // A removed node never starts again, so any binary will do.
     let any = layout::is_removed(directory).then(|| store.agent().to_path_buf());
-    let installed =
-        unit.map(|unit| unit.binary.clone()).into_iter().chain([store::COMMAND, "/usr/bin/raftctl"].map(PathBuf::from));
-    let binary = any.or(program).or_else(|| installed.filter_map(|path| path.canonicalize().ok()).next());
+    let installed = match unit.map(|unit| &unit.binary) {
+        // systemd looks for a bare name in these places. An absolute path replaces them.
+        Some(binary) => ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"]
+            .map(|bin| Path::new(bin).join(binary))
+            .to_vec(),
+        None => [store::COMMAND, "/usr/bin/raftctl"].map(PathBuf::from).to_vec(),
+    };
+    let binary = any.or(program).or_else(|| installed.iter().find_map(|path| path.canonicalize().ok()));
     let binary = binary.ok_or_else(|| {
         Failure::new("E0241", format!("cannot tell which binary runs the node in {}", directory.display()))
             .fix("start that node by hand, then run the same command again")
@@ -338,7 +343,9 @@ fn node_in(command: &str) -> Option<(PathBuf, PathBuf)> {
     }
     words.retain(|word| !word.is_empty());
     let directory = words.iter().skip_while(|word| *word != "--data-dir").nth(1)?;
-    ["node", "join"].contains(&words.get(1)?.as_str()).then(|| (PathBuf::from(&words[0]), PathBuf::from(directory)))
+    ["node", "join"]
+        .contains(&words.get(1)?.as_str())
+        .then(|| (PathBuf::from(words[0].trim_start_matches(['-', '+', '!', ':'])), PathBuf::from(directory)))
 }
 
 #[cfg(test)]
@@ -350,6 +357,7 @@ mod tests {
         let (binary, directory) = (PathBuf::from("/opt/my bin/raftctl"), PathBuf::from("/srv/100% \"raft\" $x\\y"));
         let command = crate::local::unit::command(&binary, &directory).unwrap();
         assert_eq!(node_in(&command), Some((binary, directory)));
+        assert_eq!(node_in("-/opt/raftctl node --data-dir /a"), Some(("/opt/raftctl".into(), "/a".into())));
         assert_eq!(node_in("/usr/bin/etcd --data-dir /var/lib/etcd"), None);
     }
 }

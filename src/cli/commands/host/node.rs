@@ -138,6 +138,9 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
         return Err(Failure::new("E0242", format!("{} contains a node of {}", directory.display(), other.cluster))
             .fix("remove that node from this host first"));
     }
+    if purge {
+        place::refuse_mounts(&directory).map_err(failed_at("remove", &directory))?;
+    }
     service::uninstall(&record, purge)?;
     look::unlink(&record.cluster, &directory)?;
     for former in look::set_aside(&record.cluster, &directory).iter().filter(|_| purge) {

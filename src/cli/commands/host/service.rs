@@ -185,8 +185,9 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
         let node = NodeFile::read(directory).map_err(failed_at("read", directory))?;
         let (program, user) =
             (layout::program(directory).map_err(failed_at("read", directory))?, User::owning(directory)?);
-        let witness = record.files.witness().and_then(|address| address.parse().ok());
-        let text = unit::text(&node, &binary, directory, (user.uid, user.gid), program.as_ref(), witness.as_ref())?;
+        let witnesses: Vec<_> = record.files.witnesses().filter_map(|address| address.parse().ok()).collect();
+
+        let text = unit::text(&node, &binary, directory, (user.uid, user.gid), program.as_ref(), &witnesses)?;
         // `systemctl revert` deletes the drop-in file.
         files.push((unit_file(record), format!("{HEADER}{}", text.replace(&start, &format!("{start}{hold}")))));
     }
@@ -249,12 +250,20 @@ fn stop_unit(record: &HostRecord) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The running services that depend on this one. Each starts it again when it restarts.
+/// The active units that may start this one again: services that depend on it, and their timers and sockets.
 pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
     let all =
         ["RequiredBy", "WantedBy", "UpheldBy"].map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
-    let runs = |unit: &&str| property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ"));
-    all.split_whitespace().filter(|unit| unit.ends_with(".service")).filter(runs).map(str::to_owned).collect()
+    let mut units: Vec<String> =
+        all.split_whitespace().filter(|unit| unit.ends_with(".service")).map(str::to_owned).collect();
+    units.extend(property(&record.unit, "UpheldBy").unwrap_or_default().split_whitespace().map(str::to_owned));
+    let started = units.iter().chain([&record.unit]);
+    let triggers: Vec<String> = started.filter_map(|unit| property(unit, "TriggeredBy").ok()).collect();
+    units.extend(triggers.iter().flat_map(|names| names.split_whitespace()).map(str::to_owned));
+    units.sort();
+    units.dedup();
+    units.retain(|unit| property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ")));
+    units
 }
 
 pub(super) fn stop(record: &HostRecord) -> Result<(), Failure> {

@@ -11,7 +11,8 @@ use crate::targets::saved_contexts;
 /// Says what the removal of a node may have left on its host.
 pub(super) fn warn_of_data_left(context: &Context, machine: &Machine) {
     let name = &machine.session.name;
-    if let Some(path) = machine.state.missing.as_deref().map(Path::display) {
+    let was_begun = machine.state.record.as_ref().is_some_and(|record| record.is_deleting);
+    if let Some(path) = machine.state.missing.as_deref().filter(|_| !was_begun).map(Path::display) {
         context
             .printer
             .alert(format_args!("{name}: {path} had no readable node; check it, and its disk, for data that is left"));

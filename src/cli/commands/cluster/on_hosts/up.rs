@@ -306,6 +306,10 @@ impl Up<'_> {
         self.check_creation(fleet)?;
         if arguments.fresh {
             self.ask(purge::deletions(fleet))?;
+            // The purge deletes the records that name the directories, which may be on disks of their own.
+            for machine in &mut fleet.machines {
+                machine.place.data_dir = Some(data_dir(&fleet.cluster, machine));
+            }
         }
         let spec = &self.description.spec;
         let machines = spec.nodes.iter().map(|node| fleet.machine(&node.name)).collect::<Result<Vec<_>, _>>()?;
