@@ -83,7 +83,7 @@ idle() {
         "$raftctl" bench --cluster bench --connections 2500 --rate 1 --warm-up 0s --duration 10m -q >/dev/null &
         pids+=($!)
     done
-    sleep 60
+    sleep 100
     bench --connections 100 --duration "${seconds}s" | note after idle -
     kill -KILL "${pids[@]}"
     wait "${pids[@]}" 2>/dev/null || true

@@ -4,8 +4,11 @@
 //! between builds of uncommitted changes. Most linkers store a hash of their output in an ELF note, which is quick to
 //! read and survives `strip`. Without that note, as on macOS, the whole file is hashed.
 
-use std::fs::File;
+use std::ffi::OsStr;
+use std::fs::{self, File};
 use std::io::{self, Read};
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use xxhash_rust::xxh3::Xxh3;
@@ -22,14 +25,30 @@ const NOTES: usize = 4;
 /// Type of the note with the build id: `NT_GNU_BUILD_ID`.
 const BUILD_ID: usize = 3;
 
-static OWN: LazyLock<Option<String>> =
-    LazyLock::new(|| crate::process::present_program().and_then(File::open).and_then(id_of).ok());
+static OWN: LazyLock<Option<String>> = LazyLock::new(|| executable().and_then(File::open).and_then(id_of).ok());
 
 /// The id of the running executable; none if it cannot be read.
 ///
 /// The first call reads the file. A long-running process calls this at its start, before an upgrade replaces the file.
 pub fn own() -> Option<&'static str> {
     OWN.as_deref()
+}
+
+/// The file with this code. The executable of the process is another one if a user has started it through the loader.
+fn executable() -> io::Result<PathBuf> {
+    if !crate::is_linux() {
+        return std::env::current_exe();
+    }
+    let own = PathBuf::from("/proc/self/exe");
+    let (maps, address) = (fs::read("/proc/self/maps")?, executable as *const () as usize);
+    let mapped = maps.split(|byte| *byte == b'\n').find_map(|line| {
+        let text = String::from_utf8_lossy(line);
+        let (start, end) = text.split(' ').next()?.split_once('-')?;
+        let range = usize::from_str_radix(start, 16).ok()?..usize::from_str_radix(end, 16).ok()?;
+        let path = &line[line.iter().position(|byte| *byte == b'/')?..];
+        range.contains(&address).then(|| PathBuf::from(OsStr::from_bytes(path)))
+    });
+    Ok(mapped.filter(|path| fs::read_link(&own).is_ok_and(|link| link != *path)).unwrap_or(own))
 }
 
 fn id_of(mut executable: impl Read) -> io::Result<String> {

@@ -132,7 +132,11 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
             &format!("snapshot restore - --new-cluster demo --name {name} --data-dir n{at}/node --listen {listen}"),
         )
     };
-    wait_until("n1 waits", || said(1, "status --cluster demo").contains("n1 of demo has no data"));
+    wait_until("n0 waits", || said(0, "status --cluster demo").contains("n0 of demo has no data"));
+    // The state directory of n1 has outlived its data.
+    let is_note = |entry: fs::DirEntry| entry.file_name().to_string_lossy().starts_with(".waiting-");
+    wait_until("n1 waits", || fs::read_dir(peers.path("n1/home")).unwrap().flatten().any(is_note));
+
     assert!(said(1, "cluster up -d --name demo").contains("E0631"));
     assert!(restore(1, "n0").contains("--name n1"));
     assert!(restore(1, "n1").contains("starts by itself"));

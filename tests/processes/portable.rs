@@ -68,3 +68,13 @@ fn no_thread_of_a_node_lowers_its_priority() {
     let stats = threads.flatten().filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
     assert_eq!(stats.filter_map(niceness).collect::<std::collections::BTreeSet<_>>().len(), 1);
 }
+
+#[test]
+fn a_binary_that_the_loader_starts_has_its_own_build_id() {
+    let (binary, loader) = (env!("CARGO_BIN_EXE_raftctl"), "/lib64/ld-linux-x86-64.so.2");
+    let version =
+        |words: &[&str]| std::process::Command::new(words[0]).args(&words[1..]).arg("-V").output().unwrap().stdout;
+    if cfg!(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")) {
+        assert_eq!(version(&[loader, binary]), version(&[binary]));
+    }
+}

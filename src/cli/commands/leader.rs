@@ -40,6 +40,7 @@ Examples:
   raftctl leader transfer
   raftctl leader transfer --to n2
 
+A node whose disk or link is much slower than the others' hands the leadership on again, possibly at once.
 Writes are delayed briefly; none are lost. Exits with 4 if no node takes over within --timeout [10s].")]
 pub struct TransferArgs {
     /// Node to become the leader [default: the most up-to-date voter]

@@ -130,16 +130,22 @@ impl ClientSlot {
         }
     }
 
-    /// Closes the connection if nothing was open at the last check, and only the status was requested since.
-    fn close_if_unused(&self) {
+    /// Counts the checks at which nothing was open, and since which only the status was requested. After enough of them,
+    /// it ends the connection if `may_end`, and returns true.
+    fn close_if_unused(&self, may_end: bool) -> bool {
         let mut usage = self.usage.lock().expect("no holder of this lock panics");
         let is_idle = !usage.is_kept && self.open_requests() == 0 && self.outbox.held_bytes() == 0;
         usage.idle_checks = if is_idle { usage.idle_checks.saturating_add(1) } else { 0 };
+        if usage.idle_checks <= IDLE_CHECKS || !may_end {
+            return false;
+        }
         if usage.is_closed {
             close(&self.connection, CloseCode::Unused, "it was not used");
-        } else if usage.idle_checks > 1 {
+        } else {
             usage.is_closed = self.outbox.reset(usage.requests);
         }
+        usage.idle_checks = 0;
+        true
     }
 
     /// Closes the connection when its certificate is `unwanted`.
@@ -239,18 +245,27 @@ fn is_large(answer: &WireAnswer) -> bool {
     changes.len() > CHANGES_MAX || changes.iter().map(|change| change.key.len()).sum::<usize>() > CHANGED_KEY_BYTES_MAX
 }
 
+/// Number of checks within the time for which a connection may be unused.
+const IDLE_CHECKS: u8 = 30;
+
+/// Maximum number of connections that one check ends. Thousands at once would stall the node and its clients.
+const ENDED_MAX: usize = 256;
+
 /// Accepts connections until the endpoint closes.
 pub(super) async fn listen(shared: Arc<Shared>) {
     let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
     let hosts = Arc::new(Mutex::default());
     let mut tasks = JoinSet::new();
-    let mut checks = interval(shared.limits.unused_time_max);
+    let mut checks = interval(shared.limits.unused_time_max / u32::from(IDLE_CHECKS));
+    let mut ended = 0;
     checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             // Each connection costs a ping every few seconds.
-            _ = checks.tick(), if tasks.len() > shared.limits.client_connections_kept => {
-                shared.clients.lock().expect("no holder of this lock panics").values().for_each(|slot| slot.close_if_unused());
+            _ = checks.tick(), if tasks.len() > shared.limits.client_connections_kept || ended > 0 => {
+                let clients = shared.clients.lock().expect("no holder of this lock panics");
+                ended = clients.values().fold(0, |ended, slot| ended + usize::from(slot.close_if_unused(ended < ENDED_MAX)));
+
             }
             incoming = shared.endpoint.accept() => {
                 let Some(incoming) = incoming else {

@@ -149,7 +149,7 @@ pub struct Limits {
     pub lane_bytes_max: usize,
     /// Maximum number of client connections at a time; more are refused.
     pub client_connections_max: usize,
-    /// With more client connections, those are closed that were not used for `unused_time_max`, or up to twice as long.
+    /// With more client connections, those are closed that were not used for `unused_time_max`.
     pub client_connections_kept: usize,
     pub unused_time_max: Duration,
     /// Maximum number of requests of one client connection that wait for an answer; beyond, the node stops reading from
@@ -172,7 +172,7 @@ impl Default for Limits {
             lane_bytes_max: 16 << 20,
             client_connections_max: 32_768,
             client_connections_kept: 1_024,
-            unused_time_max: Duration::from_secs(5),
+            unused_time_max: Duration::from_secs(30),
             open_requests_max: 4_096,
             answer_bytes_max: 64 << 20,
             unread_time_max: Duration::from_secs(30),

@@ -68,6 +68,8 @@ fn lines<'a>(settings: impl IntoIterator<Item = (&'a str, String)>) -> Vec<Strin
     let mut top: BTreeMap<&str, Value> = BTreeMap::new();
     for (key, text) in settings {
         let is_plain = text.bytes().all(|byte| byte.is_ascii_digit()) || ["true", "false"].contains(&text.as_str());
+        let is_plain = is_plain && key != "program";
+
         // A single dollar would begin a variable.
         let value = text.parse().ok().filter(|_| is_plain).unwrap_or_else(|| json!(text.replace('$', "$$")));
         match key.split_once('.') {

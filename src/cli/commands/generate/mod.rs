@@ -106,12 +106,10 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Systemd(arguments) => return systemd(context, arguments),
         Command::Compose(ComposeArgs { file, no_create, out }) => {
             let options = containers::Options { secret: &secret(&out, containers::COMPOSE_FILE), no_create };
-            let spec = read(context, &file)?;
-            deliver_with_secret(context, &containers::compose(&spec, &options), out)?;
-            context.printer.note(format_args!(
-                "the project is called {}; on one host, all files with that name share their containers and volumes",
-                spec.cluster
-            ));
+            deliver_with_secret(context, &containers::compose(&read(context, &file)?, &options), out)?;
+            context
+                .printer
+                .note("on one host, all deployments with this cluster name share their containers and volumes");
         }
         Command::Kubernetes(KubernetesArgs { file, image, secret: own, no_create, out }) => {
             let spec = read(context, &file)?;
