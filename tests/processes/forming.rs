@@ -114,6 +114,7 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     assert_eq!(peers.formed(1), first);
 
     peers.wipe(0);
+    wait_until("n1 has an admin", || peers.path("n1/home/demo/client").exists());
     peers.stop(1);
     fs::remove_dir_all(peers.path("n1/node")).unwrap();
     peers.start(0);
@@ -139,6 +140,8 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
 
     assert!(said(1, "cluster up -d --name demo").contains("E0631"));
     assert!(restore(1, "n0").contains("--name n1"));
+    assert!(restore(1, "n1").contains("move it out of the state directory"));
+    fs::rename(peers.path("n1/home/demo"), peers.path("n1/old")).unwrap();
     assert!(restore(1, "n1").contains("starts by itself"));
     wait_until("n0 sees both clusters", || said(0, "status --cluster demo").contains("different clusters"));
     wait_until("n1 reports the other cluster", || peers.ok(1, "status").contains("runs on n2"));

@@ -105,7 +105,13 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     if is_awaited {
         // The state directory may have outlived the data. No cluster has the id 0.
         let home = selection::home(&context.environment)?;
-        joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))?;
+        if !joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))? {
+            return Err(Failure::new(
+                "E0219",
+                format!("{} still belongs to the old cluster", home.join(cluster).display()),
+            )
+            .fix("move it out of the state directory, and run the same command again"));
+        }
     }
     let made = make_single_node(context, &alone)?;
     report(context, arguments, &made.cluster, &made.node, &backup)?;
