@@ -173,7 +173,7 @@ fn certificates_and_their_authority_are_replaced_without_a_failed_request() {
         assert!([0, 5].contains(&finished.exit), "{finished:?}");
         finished.exit == 0
     });
-        assert!(home.ok(&["cert", "rotate", "--ca", "--finish", "--yes"]).stderr.contains("no rotation is open"));
+    assert!(home.ok(&["cert", "rotate", "--ca", "--finish", "--yes"]).stderr.contains("no rotation is open"));
     // Each node gets the change with the log.
 
     wait_until("the old authority is no longer trusted", || {

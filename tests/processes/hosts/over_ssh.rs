@@ -165,10 +165,11 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     let other = "cd /etc/systemd/system; mkdir other.service.d; echo 'ExecStart = /var/lib/run' >other.service.d/a.conf
         echo 'exec raftctl node' >/var/lib/run";
     assert_eq!(machines.ssh(2, other).exit, 0);
+    assert_eq!(machines.ssh(1, "echo 'ExecStart=-raftctl node' >/etc/systemd/system/bare.service").exit, 0);
     assert_eq!(machines.ssh(1, "sed -i 's|/var/lib/raftctl/.home|/srv|' /etc/passwd").exit, 0);
     assert!(machines.ok("cluster down prod --purge --yes").stderr.contains("/var/lib/fast was linked"));
     assert_eq!([1, 3].map(|host| machines.ssh(host, "id raftctl").exit), [0, 1], "only our own user is deleted");
-    assert_eq!(machines.ssh(2, "raftctl version && rm /usr/local/bin/raftctl").exit, 0);
+    assert_eq!([1, 2].map(|host| machines.ssh(host, "raftctl version && rm /usr/local/bin/raftctl").exit), [0, 0]);
     assert!((1..=3).all(is_empty));
     assert!(!machines.file(3, "lib/a b;reboot").exists());
 }
@@ -245,8 +246,15 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     status(&machines);
     fails(&machines, "cluster upgrade prod.yaml --binary next --yes", &["z.conf sets the command"]);
 
-    // Neither a disk that is not mounted nor a wiped machine leads to a second cluster.
     machines.ok("cluster down prod");
+    let node_file = machines.file(1, "lib/n1/node.yaml");
+    let (text, id) = (fs::read_to_string(&node_file).unwrap(), record["cluster_id"].as_str().unwrap());
+    fs::write(&node_file, text.replace(id, &"a".repeat(id.len()))).unwrap();
+    fails(&machines, "cluster up prod.yaml --fresh --yes", &["another cluster than the context"]);
+    fs::write(node_file, text).unwrap();
+
+    // Neither a disk that is not mounted nor a wiped machine leads to a second cluster.
+
     fs::rename(machines.file(1, "lib/n1"), machines.file(1, "lib/unmounted")).unwrap();
     let colleague = Ran::from(machines.command("bob", "cluster up prod.yaml").output().unwrap());
     assert!(colleague.stderr.contains("E0242") && colleague.stderr.contains("not mounted"), "{colleague:?}");

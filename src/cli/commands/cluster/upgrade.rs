@@ -118,8 +118,9 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         let is_open = records(&fleet).any(|(_, record)| record.release.former.is_some());
         let config = is_open.then(|| members::look(&upgrade.access.context)).transpose()?.map(|view| view.config);
         let node = |(name, Release { binary, former, .. }): (String, Release)| {
-            let reversible =
-                former.is_some() && config.as_ref().is_some_and(|config| too_old(&former, config).is_none());
+            let reversible = former.is_some()
+                && without_former(&fleet).is_none()
+                && config.as_ref().is_some_and(|config| too_old(&former, config).is_none());
             object! { name, version: binary.version, build: binary.build, reversible }
         };
         let nodes: Vec<_> = records(&fleet).map(|(_, one)| node((one.node.clone(), one.release.clone()))).collect();
@@ -193,6 +194,15 @@ fn too_old<'a>(binaries: impl IntoIterator<Item = &'a Binary>, config: &Config) 
     Some(format!("the log has entry version {in_force}, which {binary} does not understand"))
 }
 
+/// Why a node that has the new binary cannot go back.
+fn without_former(fleet: &Fleet) -> Option<String> {
+    let is_new =
+        |binary: &Binary| records(fleet).any(|(_, one)| one.release.former.is_some() && one.release.binary == *binary);
+    let (machine, _) = records(fleet).find(|(_, one)| one.release.former.is_none() && is_new(&one.release.binary))?;
+    let name = &machine.session.name;
+    Some(format!("{name} has no former binary: --finish has begun, it was upgraded by hand, or its record was deleted"))
+}
+
 fn refused(what: &str, cause: String) -> Failure {
     Failure::new("E0244", what.to_owned()).cause(cause)
 }
@@ -251,6 +261,8 @@ impl Upgrade<'_> {
 
     fn forward(&self, fleet: &mut Fleet, binaries: &Binaries) -> Result<Outcome, Failure> {
         let (mut steps, config) = (Vec::new(), self.config(fleet)?);
+        let (mut has_new, mut ahead) = (false, None);
+
         for (machine, record) in records(fleet) {
             let (name, release) = (&machine.session.name, &record.release);
             let local = binaries.for_node(name, &machine.session.platform)?;
@@ -260,6 +272,8 @@ impl Upgrade<'_> {
                 let fix = (raftctl("cluster upgrade").with("--finish"), ", or --rollback");
                 return Err(refused("another upgrade is open", cause).fix(fix));
             }
+            has_new |= is_new;
+            ahead = ahead.or((!is_new && release.former.is_none()).then_some(name));
             if is_new || release.former.is_some() && !runs(machine, release) {
                 steps.push(format!(
                     "restart {name} with {}, in place of {}",
@@ -269,6 +283,11 @@ impl Upgrade<'_> {
             } else if runs_another_binary(machine, release) {
                 steps.push(format!("restart {name} with {}: its process runs another binary", local.shown));
             }
+        }
+        if let Some(name) = ahead.filter(|_| has_new) {
+            self.context
+                .printer
+                .alert(format_args!("{name} already has this binary, so --rollback will not be possible"));
         }
         if !steps.is_empty() {
             self.refuse_unhealthy(fleet)?;
@@ -286,7 +305,10 @@ impl Upgrade<'_> {
         }
         self.context.printer.note(format_args!("{}: {}", fleet.cluster, who_runs_what(fleet)));
         let formers = || records(fleet).filter_map(|(_, record)| record.release.former.as_ref());
-        if is_open && let Some(cause) = too_old(formers(), &members::look(&self.access.context)?.config) {
+        if is_open
+            && let Some(cause) =
+                too_old(formers(), &members::look(&self.access.context)?.config).or(without_former(fleet))
+        {
             self.context.printer.alert(format_args!("the upgrade cannot be rolled back: {cause}"));
             self.context.printer.next_step(("to make it final: ", raftctl("cluster upgrade").with("--finish")));
         } else if is_open {
@@ -402,14 +424,7 @@ impl Upgrade<'_> {
 
     fn roll_back(&self, fleet: &mut Fleet) -> Result<Outcome, Failure> {
         let upgraded = || records(fleet).map(|(_, record)| record).filter(|record| record.release.former.is_some());
-        let is_final = |one: &HostRecord| {
-            one.release.former.is_none() && upgraded().any(|other| other.release.binary == one.release.binary)
-        };
-        if let Some((machine, _)) = records(fleet).find(|(_, record)| is_final(record)) {
-            let cause = format!(
-                "{} has no former binary: --finish has begun, it was upgraded by hand, or its record was deleted",
-                machine.session.name
-            );
+        if let Some(cause) = without_former(fleet) {
             return Err(
                 refused("the upgrade cannot be rolled back", cause).fix(raftctl("cluster upgrade").with("--finish"))
             );

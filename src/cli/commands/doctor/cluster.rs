@@ -131,12 +131,15 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
     Ok(())
 }
 
-/// The finding for a node on another machine that does not answer. For nodes on this machine, the processes were
-/// checked already.
+/// The finding for a node that does not answer. Stopped nodes on this machine have one already.
 fn silent(target: &Target, endpoint: &Endpoint) -> Option<Finding> {
-    let is_here = target.cluster.iter().flat_map(selection::readable_nodes).any(|node| node.name == endpoint.name);
+    let here = target.cluster.iter().flat_map(selection::readable_nodes).find(|node| node.name == endpoint.name);
     let found = format!("{} does not answer at {}", endpoint.name, endpoint.address);
-    (!is_here).then(|| Finding::unknown("nodes", found, "start it, or allow UDP traffic to it: TCP is not enough"))
+    match here {
+        None => Some(Finding::unknown("nodes", found, "start it, or allow UDP traffic to it: TCP is not enough")),
+        Some(node) => selection::is_node_running(&node)
+            .then(|| Finding::unknown("nodes", format!("{found}, so its version was not checked"), raftctl("status"))),
+    }
 }
 
 fn is_on_loopback(served: &str) -> bool {

@@ -47,7 +47,7 @@ pub(super) fn check(needs: &Needs) -> Result<Option<Listener>, Failure> {
         move |error: std::io::Error| {
             let fix = match error.kind() {
                 ErrorKind::AddrInUse => {
-                    "stop the process that uses it (`ss -lntup`), or choose another port in the file"
+                    "choose another port in the file; `ss -lntup` shows what uses this one, which may be a node of another cluster"
                 }
                 _ => "use an address of that machine, as `ip address` lists them there",
             };

@@ -26,6 +26,9 @@ const ROOT_STATE: &str = "/root/.local/state/raftctl";
 /// Larger files in the command of a unit are not read.
 const SCRIPT_BYTES_MAX: u64 = 64 * 1024;
 
+/// Maximum length of a chain of links, which may be a loop.
+const LINKS_MAX: usize = 40;
+
 /// A unit that runs a node.
 struct Unit {
     name: String,
@@ -300,11 +303,22 @@ pub(super) fn is_used_by_others(binary: &Path) -> Result<bool, Failure> {
     let files = unit_files().filter(is_other).flat_map(with_drop_ins);
     let mut commands =
         files.filter_map(|path| fs::read_to_string(path).ok()).flat_map(|text| service::commands_in(&text));
-    Ok(commands.any(|command| command.contains(&*name) || command.split_whitespace().take(2).any(is_script_of_node)))
+    let starts_it = |word: &str| {
+        let path = Path::new(word.trim_start_matches(['-', '+', '!', ':', '@', '"']).trim_end_matches('"'));
+        // systemd, `env` and shells look for a bare name.
+        Some(path.as_os_str()) == binary.file_name() || is_link_to(path, binary) || is_script_of_node(path)
+    };
+    Ok(commands.any(|command| command.contains(&*name) || command.split_whitespace().take(3).any(starts_it)))
 }
 
-fn is_script_of_node(word: &str) -> bool {
-    let path = Path::new(word.trim_start_matches(['-', '+', '"']).trim_end_matches('"'));
+fn is_link_to(path: &Path, target: &Path) -> bool {
+    let next = |link: &PathBuf| Some(link.parent()?.join(fs::read_link(link).ok()?));
+    let place = |path: &Path| Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
+    let mut chain = std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX);
+    path.is_absolute() && chain.any(|one| place(&one).is_some_and(|one| Some(one) == place(target)))
+}
+
+fn is_script_of_node(path: &Path) -> bool {
     let is_small =
         path.is_absolute() && fs::metadata(path).is_ok_and(|one| one.is_file() && one.len() < SCRIPT_BYTES_MAX);
     is_small && fs::read_to_string(path).is_ok_and(|text| text.contains("raftctl"))

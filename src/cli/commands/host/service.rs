@@ -253,7 +253,7 @@ fn stop_unit(record: &HostRecord) -> Result<(), Failure> {
 /// The active units that may start this one again: services that depend on it, and their timers and sockets.
 pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
     let all =
-        ["RequiredBy", "WantedBy", "UpheldBy"].map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
+        ["RequiredBy", "WantedBy", "BoundBy"].map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
     let mut units: Vec<String> =
         all.split_whitespace().filter(|unit| unit.ends_with(".service")).map(str::to_owned).collect();
     units.extend(property(&record.unit, "UpheldBy").unwrap_or_default().split_whitespace().map(str::to_owned));

@@ -264,6 +264,9 @@ impl Up<'_> {
         let spec = &self.description.spec;
         if !self.request.arguments.fresh {
             refuse_lost_cluster(self.context, fleet)?;
+        } else if let (Some(saved), Ok(id)) = (saved_context(self.context, &fleet.cluster)?, fleet.cluster_id()) {
+            // The cluster of the context would keep running, and lose its context.
+            crate::hosts::fleet::refuse_other_cluster(&saved, id)?;
         }
         let future = |node: &NodeSpec| {
             let machine = fleet.machine(&node.name)?;
