@@ -144,7 +144,9 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     fs::rename(peers.path("n1/home/demo"), peers.path("n1/old")).unwrap();
     assert!(restore(1, "n1").contains("starts by itself"));
     wait_until("n0 sees both clusters", || said(0, "status --cluster demo").contains("different clusters"));
-    wait_until("n1 reports the other cluster", || peers.ok(1, "status").contains("runs on n2"));
+    wait_until("n1 reports the other cluster", || {
+        String::from_utf8(peers.command(1, "status").output().unwrap().stdout).unwrap().contains("runs on n2")
+    });
     assert!(restore(0, "n0").contains("already has a restored cluster"));
     peers.wipe(2);
     peers.start(2);
