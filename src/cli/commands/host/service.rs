@@ -303,7 +303,7 @@ mod tests {
     #[test]
     fn commands_are_found_wherever_systemd_accepts_them() {
         assert_eq!(commands_in("ExecStartPre=/a\n# ExecStart=/b\n ExecStart = /c \\\nd\nExecStart=\n"), ["/c  d", ""]);
-        let expected = ["a-.service.d", "a-b@.service.d", "a-b@1.service.d", "service.d"];
+        let expected = ["a-b@1.service.d", "a-b@.service.d", "a-.service.d", "service.d"];
         assert_eq!(drop_in_directories("a-b@1.service"), expected);
     }
 }
