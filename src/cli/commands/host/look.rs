@@ -219,6 +219,18 @@ fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
         return Err(Failure::new("E0242", format!("{unit} is a transient service, which a reboot does not start"))
             .fix("stop it with `systemctl stop`, and run the same command again"));
     }
+    if service::property(&unit, "FragmentPath")?.starts_with("/run/") {
+        return Err(Failure::new("E0242", format!("the file of {unit} is below /run, so a reboot deletes it"))
+            .fix(format!("move it to {UNITS}, and run `systemctl daemon-reload`")));
+    }
+    if service::property(&unit, "Type")? == "forking" {
+        return Err(Failure::new(
+            "E0242",
+            format!("{unit} has Type=forking, but the node would stay in the foreground"),
+        )
+        .fix("give it `Type=exec` and a command that runs the node in the foreground, and restart it"));
+    }
+
     if service::property(&unit, "DynamicUser")? == "yes" {
         return Err(Failure::new(
             "E0242",

@@ -286,10 +286,15 @@ pub(super) fn uninstall(record: &HostRecord, purge: bool) -> Result<(), Failure>
     }
     remove_file(&drop_in(&record.unit))?;
     let file = unit_file(record);
-    if record.is_foreign_unit && !purge && file.exists() {
-        fs::rename(&file, file.with_extension("service.removed")).map_err(failed_at("rename", &file))?;
+    // A masked unit was not disabled, and would start again without its mask.
+    let is_masked = fs::read_link(&file).is_ok_and(|target| target == Path::new("/dev/null"));
+    if !(record.is_foreign_unit && is_masked) {
+        if record.is_foreign_unit && !purge && file.exists() {
+            fs::rename(&file, file.with_extension("service.removed")).map_err(failed_at("rename", &file))?;
+        }
+        remove_file(&file)?;
     }
-    remove_file(&file)?;
+
     systemctl(&["daemon-reload"])?;
     // Only a unit that has failed is still known.
     let _ = systemctl(&["reset-failed", "--", &record.unit]);

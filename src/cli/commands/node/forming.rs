@@ -138,8 +138,18 @@ fn reply(context: &Context, group: &Group, idle: &Idle, request: &[u8]) -> Reply
 fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, speaks: u16) -> Result<(), Failure> {
     let set = |presence| *idle.lock().unwrap_or_else(PoisonError::into_inner) = presence;
     let aside = former(&group.directory);
+    let cluster = |directory: &Path| NodeFile::read(directory).ok().map(|file| file.cluster_id);
+
     if layout::is_removed(&group.directory) {
-        let cleared = if aside.exists() { place::remove_directory(&aside) } else { Ok(()) };
+        let cleared = match cluster(&aside) {
+            // It may have writes that a restored cluster lacks.
+            Some(other) if Some(other) != cluster(&group.directory) => {
+                fs::rename(&aside, aside.with_added_extension(format!("{other}.{:08x}", rand::random::<u32>())))
+            }
+            _ if aside.exists() => place::remove_directory(&aside),
+            _ => Ok(()),
+        };
+
         let moved =
             cleared.and_then(|()| fs::rename(&group.directory, &aside)).and_then(|()| place::sync_parent(&aside));
         moved.map_err(|error| unusable(&group.directory, &error))?;
@@ -166,7 +176,11 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
                 reason
             }
         };
-        let text = format!("{}: {}", reason.what, reason.cause.as_deref().unwrap_or_default());
+        let mut text = format!("{}: {}", reason.what, reason.cause.as_deref().unwrap_or_default());
+        if aside.exists() {
+            text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
+        }
+
         if said.as_ref().is_none_or(|(before, at)| *before != text || at.elapsed() > REMINDER_INTERVAL) {
             context.printer.note(format_args!(
                 "{} has no data, and waits. {}",
@@ -183,7 +197,7 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
         }
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
     }
-    let cluster = |directory: &Path| NodeFile::read(directory).ok().map(|file| file.cluster_id);
+
     if aside.exists() && cluster(&aside) == cluster(&group.directory) {
         place::remove_directory(&aside).map_err(|error| unusable(&aside, &error))?;
     }

@@ -7,7 +7,7 @@
     # Restart after a reboot, or a restart of the container daemon, too.
     restart: unless-stopped
     stop_grace_period: 30s
-    # Other settings, or another secret, restart the containers.
+    # This changes when the files are generated with other settings, which restarts the containers.
     labels: {{raftctl.settings: "{checksum}"}}
     entrypoint: {command}
     environment:

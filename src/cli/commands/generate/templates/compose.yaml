@@ -5,7 +5,7 @@ name: "{project}"
 configs:
   cluster:
     content: |
-{file}  # Whoever has this text can join the cluster. You can replace it at any time.
+{file}  # Whoever has this text can join the cluster. After you replace it, run `docker compose up -d --force-recreate`.
   secret:
     content: "{secret}"
 
