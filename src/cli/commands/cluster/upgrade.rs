@@ -118,9 +118,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         let is_open = records(&fleet).any(|(_, record)| record.release.former.is_some());
         let config = is_open.then(|| members::look(&upgrade.access.context)).transpose()?.map(|view| view.config);
         let node = |(name, Release { binary, former, .. }): (String, Release)| {
-            let reversible = former.is_some()
-                && without_former(&fleet).is_none()
-                && config.as_ref().is_some_and(|config| too_old(&former, config).is_none());
+            let reversible = former.is_some() && why_final(&fleet, config.as_ref()).is_none();
+
             object! { name, version: binary.version, build: binary.build, reversible }
         };
         let nodes: Vec<_> = records(&fleet).map(|(_, one)| node((one.node.clone(), one.release.clone()))).collect();
@@ -187,20 +186,27 @@ fn before_upgrade(record: &HostRecord) -> Release {
     record.release.former.clone().map_or_else(|| record.release.clone(), Release::of)
 }
 
-/// Why one of these binaries cannot open the log.
-fn too_old<'a>(binaries: impl IntoIterator<Item = &'a Binary>, config: &Config) -> Option<String> {
-    let in_force = config.entry_version;
-    let binary = binaries.into_iter().find(|one| one.entry_version.unwrap_or(ENTRY_VERSION_UNREPORTED) < in_force)?;
+/// Why the upgrade cannot be rolled back. Without `config`, the entry version is not checked.
+fn why_final(fleet: &Fleet, config: Option<&Config>) -> Option<String> {
+    let releases = || records(fleet).map(|(machine, record)| (machine, &record.release));
+    let is_new = |binary: &Binary| releases().any(|(_, one)| one.former.is_some() && one.binary == *binary);
+    if let Some((machine, _)) = releases().find(|(_, one)| one.former.is_none() && is_new(&one.binary)) {
+        let name = &machine.session.name;
+        return Some(format!(
+            "{name} has no former binary: --finish has begun, it was upgraded by hand, or its record was deleted"
+        ));
+    }
+    let is_held = |machine: &Machine, release: &Release| {
+        let process = machine.node().and_then(|(node, _)| node.process.as_ref());
+        release.hold.is_some() || process.is_some_and(|one| one.hold.is_some() && one.hash == release.binary.hash)
+    };
+    if releases().any(|(machine, release)| release.former.is_none() && is_held(machine, release)) {
+        return Some("--finish has begun".to_owned());
+    }
+    let in_force = config?.entry_version;
+    let mut binaries = releases().map(|(_, one)| one.former.as_ref().unwrap_or(&one.binary));
+    let binary = binaries.find(|one| one.entry_version.unwrap_or(ENTRY_VERSION_UNREPORTED) < in_force)?;
     Some(format!("the log has entry version {in_force}, which {binary} does not understand"))
-}
-
-/// Why a node that has the new binary cannot go back.
-fn without_former(fleet: &Fleet) -> Option<String> {
-    let is_new =
-        |binary: &Binary| records(fleet).any(|(_, one)| one.release.former.is_some() && one.release.binary == *binary);
-    let (machine, _) = records(fleet).find(|(_, one)| one.release.former.is_none() && is_new(&one.release.binary))?;
-    let name = &machine.session.name;
-    Some(format!("{name} has no former binary: --finish has begun, it was upgraded by hand, or its record was deleted"))
 }
 
 fn refused(what: &str, cause: String) -> Failure {
@@ -304,11 +310,7 @@ impl Upgrade<'_> {
             fleet.set_files(&fleet.files())?;
         }
         self.context.printer.note(format_args!("{}: {}", fleet.cluster, who_runs_what(fleet)));
-        let formers = || records(fleet).filter_map(|(_, record)| record.release.former.as_ref());
-        if is_open
-            && let Some(cause) =
-                too_old(formers(), &members::look(&self.access.context)?.config).or(without_former(fleet))
-        {
+        if is_open && let Some(cause) = why_final(fleet, Some(&members::look(&self.access.context)?.config)) {
             self.context.printer.alert(format_args!("the upgrade cannot be rolled back: {cause}"));
             self.context.printer.next_step(("to make it final: ", raftctl("cluster upgrade").with("--finish")));
         } else if is_open {
@@ -424,34 +426,18 @@ impl Upgrade<'_> {
 
     fn roll_back(&self, fleet: &mut Fleet) -> Result<Outcome, Failure> {
         let upgraded = || records(fleet).map(|(_, record)| record).filter(|record| record.release.former.is_some());
-        if let Some(cause) = without_former(fleet) {
+        let config = members::look(&self.access.context).ok().map(|view| view.config);
+        if let Some(cause) = why_final(fleet, config.as_ref()) {
             return Err(
                 refused("the upgrade cannot be rolled back", cause).fix(raftctl("cluster upgrade").with("--finish"))
             );
         }
         let pending = starts(fleet, before_upgrade);
-        let is_held = |(one, record): &(&Machine, &HostRecord)| {
-            let process = one.node().and_then(|(node, _)| node.process.as_ref());
-            record.release.former.is_none()
-                && (record.release.hold.is_some()
-                    || process.is_some_and(|one| one.hold.is_some() && one.hash == record.release.binary.hash))
-        };
-        if records(fleet).any(|one| is_held(&one)) {
-            return Err(refused("the upgrade cannot be rolled back", "--finish has begun".to_owned())
-                .fix(raftctl("cluster upgrade").with("--finish")));
-        }
         // A node that only is stopped has nothing to roll back.
         if upgraded().next().is_none() && pending.iter().all(|start| !start.machine.is_running()) {
             return Err(refused("no upgrade is open", who_runs_what(fleet)).fix(
                 "if these are the binaries that you want, all is done; after --finish, only a backup leads back",
             ));
-        }
-        let config = members::look(&self.access.context).ok().map(|view| view.config);
-        let binaries = || pending.iter().map(|start| &start.record.release.binary);
-        if let Some(cause) = config.as_ref().and_then(|config| too_old(binaries(), config)) {
-            return Err(
-                refused("the upgrade cannot be rolled back", cause).fix(raftctl("cluster upgrade").with("--finish"))
-            );
         }
         if config.is_none() {
             self.context
