@@ -174,6 +174,31 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     peers.formed(0);
 }
 
+#[test]
+#[ignore = "thorough"]
+fn a_node_learns_of_its_removal_although_all_members_that_it_knows_were_replaced() {
+    let mut peers = Peers::new();
+    (0..3).for_each(|at| peers.start(at));
+    peers.formed(2);
+    peers.stop(2);
+    fs::rename(peers.path("n2"), peers.path("old")).unwrap();
+    for at in [2, 1, 0] {
+        if at < 2 {
+            peers.wipe(at);
+        }
+        peers.start(at);
+        peers.formed(at);
+    }
+    peers.wipe(2);
+    fs::rename(peers.path("old"), peers.path("n2")).unwrap();
+    peers.start(2);
+    peers.wait_for_log(2, "a peer reports that this node was removed");
+    assert!(peers.running.remove(&2).unwrap().wait().unwrap().success());
+    peers.start(2);
+    peers.wait_for_log(2, "will not start again");
+    assert!(peers.running.remove(&2).unwrap().wait().unwrap().success());
+}
+
 /// Sends each port of a client to the next node, as a Kubernetes Service does. It ends a minute after the last packet.
 fn balancer(nodes: Vec<String>) -> SocketAddr {
     let bound = || {

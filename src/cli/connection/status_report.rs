@@ -20,7 +20,7 @@ use crate::raft::NodeId;
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalNode, Target};
-use crate::targets::waiting::{CONFLICT_FIX, Waiting};
+use crate::targets::waiting::{CONFLICT_FIX, Conflict};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
 use crate::text::words::quoted_path;
@@ -142,7 +142,7 @@ pub async fn watch(context: &Context, wanted: Option<WaitFor>, target: &Target, 
     if report.view.problems.iter().any(|problem| problem.code == "E0702") {
         target.cluster.iter().flat_map(selection::readable_nodes).for_each(|node| explain_outdated(&mut report, &node));
     }
-    let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Waiting::conflicts(&home));
+    let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for one in conflicts.filter(|one| target.cluster.as_ref().is_some_and(|cluster| cluster.name == one.cluster)) {
         report.view.problems.push(Problem::new("E0631", Severity::Error, Some(&one.name), one.reason, CONFLICT_FIX));
     }
@@ -321,9 +321,16 @@ fn missing_voters(report: &ClusterReport, has_details: bool) -> Vec<String> {
     let judgement = &report.judgement;
     let voters = judgement.voters.iter().filter(|voter| !voter.standing.counts() && is_new(&voter.name, &NOT_COUNTING));
     let pairs = judgement.disconnected().filter(|(one, other)| is_new(one, &[CUT_OFF]) && is_new(other, &[CUT_OFF]));
+    // Each voter reports only its own links, and an election needs those between the followers.
+    let is_unasked = |name: &&str| report.members.iter().any(|one| one.name == *name && !one.reachable);
+    let counted = judgement.voters.iter().filter(|voter| voter.standing.counts()).map(|voter| voter.name.as_str());
+    let unasked: Vec<&str> = counted.filter(is_unasked).collect();
+    let unchecked = (unasked.len() > 1 && judgement.can_lose > Some(0))
+        .then(|| format!("  the tolerance is unverified: {} may not reach each other", unasked.join(", ")));
     voters
         .map(|voter| format!("  not {}, which is {}", voter.name, voter.standing.phrase()))
         .chain(pairs.map(|(one, other)| format!("  {one} and {other} are not connected to each other")))
+        .chain(unchecked)
         .collect()
 }
 

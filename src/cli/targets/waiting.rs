@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::api::advice::raftctl;
@@ -28,46 +29,56 @@ pub struct Waiting {
     pub has_conflict: bool,
 }
 
+/// A member that runs while peers are in another cluster.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Conflict {
+    pub cluster: String,
+    pub name: String,
+    pub reason: String,
+}
+
 #[derive(Serialize, Deserialize)]
-struct Note {
+struct Note<T> {
     pid: u32,
     start: Option<u64>,
-    waiting: Waiting,
+    content: T,
+}
+
+fn write_note(home: &Path, name: &str, content: impl Serialize) -> Result<Temporary, Failure> {
+    let (file, pid) = (Temporary::beside(&home.join(name)), std::process::id());
+    let note = Note { pid, start: start_of(pid).ok().flatten(), content };
+    fs::create_dir_all(home).map_err(|error| unwritable(home, &error))?;
+    write_file(file.path(), &serde_json::to_vec(&note).expect("a note is plain data")).map(|()| file)
+}
+
+/// The notes of the processes that still run.
+fn notes<T: DeserializeOwned>(home: &Path, prefix: &'static str) -> impl Iterator<Item = T> + use<T> {
+    let entries = fs::read_dir(home).into_iter().flatten().flatten();
+    let files = entries.filter(move |entry| entry.file_name().to_string_lossy().starts_with(prefix));
+    let notes = files.filter_map(|entry| serde_json::from_slice::<Note<T>>(&fs::read(entry.path()).ok()?).ok());
+    notes.filter(|note| start_of(note.pid).is_ok_and(|start| start == note.start)).map(|note| note.content)
+}
+
+impl Conflict {
+    /// The note lasts as long as the result.
+    pub fn note(&self, home: &Path) -> Result<Temporary, Failure> {
+        write_note(home, &format!("{CONFLICT_PREFIX}{}", self.name), self)
+    }
+
+    pub fn all(home: &Path) -> impl Iterator<Item = Conflict> + use<> {
+        notes(home, CONFLICT_PREFIX)
+    }
 }
 
 impl Waiting {
     /// The note lasts as long as the result.
-    pub fn note(self, home: &Path) -> Result<Temporary, Failure> {
-        self.note_as(home, PREFIX)
-    }
-
-    /// As `note`, for a member that runs while peers are in another cluster.
-    pub fn note_conflict(self, home: &Path) -> Result<Temporary, Failure> {
-        self.note_as(home, CONFLICT_PREFIX)
-    }
-
-    fn note_as(self, home: &Path, prefix: &str) -> Result<Temporary, Failure> {
-        let (file, pid) = (Temporary::beside(&home.join(format!("{prefix}{}", self.name))), std::process::id());
-        let note = Note { pid, start: start_of(pid).ok().flatten(), waiting: self };
-        fs::create_dir_all(home).map_err(|error| unwritable(home, &error))?;
-        write_file(file.path(), &serde_json::to_vec(&note).expect("a note is plain data")).map(|()| file)
+    pub fn note(&self, home: &Path) -> Result<Temporary, Failure> {
+        write_note(home, &format!("{PREFIX}{}", self.name), self)
     }
 
     /// The nodes that wait now.
     pub fn all(home: &Path) -> impl Iterator<Item = Waiting> + use<> {
-        Waiting::noted(home, PREFIX)
-    }
-
-    /// The members that have peers in another cluster now.
-    pub fn conflicts(home: &Path) -> impl Iterator<Item = Waiting> + use<> {
-        Waiting::noted(home, CONFLICT_PREFIX)
-    }
-
-    fn noted(home: &Path, prefix: &'static str) -> impl Iterator<Item = Waiting> + use<> {
-        let entries = fs::read_dir(home).into_iter().flatten().flatten();
-        let files = entries.filter(move |entry| entry.file_name().to_string_lossy().starts_with(prefix));
-        let notes = files.filter_map(|entry| serde_json::from_slice::<Note>(&fs::read(entry.path()).ok()?).ok());
-        notes.filter(|note| start_of(note.pid).is_ok_and(|start| start == note.start)).map(|note| note.waiting)
+        notes(home, PREFIX)
     }
 
     /// Refuses a command for a cluster whose node waits here.

@@ -193,10 +193,9 @@ impl EventLoop {
         self.transport.set_members(self.membership.members.clone());
         if self.membership.followed != Some(in_force) {
             self.follow_settings();
-            let revoked: Vec<_> =
-                config.trust.revoked.iter().map(|one| (one.name.clone(), one.issued_until_s)).collect();
-            self.membership.revocations.send_replace(Revocations(revoked.clone()));
-            self.transport.set_revoked(revoked);
+            let revoked = Revocations::of(&config);
+            self.membership.revocations.send_replace(revoked.clone());
+            self.transport.set_revoked(revoked.0);
             if in_force.1 {
                 self.follow_trust(&config);
             }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use super::group::{Group, Reply, Request, ask};
-use super::{Args, duties};
+use super::group::{Group, Question, Reply, Request, ask};
+use super::{Args, admin, duties};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
@@ -23,6 +23,7 @@ use crate::formation::{Decision, Formation, Presence};
 use crate::local::node_process::{self, remember_in, save_other_hosts};
 use crate::node::Supervision;
 use crate::processes::signals::Signals;
+use crate::raft::{ClusterId, NodeId};
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
@@ -73,6 +74,25 @@ fn former(directory: &Path) -> PathBuf {
     directory.with_added_extension("removed")
 }
 
+fn cluster_in(directory: &Path) -> Option<ClusterId> {
+    NodeFile::read(directory).ok().map(|file| file.cluster_id)
+}
+
+/// Moves the directory of a removed member to `former`.
+fn set_aside(directory: &Path) -> std::io::Result<()> {
+    let aside = former(directory);
+    match cluster_in(&aside) {
+        // It may have writes that a restored cluster lacks.
+        Some(other) if Some(other) != cluster_in(directory) => {
+            fs::rename(&aside, aside.with_added_extension(format!("{other}.{:08x}", rand::random::<u32>())))?;
+        }
+        _ if aside.exists() => place::remove_directory(&aside)?,
+        _ => {}
+    }
+    fs::rename(directory, &aside)?;
+    place::sync_parent(&aside)
+}
+
 /// Starts the thread that answers peers. It also ends the process on a signal until the node handles signals itself:
 /// the first process of a container has no default handlers.
 fn answer_peers(context: &Context, group: &Arc<Group>, idle: &Idle) -> Result<(), Failure> {
@@ -87,7 +107,7 @@ fn answer_peers(context: &Context, group: &Arc<Group>, idle: &Idle) -> Result<()
     })?;
     let mut signals = Signals::of(&[Signal::INT, Signal::TERM])?;
     drop(entered);
-    let (group, idle, context) = (Arc::clone(group), Arc::clone(idle), duties::context_of(context, group));
+    let (group, idle, context) = (Arc::clone(group), Arc::clone(idle), admin::context_of(context, group));
     let asked = Arc::clone(&group);
     let answer = move |request: Vec<u8>| {
         let (group, idle, context) = (Arc::clone(&asked), Arc::clone(&idle), context.clone());
@@ -119,9 +139,15 @@ fn reply(context: &Context, group: &Group, idle: &Idle, request: &[u8]) -> Reply
     if request.to != group.name {
         return Reply::Refused(format!("{} answers at its address", group.name));
     }
-    if let Some(role) = request.token_for {
-        return duties::token_for(context, group, &request.from, role);
+    match request.question {
+        Question::Presence => {}
+        Question::Token(role) => return admin::token_for(context, group, &request.from, role),
+        Question::WasRemoved { cluster, id } => {
+            let is_own = NodeFile::read(&group.directory).is_ok_and(|file| file.cluster_id.to_string() == cluster);
+            return Reply::WasRemoved(is_own && admin::was_removed(context, group, NodeId(id)));
+        }
     }
+
     // The directory is read under the lock, so that data that appears meanwhile is never reported as emptiness.
     let idle = idle.lock().unwrap_or_else(PoisonError::into_inner);
     if !has_joined(&group.directory) {
@@ -138,32 +164,29 @@ fn reply(context: &Context, group: &Group, idle: &Idle, request: &[u8]) -> Reply
 fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, speaks: u16) -> Result<(), Failure> {
     let set = |presence| *idle.lock().unwrap_or_else(PoisonError::into_inner) = presence;
     let aside = former(&group.directory);
-    let cluster = |directory: &Path| NodeFile::read(directory).ok().map(|file| file.cluster_id);
-
     if layout::is_removed(&group.directory) {
-        let cleared = match cluster(&aside) {
-            // It may have writes that a restored cluster lacks.
-            Some(other) if Some(other) != cluster(&group.directory) => {
-                fs::rename(&aside, aside.with_added_extension(format!("{other}.{:08x}", rand::random::<u32>())))
-            }
-            _ if aside.exists() => place::remove_directory(&aside),
-            _ => Ok(()),
-        };
-
-        let moved =
-            cleared.and_then(|()| fs::rename(&group.directory, &aside)).and_then(|()| place::sync_parent(&aside));
-        moved.map_err(|error| unusable(&group.directory, &error))?;
+        set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
     }
     let without_data = || if aside.exists() { Presence::Former } else { Presence::Empty { nonce: rand::random() } };
     let is_founder = may_create && !aside.exists() && group.founder().as_ref() == Some(&group.name);
     set(without_data());
     let (mut formation, began, mut said) = (Formation::default(), Instant::now(), None::<(String, Instant)>);
-    let mut note = None;
+    let noted = |reason: String, has_conflict| {
+        let (cluster, name, directory) = (group.cluster.clone(), group.name.clone(), group.directory.clone());
+        let waiting = Waiting { cluster, name, directory, reason, has_conflict };
+        let noted = selection::home(&context.environment).and_then(|home| waiting.note(&home));
+        noted.inspect_err(|failure| context.printer.warning(&failure.what)).ok()
+    };
+    let mut note = noted("It is asking its peers".to_owned(), false);
+
     while !has_joined(&group.directory) {
         let mut has_conflict = false;
         let reason = match next_step(group, &mut formation, is_founder)? {
             Step::Again => continue,
-            Step::Create => return create(context, group, speaks),
+            Step::Create => {
+                drop(note);
+                return create(context, group, speaks);
+            }
             Step::Join(token) => {
                 set(Presence::Joining);
                 let Err(failure) = join(context, group, &token) else { break };
@@ -188,17 +211,15 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
                 text.trim_end_matches(": ")
             ));
             reason.fix.into_iter().for_each(|advice| context.printer.next_step(advice));
-            let (cluster, name, directory) = (group.cluster.clone(), group.name.clone(), group.directory.clone());
-            let waiting = Waiting { cluster, name, directory, reason: text.clone(), has_conflict };
             drop(note.take());
-            let noted = selection::home(&context.environment).and_then(|home| waiting.note(&home));
-            note = noted.inspect_err(|failure| context.printer.warning(&failure.what)).ok();
+            note = noted(text.clone(), has_conflict);
+
             said = Some((text, Instant::now()));
         }
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
     }
 
-    if aside.exists() && cluster(&aside) == cluster(&group.directory) {
+    if aside.exists() && cluster_in(&aside) == cluster_in(&group.directory) {
         place::remove_directory(&aside).map_err(|error| unusable(&aside, &error))?;
     }
     Ok(())
@@ -218,11 +239,11 @@ fn waiting(what: &str, cause: String) -> Failure {
 }
 
 fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Result<Step, Failure> {
-    let others = match group.others() {
+    let others = match group.others_with_data() {
         Ok(others) => others,
         Err(error) => return Ok(Step::Wait(waiting("It does not know its peers", error.to_string()))),
     };
-    let replies = ask(group, &others, None)?;
+    let replies = ask(group, &others, &Question::Presence)?;
     let presence = |reply: &Reply| if let Reply::Presence(presence) = reply { Some(presence.clone()) } else { None };
     let answers: Vec<Option<Presence>> = replies.iter().map(presence).collect();
     let described = |those: &[usize]| {
@@ -263,7 +284,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
 fn token_of<'a>(group: &Group, members: impl Iterator<Item = &'a (String, String)>) -> Result<Step, Failure> {
     let (mut refusals, mut lacks_leader) = (Vec::new(), false);
     for member in members {
-        let because = match ask(group, std::slice::from_ref(member), Some(group.role(&group.name)))?.pop() {
+        let because = match ask(group, std::slice::from_ref(member), &Question::Token(group.role(&group.name)))?.pop() {
             Some(Reply::Token(token)) => match token.parse::<Token>() {
                 Ok(token) => return Ok(Step::Join(token)),
                 Err(error) => error.to_string(),

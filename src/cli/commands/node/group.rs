@@ -26,17 +26,29 @@ const POD_PORT: u16 = 7101;
 /// Time for a peer to say whether it has data.
 const PRESENCE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Time for a member to create a token. It is longer than the member's own limit, so that no request outlives its
+/// Time for an answer that needs the leader. It is longer than the member's own limit, so that no request outlives its
 /// sender's wait.
-const TOKEN_TIMEOUT: Duration = Duration::from_secs(15);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Request {
     pub from: String,
     /// An outdated address may lead to another peer, whose answer must not count twice.
     pub to: String,
-    /// The role for which the sender wants a token; none if it only asks for the presence.
-    pub token_for: Option<MemberRole>,
+    pub question: Question,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Question {
+    Presence,
+    /// The sender wants to join in this role.
+    Token(MemberRole),
+    /// Whether the member with this id was removed from the cluster with this id.
+    WasRemoved {
+        cluster: String,
+        id: u64,
+    },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +56,9 @@ pub(super) struct Request {
 pub(super) enum Reply {
     Presence(Presence),
     Token(String),
+    /// False if that is unknown.
+    WasRemoved(bool),
+
     /// The member cannot reach a leader.
     NoLeader,
     Refused(String),
@@ -157,7 +172,7 @@ impl Group {
         self.set.as_ref().and_then(|set| ordinal(&set.name, &self.name)).is_some_and(|own| own >= replicas)
     }
 
-    /// Names and addresses of the other nodes that may have data.
+    /// Names and addresses of the other nodes that are to run.
     ///
     /// # Errors
     /// The Kubernetes API does not say which pods these are.
@@ -168,30 +183,42 @@ impl Group {
             if self.is_surplus(replicas) {
                 return Err(std::io::Error::other(format!("the StatefulSet has only {replicas} replicas")));
             }
-            for (number, pod) in (0..NODES_MAX).map(|number| (number, set.pod(number))) {
-                // The volume of a pod that was scaled away may be all that is left of a cluster.
-                if number < replicas || set.has_claim(&pod)? {
-                    all.push((pod.clone(), format!("{}:{POD_PORT}", set.host(&pod))));
-                }
-            }
+            all.extend((0..replicas.min(NODES_MAX)).map(|number| pod_at(set, number)));
         }
         all.retain(|(name, _)| *name != self.name);
         Ok(all)
     }
+
+    /// `others`, and the pods that were scaled away. Their volumes may be all that is left of a cluster.
+    ///
+    /// # Errors
+    /// The Kubernetes API does not say which pods these are.
+    pub fn others_with_data(&self) -> std::io::Result<Vec<(String, String)>> {
+        let mut all = self.others()?;
+        if let Some(set) = &self.set {
+            for pod in (all.len() + 1..NODES_MAX).map(|number| pod_at(set, number)) {
+                all.extend(set.has_claim(&pod.0)?.then_some(pod));
+            }
+        }
+        Ok(all)
+    }
+}
+
+fn pod_at(set: &StatefulSet, number: usize) -> (String, String) {
+    let pod = set.pod(number);
+    let address = format!("{}:{POD_PORT}", set.host(&pod));
+    (pod, address)
 }
 
 /// Asks these peers at the same time. A peer that does not answer counts as one that refuses.
-pub(super) fn ask(
-    group: &Group,
-    peers: &[(String, String)],
-    token_for: Option<MemberRole>,
-) -> Result<Vec<Reply>, Failure> {
+pub(super) fn ask(group: &Group, peers: &[(String, String)], question: &Question) -> Result<Vec<Reply>, Failure> {
     remote::block_on(async {
         let mut asking = JoinSet::new();
         for (at, (name, address)) in peers.iter().cloned().enumerate() {
-            let request = serde_json::to_vec(&Request { from: group.name.clone(), to: name, token_for });
+            let request =
+                serde_json::to_vec(&Request { from: group.name.clone(), to: name, question: question.clone() });
             let (secret, request) = (group.secret.clone(), request.expect("a request is plain data"));
-            let time = if token_for.is_some() { TOKEN_TIMEOUT } else { PRESENCE_TIMEOUT };
+            let time = if matches!(question, Question::Presence) { PRESENCE_TIMEOUT } else { LEADER_TIMEOUT };
             asking.spawn(async move {
                 let reply =
                     secret.ask(&address, &request, time).await.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));

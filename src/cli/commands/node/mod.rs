@@ -17,6 +17,8 @@ use crate::targets::node_settings::{self, NodeFlags};
 use crate::terminal::output::object;
 use crate::text::words::quoted_path;
 
+mod admin;
+mod apply_file;
 mod duties;
 mod forming;
 mod group;

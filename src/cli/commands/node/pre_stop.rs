@@ -5,7 +5,7 @@
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
-use super::duties::{as_admin, context_of, with_client};
+use super::admin::{as_admin, context_of, with_client};
 use super::group::Group;
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
