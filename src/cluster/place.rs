@@ -166,6 +166,15 @@ pub fn refuse_mounts(directory: &Path) -> io::Result<()> {
     }
 }
 
+/// The targets of the links in the directory of a node, and in its subdirectories. A removal leaves them.
+pub fn linked(directory: &Path) -> Vec<PathBuf> {
+    let inside = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+    let with_inner = |path: PathBuf| if path.is_symlink() { vec![path] } else { inside(&path).collect() };
+    let links = inside(directory).flat_map(with_inner).filter(|path| path.is_symlink());
+    let own = directory.canonicalize().unwrap_or_else(|_| directory.to_path_buf());
+    links.filter_map(|link| link.canonicalize().ok()).filter(|target| !target.starts_with(&own)).collect()
+}
+
 /// Removes a directory with everything in it. If it is a link, as for a node with its data on another disk, the target
 /// is removed, too. The root of a volume cannot be removed, and stays, with `LOST_AND_FOUND`.
 ///

@@ -48,6 +48,8 @@ pub enum Progress<'a> {
         ran: bool,
     },
     ClusterRemoved(&'a str),
+    /// A removed node had a link to this path, which stays.
+    LinkTargetKept(&'a Path),
     /// This name was only a link to the directory of another cluster, which stays.
     LinkRemoved {
         name: &'a str,

@@ -123,10 +123,13 @@ pub fn remove_cluster(cluster: &LocalCluster, on_progress: OnProgress<'_>) -> Re
         return Ok(());
     }
     stop_cluster(cluster, on_progress)?;
+    let mut linked = Vec::new();
     for node in &local::nodes_with_removed(cluster)? {
+        linked.extend(place::linked(&node.directory));
         remove_directory(&node.directory)?;
     }
     remove_directory(&cluster.directory)?;
+    linked.iter().filter(|path| path.exists()).for_each(|path| on_progress(Progress::LinkTargetKept(path)));
     on_progress(Progress::ClusterRemoved(&cluster.name));
     Ok(())
 }

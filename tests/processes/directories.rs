@@ -281,6 +281,9 @@ fn only_the_link_to_a_cluster_is_deleted_and_a_question_names_every_directory_th
     assert!(!home.0.path().join("current").is_symlink() && nodes.join("n1/node.yaml").exists());
     let asked = home.run(&["cluster", "down", "prod", "--purge"]);
     assert!(asked.exit != 0 && asked.stderr.contains(&moved.display().to_string()), "{asked:?}");
+    fs::create_dir(elsewhere.path().join("fast")).expect("it can be made");
+    symlink(elsewhere.path().join("fast"), moved.join("logs")).expect("a link can be made");
     let removed = home.ok(&["cluster", "down", "prod", "--purge", "--yes"]);
+    assert!(removed.stderr.contains("fast was linked") && elsewhere.path().join("fast").exists(), "{removed:?}");
     assert!(removed.stderr.contains(&moved.display().to_string()) && !moved.exists(), "{removed:?}");
 }

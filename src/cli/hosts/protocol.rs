@@ -121,6 +121,9 @@ pub struct HostState {
     /// What the node has outside of its directory, through links. A purge does not follow them.
     #[serde(default)]
     pub linked: Vec<PathBuf>,
+    /// The settings of a unit that is to be taken over, beyond those of a generated one.
+    #[serde(default)]
+    pub unchecked: Vec<String>,
     /// The renamed directories of former members.
     pub set_aside: Vec<PathBuf>,
 }

@@ -7,6 +7,9 @@ use crate::base::failure::Failure;
 use crate::storage::layout::{self, NodeFile, ProgramCommand};
 use crate::witness::WitnessAddress;
 
+/// The text of a unit, with placeholders.
+pub const TEMPLATE: &str = include_str!("node.service");
+
 /// Warnings about the places of the node's directory and of its program.
 pub fn warnings(directory: &Path) -> Vec<String> {
     let program = layout::program(directory).ok().flatten();

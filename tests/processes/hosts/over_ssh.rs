@@ -106,7 +106,6 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     fails(&machines, "cluster up typo.yaml", &["E0241", "do not reach n1 (h1)"]);
 
     machines.wipe(2);
-
     fails(&machines, "cluster up prod.yaml", &["E0214", "create a new n2"]);
     machines.ok("cluster up prod.yaml --yes");
     let repaired = status(&machines);
@@ -184,7 +183,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
         raftctl node --bootstrap --prepare --cluster prod --name n1 --listen 10.99.0.2:7101 --data-dir /var/lib/n1 \
             --speaks 12
         raftctl generate systemd --data-dir /var/lib/n1 --out /etc/systemd/system
-                        sed -i '/^ExecStart=/s/$/ --speaks 12/' /etc/systemd/system/raftctl-prod-n1.service
+        sed -i '/^ExecStart=/s/$/ --speaks 12/' /etc/systemd/system/raftctl-prod-n1.service
         systemctl restart raftctl-prod-n1.service
         raftctl status --wait healthy --timeout 180s
         raftctl submit put colour green";
@@ -196,7 +195,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     let text = fs::read(&unit).unwrap();
     machines.ssh(1, hidden);
     assert!(machines.ok("cluster up prod.yaml --dry-run").stdout.contains("take over n1 (h1) in /var/lib/n1"));
-    fs::write(unit, text).unwrap();
+    fs::write(unit, [&text[..], b"[Unit]\nPartOf=app.target\n"].concat()).unwrap();
 
     // A drop-in file has moved the stopped node, and its old directory is still there.
     let moved = "set -e; u=raftctl-prod-n1.service; cd /etc/systemd/system; systemctl stop $u; mkdir $u.d
@@ -212,7 +211,8 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     make_other_build(&machines);
     fs::write(machines.path("other.yaml"), "cluster: prod\nnodes: [{name: a, host: h1}]").unwrap();
     fails(&machines, "cluster upgrade other.yaml --binary next --yes", &["the file calls it a"]);
-    machines.ok("cluster upgrade prod.yaml --binary next --yes --backup before.snap");
+    let upgraded = machines.ok("cluster upgrade prod.yaml --binary next --yes --backup before.snap").stderr;
+    assert!(upgraded.contains("keeps these, unchecked: PartOf=\n"), "{upgraded}");
     machines.ok("snapshot show before.snap");
     let record = fs::read_to_string(machines.file(1, "etc/raftctl/prod.json")).unwrap();
     assert!(record.contains(r#""nodes": "n1""#), "deleting a line later is an edit: {record}");
@@ -254,7 +254,6 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     fs::write(node_file, text).unwrap();
 
     // Neither a disk that is not mounted nor a wiped machine leads to a second cluster.
-
     fs::rename(machines.file(1, "lib/n1"), machines.file(1, "lib/unmounted")).unwrap();
     let colleague = Ran::from(machines.command("bob", "cluster up prod.yaml").output().unwrap());
     assert!(colleague.stderr.contains("E0242") && colleague.stderr.contains("not mounted"), "{colleague:?}");

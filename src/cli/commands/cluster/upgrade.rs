@@ -7,7 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::on_hosts::plan::refuse_misplaced;
+use super::on_hosts::plan::{refuse_misplaced, takeovers};
 use super::on_hosts::releases;
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -119,7 +119,6 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         let config = is_open.then(|| members::look(&upgrade.access.context)).transpose()?.map(|view| view.config);
         let node = |(name, Release { binary, former, .. }): (String, Release)| {
             let reversible = former.is_some() && why_final(&fleet, config.as_ref()).is_none();
-
             object! { name, version: binary.version, build: binary.build, reversible }
         };
         let nodes: Vec<_> = records(&fleet).map(|(_, one)| node((one.node.clone(), one.release.clone()))).collect();
@@ -268,7 +267,6 @@ impl Upgrade<'_> {
     fn forward(&self, fleet: &mut Fleet, binaries: &Binaries) -> Result<Outcome, Failure> {
         let (mut steps, config) = (Vec::new(), self.config(fleet)?);
         let (mut has_new, mut ahead) = (false, None);
-
         for (machine, record) in records(fleet) {
             let (name, release) = (&machine.session.name, &record.release);
             let local = binaries.for_node(name, &machine.session.platform)?;
@@ -298,11 +296,13 @@ impl Upgrade<'_> {
         if !steps.is_empty() {
             self.refuse_unhealthy(fleet)?;
         }
+        let taken: Vec<String> = takeovers(fleet).filter(|_| !steps.is_empty()).collect();
         if self.arguments.dry_run {
             self.context.printer.note("not checked: whether the binary runs on the hosts, and understands the log");
             let backup = steps.first().map(|_| "save a backup on this machine".to_owned());
-            return self.show(fleet, backup.into_iter().chain(steps).collect());
+            return self.show(fleet, backup.into_iter().chain(taken).chain(steps).collect());
         }
+        taken.iter().for_each(|step| self.context.printer.note(format_args!("about to {step}")));
         let backup = if steps.is_empty() { None } else { Some(self.restart_all(fleet, binaries, &config)?) };
         let is_open = records(fleet).any(|(_, record)| record.release.former.is_some());
         if is_open {

@@ -8,11 +8,12 @@ use std::path::{Path, PathBuf};
 use super::owner::User;
 use super::service::{self, HEADER, UNITS};
 use super::store::{self, Store};
+use super::units::{self, Unit};
 use super::wire::failed_at;
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::cluster::process;
 use crate::cluster::spec::NodeConfig;
+use crate::cluster::{place, process};
 use crate::hosts::protocol::{HostState, NodeState, Process};
 use crate::hosts::record::{DATA_HOME, HostRecord, Release};
 use crate::local::unit::is_temporary;
@@ -23,24 +24,8 @@ use crate::transport::identity::{CertificateFacts, read_certificates};
 /// The clusters that root has created or joined on this host.
 const ROOT_STATE: &str = "/root/.local/state/raftctl";
 
-/// Larger files in the command of a unit are not read.
-const SCRIPT_BYTES_MAX: u64 = 64 * 1024;
-
-/// Maximum length of a chain of links, which may be a loop.
-const LINKS_MAX: usize = 40;
-
-/// A unit that runs a node.
-struct Unit {
-    name: String,
-    text: String,
-    binary: PathBuf,
-    data_dir: PathBuf,
-    /// Whether a later command replaces the one that names this directory.
-    is_overridden: bool,
-}
-
 pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, Failure> {
-    let (saved, units) = (service::read_record(cluster)?, units());
+    let (saved, units) = (service::read_record(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), ..HostState::default() };
     state.set_aside = saved.iter().flat_map(|record| set_aside(cluster, &record.data_dir)).collect();
     let mut places: Vec<PathBuf> = saved.iter().map(|record| record.data_dir.clone()).collect();
@@ -64,7 +49,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         state.damage = damaged.and_then(|directory| NodeFile::read(directory).err()).map(|error| error.to_string());
         return Ok(HostState { is_saved: saved.is_some(), record: saved, ..state });
     };
-    state.linked = linked(&directory);
+    state.linked = place::linked(&directory);
     let (is_removed, run) = (layout::is_removed(&directory), process::running(&directory));
     let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
     let process =
@@ -93,6 +78,9 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
             with_unit(record, found)?
         }
     };
+    if !state.is_saved && record.is_foreign_unit {
+        state.unchecked = units::unchecked(&record.unit);
+    }
     let is_installed = service::has_drop_in(&record.unit) && service::is_enabled(&record);
     state.record = Some(HostRecord { cluster_id: Some(file.cluster_id.to_string()), ..record });
     state.node = Some(NodeState {
@@ -122,15 +110,6 @@ fn refuse_overridden(unit: &Unit) -> Result<(), Failure> {
     Err(Failure::new("E0242", format!("cannot tell which directory {} uses", unit.name))
         .cause("a drop-in file replaces its command")
         .fix("start that service, or set the node's `data_dir` in the cluster file"))
-}
-
-/// The targets of the links in the directory of a node, and in its subdirectories.
-fn linked(directory: &Path) -> Vec<PathBuf> {
-    let inside = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
-    let with_inner = |path: PathBuf| if path.is_symlink() { vec![path] } else { inside(&path).collect() };
-    let links = inside(directory).flat_map(with_inner).filter(|path| path.is_symlink());
-    let own = directory.canonicalize().unwrap_or_else(|_| directory.to_path_buf());
-    links.filter_map(|link| link.canonicalize().ok()).filter(|target| !target.starts_with(&own)).collect()
 }
 
 fn is_same(one: &Path, other: &Path) -> bool {
@@ -215,29 +194,7 @@ fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
     if service::property(&unit, "LoadState")? != "loaded" {
         return Ok(None);
     }
-    if service::property(&unit, "Transient")? == "yes" {
-        return Err(Failure::new("E0242", format!("{unit} is a transient service, which a reboot does not start"))
-            .fix("stop it with `systemctl stop`, and run the same command again"));
-    }
-    if service::property(&unit, "FragmentPath")?.starts_with("/run/") {
-        return Err(Failure::new("E0242", format!("the file of {unit} is below /run, so a reboot deletes it"))
-            .fix(format!("move it to {UNITS}, and run `systemctl daemon-reload`")));
-    }
-    if service::property(&unit, "Type")? == "forking" {
-        return Err(Failure::new(
-            "E0242",
-            format!("{unit} has Type=forking, but the node would stay in the foreground"),
-        )
-        .fix("give it `Type=exec` and a command that runs the node in the foreground, and restart it"));
-    }
-
-    if service::property(&unit, "DynamicUser")? == "yes" {
-        return Err(Failure::new(
-            "E0242",
-            format!("{unit} has DynamicUser=yes, so its files cannot be used from outside"),
-        )
-        .fix("give the service a fixed `User=` in its place, and restart it"));
-    }
+    units::refuse_unsuitable(&unit, |name| service::property(&unit, name))?;
     let program = process::arguments_of(run).into_iter().next().unwrap_or_default();
     // After a takeover, the process is older than the command of its service.
     let is_direct =
@@ -300,90 +257,4 @@ fn ca_made_s(directory: &Path) -> Option<i64> {
     let identity = Some(layout::identity_dir(directory)).filter(|identity| identity.join("ca-key.pem").exists())?;
     let certificates = read_certificates(&identity.join("ca.pem")).ok()?;
     Some(CertificateFacts::of(certificates.first()?).ok()?.not_before.as_second())
-}
-
-/// Whether a unit that no record names starts this file: by itself, by a drop-in file, or through a script.
-pub(super) fn is_used_by_others(binary: &Path) -> Result<bool, Failure> {
-    let (records, name) = (service::records()?, binary.to_string_lossy());
-    let is_other = |path: &PathBuf| {
-        records.iter().all(|record| !path.ends_with(&record.unit) && !path.ends_with(format!("{}.d", record.unit)))
-    };
-    let with_drop_ins = |path: PathBuf| match path.to_string_lossy().ends_with(".service.d") {
-        true => fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()).collect(),
-        false => vec![path],
-    };
-    let files = unit_files().filter(is_other).flat_map(with_drop_ins);
-    let mut commands =
-        files.filter_map(|path| fs::read_to_string(path).ok()).flat_map(|text| service::commands_in(&text));
-    let starts_it = |word: &str| {
-        let path = Path::new(word.trim_start_matches(['-', '+', '!', ':', '@', '"']).trim_end_matches('"'));
-        // systemd, `env` and shells look for a bare name.
-        Some(path.as_os_str()) == binary.file_name() || is_link_to(path, binary) || is_script_of_node(path)
-    };
-    Ok(commands.any(|command| command.contains(&*name) || command.split_whitespace().take(3).any(starts_it)))
-}
-
-fn is_link_to(path: &Path, target: &Path) -> bool {
-    let next = |link: &PathBuf| Some(link.parent()?.join(fs::read_link(link).ok()?));
-    let place = |path: &Path| Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
-    let mut chain = std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX);
-    path.is_absolute() && chain.any(|one| place(&one).is_some_and(|one| Some(one) == place(target)))
-}
-
-fn is_script_of_node(path: &Path) -> bool {
-    let is_small =
-        path.is_absolute() && fs::metadata(path).is_ok_and(|one| one.is_file() && one.len() < SCRIPT_BYTES_MAX);
-    is_small && fs::read_to_string(path).is_ok_and(|text| text.contains("raftctl"))
-}
-
-fn unit_files() -> impl Iterator<Item = PathBuf> {
-    let folders = [UNITS, "/usr/local/lib/systemd/system", "/lib/systemd/system"].into_iter().flat_map(fs::read_dir);
-    folders.flatten().flatten().map(|entry| entry.path())
-}
-
-fn units() -> Vec<Unit> {
-    let unit = |path: PathBuf| {
-        let name = path.file_name()?.to_str().filter(|name| name.ends_with(".service"))?.to_owned();
-        let text = fs::read_to_string(&path).ok()?;
-        let drop_ins = service::drop_ins(&name).into_iter().filter_map(|path| fs::read_to_string(path).ok());
-        let commands = service::commands_in(&drop_ins.fold(text.clone(), |all, one| all + "\n" + &one));
-        let mut newest_first = commands.iter().rev().enumerate();
-        let (later, (binary, data_dir)) = newest_first.find_map(|(later, one)| Some((later, node_in(one)?)))?;
-        Some(Unit { name, text, binary, data_dir, is_overridden: later > 0 })
-    };
-    unit_files().filter_map(unit).collect()
-}
-
-/// The binary and the directory in the command of a unit, if that runs a node.
-fn node_in(command: &str) -> Option<(PathBuf, PathBuf)> {
-    let (mut words, mut is_quoted) = (vec![String::new()], false);
-    let plain = command.replace("%%", "%").replace("$$", "$").replace("--data-dir=", "--data-dir ");
-    let mut letters = plain.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '"' => is_quoted = !is_quoted,
-            ' ' if !is_quoted => words.push(String::new()),
-            '\\' => words.last_mut()?.extend(letters.next()),
-            _ => words.last_mut()?.push(letter),
-        }
-    }
-    words.retain(|word| !word.is_empty());
-    let directory = words.iter().skip_while(|word| *word != "--data-dir").nth(1)?;
-    ["node", "join"]
-        .contains(&words.get(1)?.as_str())
-        .then(|| (PathBuf::from(words[0].trim_start_matches(['-', '+', '!', ':'])), PathBuf::from(directory)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_command_of_a_generated_unit_is_read_back() {
-        let (binary, directory) = (PathBuf::from("/opt/my bin/raftctl"), PathBuf::from("/srv/100% \"raft\" $x\\y"));
-        let command = crate::local::unit::command(&binary, &directory).unwrap();
-        assert_eq!(node_in(&command), Some((binary, directory)));
-        assert_eq!(node_in("-/opt/raftctl node --data-dir /a"), Some(("/opt/raftctl".into(), "/a".into())));
-        assert_eq!(node_in("/usr/bin/etcd --data-dir /var/lib/etcd"), None);
-    }
 }

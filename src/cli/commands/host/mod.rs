@@ -10,6 +10,7 @@ mod owner;
 mod run;
 mod service;
 mod store;
+mod units;
 mod wire;
 
 use std::fs::{File, TryLockError};

@@ -8,7 +8,7 @@ use std::process::Command;
 use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::wire::{Wire, failed, failed_at, output_of};
-use super::{look, service};
+use super::{look, service, units};
 use crate::base::failure::Failure;
 use crate::base::files::Temporary;
 use crate::cluster::spec::NodeConfig;
@@ -91,7 +91,7 @@ fn set_aside_removed(directory: &Path) -> Result<(), Failure> {
 }
 
 fn is_command_shared() -> Result<bool, Failure> {
-    look::is_used_by_others(Path::new(store::COMMAND))
+    units::is_used_by_others(Path::new(store::COMMAND))
 }
 
 pub(super) fn save(store: &mut Store, record: &HostRecord) -> Result<(), Failure> {

@@ -147,7 +147,6 @@ fn reply(context: &Context, group: &Group, idle: &Idle, request: &[u8]) -> Reply
             return Reply::WasRemoved(is_own && admin::was_removed(context, group, NodeId(id)));
         }
     }
-
     // The directory is read under the lock, so that data that appears meanwhile is never reported as emptiness.
     let idle = idle.lock().unwrap_or_else(PoisonError::into_inner);
     if !has_joined(&group.directory) {
@@ -178,7 +177,6 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
         noted.inspect_err(|failure| context.printer.warning(&failure.what)).ok()
     };
     let mut note = noted("It is asking its peers".to_owned(), false);
-
     while !has_joined(&group.directory) {
         let mut has_conflict = false;
         let reason = match next_step(group, &mut formation, is_founder)? {
@@ -213,7 +211,6 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
             reason.fix.into_iter().for_each(|advice| context.printer.next_step(advice));
             drop(note.take());
             note = noted(text.clone(), has_conflict);
-
             said = Some((text, Instant::now()));
         }
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));

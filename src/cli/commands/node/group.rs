@@ -58,7 +58,6 @@ pub(super) enum Reply {
     Token(String),
     /// False if that is unknown.
     WasRemoved(bool),
-
     /// The member cannot reach a leader.
     NoLeader,
     Refused(String),

@@ -69,6 +69,10 @@ impl<'a> ProgressPrinter<'a> {
                 printer.note(format_args!("{cluster}: {}", if ran { "stopped" } else { "down" }));
             }
             Progress::ClusterRemoved(cluster) => printer.note(format_args!("{cluster}: removed")),
+            Progress::LinkTargetKept(path) => {
+                printer
+                    .alert(format_args!("{} was linked into a node's directory, and is not deleted", path.display()));
+            }
             Progress::LinkRemoved { name, cluster } => {
                 printer.note(format_args!("{name}: removed this link; {cluster} is unchanged"));
             }

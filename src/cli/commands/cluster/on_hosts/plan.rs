@@ -160,6 +160,19 @@ fn members_on_hosts(fleet: &Fleet, spec: &Spec, files: &AppliedFiles) -> Vec<Cur
     listed.chain(others.map(|name| CurrentMember { name: (*name).to_owned(), ..CurrentMember::default() })).collect()
 }
 
+/// One step for each node that a user has set up.
+pub fn takeovers(fleet: &Fleet) -> impl Iterator<Item = String> {
+    fleet.machines.iter().filter(|one| !one.state.is_saved).filter_map(|one| {
+        let (record, unchecked) = (one.node()?.1, one.state.unchecked.join(" "));
+        let step = format!("take over {} in {}", one.session.name, record.data_dir.display());
+        Some(if unchecked.is_empty() {
+            step
+        } else {
+            format!("{step}; {} keeps these, unchecked: {unchecked}", record.unit)
+        })
+    })
+}
+
 /// The nodes that join in these steps.
 pub(super) fn joining(steps: &Steps) -> impl Iterator<Item = &JoiningNode> {
     steps.changes.iter().filter_map(|step| if let Step::Join(node) = step { Some(node) } else { None })

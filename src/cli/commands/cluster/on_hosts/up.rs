@@ -11,7 +11,7 @@ use super::super::desired_state::Request as UpRequest;
 use super::super::show;
 use super::change::{self, CHANGE, Change};
 use super::checks::{self, Future};
-use super::plan::{self, InForce, data_dir, first_node, joining, with_address};
+use super::plan::{self, InForce, data_dir, first_node, joining, takeovers, with_address};
 use super::{purge, releases};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -220,12 +220,6 @@ fn refuse_overridden(left: &Steps) -> Result<(), Failure> {
     Err(Failure::new("E0242", format!("{} has restarted with other settings than those in the file", update.name))
         .cause("its service probably sets RAFTCTL_NODE_ variables, which override them")
         .fix("remove those from the service (`systemctl cat` shows them), then run the same command again"))
-}
-
-/// One step for each node that a user has set up.
-fn takeovers(fleet: &Fleet) -> impl Iterator<Item = String> {
-    let new = fleet.machines.iter().filter(|one| !one.state.is_saved);
-    new.filter_map(|one| Some(format!("take over {} in {}", one.session.name, one.node()?.1.data_dir.display())))
 }
 
 impl Up<'_> {

@@ -1,0 +1,174 @@
+//! Reads the systemd units that users have written.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::service::{self, UNITS};
+use crate::base::failure::Failure;
+use crate::local::unit;
+
+/// Larger files in the command of a unit are not read.
+const SCRIPT_BYTES_MAX: u64 = 64 * 1024;
+
+/// Maximum length of a chain of links, which may be a loop.
+const LINKS_MAX: usize = 40;
+
+/// A unit that runs a node.
+pub(super) struct Unit {
+    pub name: String,
+    pub text: String,
+    pub binary: PathBuf,
+    pub data_dir: PathBuf,
+    /// Whether a later command replaces the one that names this directory.
+    pub is_overridden: bool,
+}
+
+/// Whether a unit that no record names starts this file: by itself, by a drop-in file, or through a script.
+pub(super) fn is_used_by_others(binary: &Path) -> Result<bool, Failure> {
+    let (records, name) = (service::records()?, binary.to_string_lossy());
+    let is_other = |path: &PathBuf| {
+        records.iter().all(|record| !path.ends_with(&record.unit) && !path.ends_with(format!("{}.d", record.unit)))
+    };
+    let files_of = |path: PathBuf| match path.to_string_lossy().ends_with(".service.d") {
+        true => fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()).collect(),
+        false => vec![path],
+    };
+    let files = unit_files().filter(is_other).flat_map(files_of);
+    let mut commands =
+        files.filter_map(|path| fs::read_to_string(path).ok()).flat_map(|text| service::commands_in(&text));
+    let starts_it = |word: &str| {
+        let path = Path::new(word.trim_start_matches(['-', '+', '!', ':', '@', '"']).trim_end_matches('"'));
+        // systemd, `env` and shells look for a bare name.
+        Some(path.as_os_str()) == binary.file_name() || is_link_to(path, binary) || is_script_of_node(path)
+    };
+    Ok(commands.any(|command| command.contains(&*name) || command.split_whitespace().take(3).any(starts_it)))
+}
+
+fn is_link_to(path: &Path, target: &Path) -> bool {
+    let next = |link: &PathBuf| Some(link.parent()?.join(fs::read_link(link).ok()?));
+    let place = |path: &Path| Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
+    let mut chain = std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX);
+    path.is_absolute() && chain.any(|one| place(&one).is_some_and(|one| Some(one) == place(target)))
+}
+
+fn is_script_of_node(path: &Path) -> bool {
+    let is_small =
+        path.is_absolute() && fs::metadata(path).is_ok_and(|one| one.is_file() && one.len() < SCRIPT_BYTES_MAX);
+    is_small && fs::read_to_string(path).is_ok_and(|text| text.contains("raftctl"))
+}
+
+fn unit_files() -> impl Iterator<Item = PathBuf> {
+    let folders = [UNITS, "/usr/local/lib/systemd/system", "/lib/systemd/system"].into_iter().flat_map(fs::read_dir);
+    folders.flatten().flatten().map(|entry| entry.path())
+}
+
+/// The units whose commands run a node.
+pub(super) fn of_nodes() -> Vec<Unit> {
+    let unit = |path: PathBuf| {
+        let name = path.file_name()?.to_str().filter(|name| name.ends_with(".service"))?.to_owned();
+        let text = fs::read_to_string(&path).ok()?;
+        let commands = service::commands_in(&with_drop_ins(&name, text.clone()));
+        let mut newest_first = commands.iter().rev().enumerate();
+        let (later, (binary, data_dir)) = newest_first.find_map(|(later, one)| Some((later, node_in(one)?)))?;
+        Some(Unit { name, text, binary, data_dir, is_overridden: later > 0 })
+    };
+    unit_files().filter_map(unit).collect()
+}
+
+fn with_drop_ins(name: &str, text: String) -> String {
+    let drop_ins = service::drop_ins(name).into_iter().filter_map(|path| fs::read_to_string(path).ok());
+    drop_ins.fold(text, |all, one| all + "\n" + &one)
+}
+
+/// The settings of a user's unit that generated units lack. They stay, and may start or stop the node unexpectedly.
+pub(super) fn unchecked(name: &str) -> Vec<String> {
+    let text = unit_files().filter(|path| path.ends_with(name)).find_map(|path| fs::read_to_string(path).ok());
+    unusual_keys(&with_drop_ins(name, text.unwrap_or_default()))
+}
+
+fn unusual_keys(text: &str) -> Vec<String> {
+    let keys = |text: &str| -> BTreeSet<String> {
+        let key = |line: &str| Some(line.split_once('=')?.0.trim().to_owned());
+        let joined = text.replace("{path}", "").replace("{memory}", "").replace("\\\n", " ");
+        joined.lines().filter_map(key).filter(|key| !key.starts_with(['#', ';'])).collect()
+    };
+    let usual = keys(&format!("{}MemoryDenyWriteExecute=\nDocumentation=", unit::TEMPLATE));
+    keys(text).difference(&usual).map(|key| format!("{key}=")).collect()
+}
+
+/// Refuses a service that would not keep the node running with another command. `property` asks systemd about it.
+pub(super) fn refuse_unsuitable(unit: &str, property: impl Fn(&str) -> Result<String, Failure>) -> Result<(), Failure> {
+    let refused = |what: String, fix: &str| Err(Failure::new("E0242", what).fix(fix.to_owned()));
+    if property("Transient")? == "yes" {
+        let fix = "stop it with `systemctl stop`, and run the same command again";
+        return refused(format!("{unit} is a transient service, which a reboot does not start"), fix);
+    }
+    if property("FragmentPath")?.starts_with("/run/") {
+        let fix = format!("move it to {UNITS}, and run `systemctl daemon-reload`");
+        return refused(format!("the file of {unit} is below /run, so a reboot deletes it"), &fix);
+    }
+    if property("Type")? == "forking" {
+        let fix = "give it `Type=exec` and a command that runs the node in the foreground, and restart it";
+        return refused(format!("{unit} has Type=forking, but the node would stay in the foreground"), fix);
+    }
+    if property("DynamicUser")? == "yes" {
+        let fix = "give the service a fixed `User=` in its place, and restart it";
+        return refused(format!("{unit} has DynamicUser=yes, so its files cannot be used from outside"), fix);
+    }
+    Ok(())
+}
+
+/// The binary and the directory in the command of a unit, if that runs a node.
+fn node_in(command: &str) -> Option<(PathBuf, PathBuf)> {
+    let (mut words, mut is_quoted) = (vec![String::new()], false);
+    let plain = command.replace("%%", "%").replace("$$", "$").replace("--data-dir=", "--data-dir ");
+    let mut letters = plain.chars();
+    while let Some(letter) = letters.next() {
+        match letter {
+            '"' => is_quoted = !is_quoted,
+            ' ' if !is_quoted => words.push(String::new()),
+            '\\' => words.last_mut()?.extend(letters.next()),
+            _ => words.last_mut()?.push(letter),
+        }
+    }
+    words.retain(|word| !word.is_empty());
+    let directory = words.iter().skip_while(|word| *word != "--data-dir").nth(1)?;
+    ["node", "join"]
+        .contains(&words.get(1)?.as_str())
+        .then(|| (PathBuf::from(words[0].trim_start_matches(['-', '+', '!', ':'])), PathBuf::from(directory)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_that_generated_units_lack_are_named() {
+        assert_eq!(unusual_keys(unit::TEMPLATE), [""; 0]);
+        let text = "[Unit]\n# Nice=1\nPartOf = a\n[Service]\nUser=b\nExecStop=/c \\\n--d=e\nExecStop=/f\n";
+        assert_eq!(unusual_keys(text), ["ExecStop=", "PartOf="]);
+    }
+
+    #[test]
+    fn a_service_that_would_lose_its_node_is_refused() {
+        let with = |name: &str, value: &str| {
+            refuse_unsuitable("a.service", |asked| Ok(if asked == name { value } else { "no" }.to_owned())).is_ok()
+        };
+        assert!(with("Type", "exec") && with("FragmentPath", "/etc/systemd/system/a.service"));
+        for (name, value) in
+            [("Type", "forking"), ("FragmentPath", "/run/a"), ("Transient", "yes"), ("DynamicUser", "yes")]
+        {
+            assert!(!with(name, value), "{name}");
+        }
+    }
+
+    #[test]
+    fn the_command_of_a_generated_unit_is_read_back() {
+        let (binary, directory) = (PathBuf::from("/opt/my bin/raftctl"), PathBuf::from("/srv/100% \"raft\" $x\\y"));
+        let command = unit::command(&binary, &directory).unwrap();
+        assert_eq!(node_in(&command), Some((binary, directory)));
+        assert_eq!(node_in("-/opt/raftctl node --data-dir /a"), Some(("/opt/raftctl".into(), "/a".into())));
+        assert_eq!(node_in("/usr/bin/etcd --data-dir /var/lib/etcd"), None);
+    }
+}
