@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::binaries::Binaries;
-use super::protocol::{DAMAGE_FIX, HostState, Locked, NodeState, Request, SILENCE_MAX};
+use super::protocol::{DAMAGE_FIX, DISK_FIX, HostState, Locked, NodeState, Request, SILENCE_MAX};
 use super::record::{AppliedFiles, HostRecord};
 use super::session::{Agent, Session};
 use crate::Context;
@@ -45,7 +45,7 @@ pub struct Machine {
 pub struct Fleet {
     pub cluster: String,
     pub machines: Vec<Machine>,
-    /// The hosts that could not be reached.
+    /// The hosts that could not be reached, or examined.
     pub absent: Vec<(Place, Failure)>,
 }
 
@@ -221,7 +221,14 @@ impl Fleet {
 
     fn add(&mut self, context: &Context, place: Place, session: Session, lock: Option<u64>) -> Result<(), Failure> {
         let mut is_known = lock.map_or(Ok(false), |id| take_lock(context, &session, id))?;
-        let state = look(&self.cluster, &place, &session)?;
+        // A host whose disk fails must not hold up the others, or its own replacement.
+        let state = match look(&self.cluster, &place, &session).and_then(|state| refuse_read_only(&place, state)) {
+            Ok(state) => state,
+            Err(failure) => {
+                self.absent.push((place, failure));
+                return Ok(());
+            }
+        };
         let id = |state: &HostState| state.node.as_ref().map(|node| (node.file.cluster_id, node.file.id));
         let twin = self.machines.iter().find(|one| id(&state).is_some() && id(&one.state) == id(&state));
         is_known |= lock.is_none() && twin.is_some();
@@ -364,6 +371,16 @@ fn look(cluster: &str, place: &Place, session: &Session) -> Result<HostState, Fa
     let state: HostState =
         session.ask(&Request::Look { cluster: cluster.to_owned(), data_dir: place.data_dir.clone() })?;
     Ok(HostState { ahead_s: state.time_s - now_s, ..state })
+}
+
+/// Nothing can be removed from such a host, so it leaves like one that is gone.
+fn refuse_read_only(place: &Place, state: HostState) -> Result<HostState, Failure> {
+    match state.read_only.as_ref().filter(|_| !place.is_listed) {
+        None => Ok(state),
+        Some(path) => {
+            Err(Failure::new("E0241", format!("{}: {} is read-only", place.name(), path.display())).fix(DISK_FIX))
+        }
+    }
 }
 
 /// Waits for the lock of a host. Returns whether this command has it already, under another name of the host.

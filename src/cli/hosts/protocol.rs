@@ -19,6 +19,10 @@ use crate::storage::layout::NodeFile;
 /// The line with which an agent begins.
 pub const GREETING: &str = "raftctl-agent";
 
+/// The advice for a host whose disk fails.
+pub const DISK_FIX: &str =
+    "repair the disk of that host, and try again; or take the host out of the cluster file, and apply that";
+
 /// The remedy for a node whose file cannot be read.
 pub const DAMAGE_FIX: &str =
     "correct that file; if you cannot, stop its service, rename its directory, and replace the node with `cluster up`";
@@ -121,6 +125,10 @@ pub struct HostState {
     /// What the node has outside of its directory, through links. A purge does not follow them.
     #[serde(default)]
     pub linked: Vec<PathBuf>,
+    /// A directory for the files of its node that is on a read-only file system.
+    pub read_only: Option<PathBuf>,
+    /// The user who runs a node that is to be taken over.
+    pub owner: Option<String>,
     /// The settings of a unit that is to be taken over, beyond those of a generated one.
     #[serde(default)]
     pub unchecked: Vec<String>,

@@ -266,3 +266,37 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     );
     assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
 }
+
+#[test]
+#[ignore = "thorough"]
+fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
+    let Some(machines) = Machines::new("d", 3) else { return };
+    fs::write(machines.path("prod.yaml"), FILE.replace(", data_dir: '/var/lib/a b;reboot'", "")).unwrap();
+    machines.ok("cluster up prod.yaml");
+
+    // A restart brings back a service with `BindsTo=`, and a stop names its timer.
+    let bound = "cd /etc/systemd/system; echo app.service >raftctl-prod-n1.service.BoundBy
+        echo app.timer >app.service.TriggeredBy; echo active | tee app.service.ActiveState >app.timer.ActiveState";
+    assert_eq!(machines.ssh(1, bound).exit, 0);
+    machines.ok("cluster restart n1 --wait healthy --cluster prod");
+    assert!(machines.file(1, "etc/systemd/system/app.service.started").exists());
+    assert!(machines.ok("cluster down prod").stderr.contains("app.timer depends on the node"));
+
+    // The system of h2 is reinstalled, and its data disk stays.
+    let reinstall = "rm -r /etc/raftctl /etc/systemd/system/raftctl-*; cp --remove-destination /usr/local/lib/raftctl/agent-1 \
+        /usr/local/bin/raftctl; chown -R 77:77 /var/lib/raftctl/prod";
+    assert_eq!(machines.ssh(2, reinstall).exit, 0);
+    fails(&machines, "cluster up prod.yaml", &["n2 (root@h2)", "chown -R raftctl: /var/lib/raftctl/prod"]);
+    assert_eq!(machines.ssh(2, "chown -R raftctl: /var/lib/raftctl/prod").exit, 0);
+    assert!(machines.ok("cluster up prod.yaml").stderr.contains("run it as its owner, raftctl"));
+
+    machines.ok("cluster stop n3 --cluster prod");
+    assert_eq!(machines.ssh(3, "cd /var/lib/raftctl/prod; mv node.yaml kept; ln -s node.yaml node.yaml").exit, 0);
+    fails(&machines, "cluster up prod.yaml", &["n3 (h3)", "take the host out"]);
+    machines.ok("cluster start n1 --cluster prod");
+    assert_eq!(machines.ssh(3, "cd /var/lib/raftctl/prod; mv kept node.yaml; mount -o remount,bind,ro /etc").exit, 0);
+    fs::write(machines.path("two.yaml"), FILE.split("- {name: n3").next().unwrap()).unwrap();
+    let removed = machines.ok("cluster up two.yaml --yes").stderr;
+    assert!(removed.contains("keeps its service and its data") && removed.contains("is read-only"), "{removed}");
+    assert_eq!(status(&machines)["voters"], 2);
+}

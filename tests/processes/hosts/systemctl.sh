@@ -1,5 +1,6 @@
 #!/bin/sh
 # Stands in for systemd on the hosts of `sshd.rs`: runs the command of a unit's last drop-in file as the unit's user.
+# The file UNIT.NAME beside a unit has its property NAME.
 # If /etc/only-command exists, any other command fails to start.
 for unit; do :; done
 file=/etc/systemd/system/$unit pid_file=/run/$unit.pid
@@ -16,10 +17,10 @@ start() {
     echo $! >"$pid_file"
 }
 case $1 in
-show) echo no ;;
+show) cat "$file.$4" 2>/dev/null || echo no ;;
 is-active) is_active ;;
 stop) stop ;;
-start) is_active || start ;;
+start) if [ "$2" = --no-block ]; then touch "$file.started"; else is_active || start; fi ;;
 restart) stop && start ;;
 enable) touch "$file.enabled" ;;
 is-enabled) [ -e "$file.enabled" ] && echo enabled ;;

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use super::owner::User;
+use super::owner::{SERVICE_HOME, SERVICE_USER, User};
 use super::service::{self, HEADER, UNITS};
 use super::store::{self, Store};
 use super::units::{self, Unit};
@@ -14,11 +14,12 @@ use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::cluster::spec::NodeConfig;
 use crate::cluster::{place, process};
-use crate::hosts::protocol::{HostState, NodeState, Process};
+use crate::hosts::protocol::{DISK_FIX, HostState, NodeState, Process};
 use crate::hosts::record::{DATA_HOME, HostRecord, Release};
 use crate::local::unit::is_temporary;
 use crate::storage::layout::{self, NodeFile, RunFile};
 use crate::system;
+use crate::text::words::quoted_path;
 use crate::transport::identity::{CertificateFacts, read_certificates};
 
 /// The clusters that root has created or joined on this host.
@@ -28,18 +29,9 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     let (saved, units) = (service::read_record(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), ..HostState::default() };
     state.set_aside = saved.iter().flat_map(|record| set_aside(cluster, &record.data_dir)).collect();
-    let mut places: Vec<PathBuf> = saved.iter().map(|record| record.data_dir.clone()).collect();
-    places.extend(units.iter().map(|unit| unit.data_dir.clone()));
-    places.extend(in_file.map(Path::to_path_buf).into_iter().chain([Path::new(DATA_HOME).join(cluster)]));
-    let joined = fs::read_dir(Path::new(ROOT_STATE).join(cluster).join("nodes")).into_iter().flatten().flatten();
-    places.extend(joined.filter_map(|entry| entry.path().canonicalize().ok()));
-    // A running node has its lock open, however it got its directory.
-    let locks = system::process::paths_in_use_named(layout::lock_file(Path::new("")).as_os_str());
-    let running = locks.iter().filter_map(|lock| lock.parent()?.parent());
-    places.extend(running.filter(|directory| !is_temporary(directory)).map(Path::to_path_buf));
-    if let Some(record) = saved.as_ref().filter(|record| record.is_deleting) {
-        places.retain(|place| !is_same(place, &record.data_dir));
-    }
+    let written = saved.iter().map(|record| record.data_dir.clone());
+    state.read_only = written.chain([PathBuf::from(UNITS)]).find(|path| is_read_only(path));
+    let places = places(cluster, saved.as_ref(), &units, in_file);
     let Some((directory, file)) = only_node(cluster, places)? else {
         let expected =
             saved.as_ref().filter(|record| record.cluster_id.is_some()).map(|record| record.data_dir.clone());
@@ -80,6 +72,8 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     };
     if !state.is_saved && record.is_foreign_unit {
         state.unchecked = units::unchecked(&record.unit);
+    } else if !state.is_saved && !is_removed {
+        state.owner = Some(User::owning(&directory)?.name().ok_or_else(|| without_owner(&directory))?);
     }
     let is_installed = service::has_drop_in(&record.unit) && service::is_enabled(&record);
     state.record = Some(HostRecord { cluster_id: Some(file.cluster_id.to_string()), ..record });
@@ -93,6 +87,31 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         process,
     });
     Ok(state)
+}
+
+/// The directories in which the node may be.
+fn places(cluster: &str, saved: Option<&HostRecord>, units: &[Unit], in_file: Option<&Path>) -> Vec<PathBuf> {
+    let mut places: Vec<PathBuf> = saved.iter().map(|record| record.data_dir.clone()).collect();
+    places.extend(units.iter().map(|unit| unit.data_dir.clone()));
+    places.extend(in_file.map(Path::to_path_buf).into_iter().chain([Path::new(DATA_HOME).join(cluster)]));
+    let joined = fs::read_dir(Path::new(ROOT_STATE).join(cluster).join("nodes")).into_iter().flatten().flatten();
+    places.extend(joined.filter_map(|entry| entry.path().canonicalize().ok()));
+    // A running node has its lock open, however it got its directory.
+    let locks = system::process::paths_in_use_named(layout::lock_file(Path::new("")).as_os_str());
+    let running = locks.iter().filter_map(|lock| lock.parent()?.parent());
+    places.extend(running.filter(|directory| !is_temporary(directory)).map(Path::to_path_buf));
+    if let Some(record) = saved.filter(|record| record.is_deleting) {
+        places.retain(|place| !is_same(place, &record.data_dir));
+    }
+    places
+}
+
+/// A reinstalled host has lost the user of the files on its data disk. systemd starts no service without the group.
+fn without_owner(directory: &Path) -> Failure {
+    Failure::new("E0241", format!("the user or the group of {} does not exist", directory.display())).fix(format!(
+        "on that host: useradd --system --user-group --home-dir {SERVICE_HOME} {SERVICE_USER}; chown -R {SERVICE_USER}: {}",
+        quoted_path(directory)
+    ))
 }
 
 fn process_of(store: &mut Store, run: &RunFile, program: &Path) -> Result<Process, Failure> {
@@ -112,6 +131,10 @@ fn refuse_overridden(unit: &Unit) -> Result<(), Failure> {
         .fix("start that service, or set the node's `data_dir` in the cluster file"))
 }
 
+fn is_read_only(path: &Path) -> bool {
+    rustix::fs::statvfs(path).is_ok_and(|facts| facts.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
+}
+
 fn is_same(one: &Path, other: &Path) -> bool {
     one == other || one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
@@ -124,7 +147,7 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
         let path = layout::node_file(&place);
         match fs::metadata(&path) {
             Err(error) if [ErrorKind::NotFound, ErrorKind::NotADirectory].contains(&error.kind()) => continue,
-            facts => facts.map_err(failed_at("read", &path))?,
+            facts => facts.map_err(|error| failed_at("read", &path)(error).fix(DISK_FIX))?,
         };
         let file = NodeFile::read(&place).ok().filter(|file| file.cluster == cluster);
         if let Some(file) = file.filter(|_| found.iter().all(|(known, _)| !is_same(known, &place))) {
@@ -160,8 +183,9 @@ fn describe(
     };
     let binary = any.or(program).or_else(|| installed.iter().find_map(|path| path.canonicalize().ok()));
     let binary = binary.ok_or_else(|| {
-        Failure::new("E0241", format!("cannot tell which binary runs the node in {}", directory.display()))
-            .fix("start that node by hand, then run the same command again")
+        Failure::new("E0241", format!("cannot tell which binary runs the node in {}", directory.display())).fix(
+            format!("copy the raftctl that it ran to {} on that host, then run the same command again", store::COMMAND),
+        )
     })?;
     if rustix::fs::getxattr(&binary, "security.capability", &mut [0; 64]).is_ok() {
         return Err(Failure::new("E0242", "the binary of its node has file capabilities, which a copy would lose")

@@ -73,7 +73,7 @@ fn serve() -> Result<(), Failure> {
     while let Some(message) = agent.wire.next_message() {
         let request = serde_json::from_slice(&message).map_err(failed("its raftctl does not know this request"));
         let result = request.and_then(|request| agent.answer(request));
-        agent.wire.reply(result)?;
+        wire::reply(result)?;
     }
     Ok(())
 }
@@ -91,7 +91,9 @@ impl Agent {
         let Agent { wire, store, listener, .. } = self;
         match request {
             Request::Lock { session } => value(self.lock(session)),
-            Request::Look { cluster, data_dir } => value(look::look(store, &cluster, data_dir.as_deref())),
+            Request::Look { cluster, data_dir } => {
+                value(wire::or_give_up(|| look::look(store, &cluster, data_dir.as_deref())))
+            }
             Request::FindBinary { hash } => value(store.find(&hash)),
             Request::PutBinary { hash } => value(store.put(&hash, |file| wire.receive(file))),
             Request::GetBinary { hash } => value(store.open(&hash).and_then(|file| wire.send_file(file))),

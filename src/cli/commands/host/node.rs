@@ -120,6 +120,7 @@ pub(super) fn start(
 ) -> Result<(), Failure> {
     // If this fails, as on a full disk, the node still runs.
     save(store, record)?;
+    let bound = service::running_bound(record);
     if restart || config.is_some() {
         service::stop(record)?;
     }
@@ -128,7 +129,7 @@ pub(super) fn start(
         User::owning(&data_dir)?.work(store.agent(), &Job::Configure { data_dir, config })?;
         service::install(record)?;
     }
-    if process::running(&record.data_dir).is_some() { Ok(()) } else { service::start(record) }
+    if process::running(&record.data_dir).is_some() { Ok(()) } else { service::start(record, &bound) }
 }
 
 pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Result<(), Failure> {

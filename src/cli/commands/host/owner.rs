@@ -75,6 +75,12 @@ impl User {
         Ok(User { uid: facts.uid(), gid: facts.gid(), state, is_ours })
     }
 
+    /// None unless the system knows this user and its group.
+    pub(super) fn name(&self) -> Option<String> {
+        let entry = |kind: &str, id: u32| output_of(Command::new("getent").args([kind, &id.to_string()]), &[]).ok();
+        Some(entry("group", self.gid).and(entry("passwd", self.uid))?.split(':').next()?.to_owned())
+    }
+
     /// A raftctl that runs as this user, and prints its error as JSON.
     pub(super) fn command(&self, binary: &Path) -> Command {
         let mut command = Command::new(binary);

@@ -199,8 +199,8 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
     if files.is_empty() && is_enabled(record) { Ok(()) } else { systemctl(&["enable", "--", &record.unit]).map(drop) }
 }
 
-/// Starts the service, and waits until the node has opened its data.
-pub(super) fn start(record: &HostRecord) -> Result<(), Failure> {
+/// Starts the service, and waits until the node has opened its data. Then starts the `bound` units again.
+pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure> {
     let (directory, began) = (&record.data_dir, Instant::now());
     let since = format!("--since=@{}", jiff::Timestamp::now().as_second());
     let not_started = |otherwise: String| {
@@ -239,7 +239,17 @@ pub(super) fn start(record: &HostRecord) -> Result<(), Failure> {
         }
         std::thread::sleep(POLL_INTERVAL);
     }
-    Ok(())
+    bound.iter().try_for_each(|unit| systemctl(&["start", "--no-block", "--", unit]).map(drop))
+}
+
+/// The active units that systemd stops with this one, because of `BindsTo=`.
+pub(super) fn running_bound(record: &HostRecord) -> Vec<String> {
+    let all = property(&record.unit, "BoundBy").unwrap_or_default();
+    all.split_whitespace().filter(|unit| is_running(unit)).map(str::to_owned).collect()
+}
+
+fn is_running(unit: &str) -> bool {
+    property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ"))
 }
 
 /// Stops only this unit. A plain `stop` also stops the units that require it, and no `start` brings them back.
@@ -262,7 +272,7 @@ pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
     units.extend(triggers.iter().flat_map(|names| names.split_whitespace()).map(str::to_owned));
     units.sort();
     units.dedup();
-    units.retain(|unit| property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ")));
+    units.retain(|unit| is_running(unit));
     units
 }
 

@@ -11,10 +11,13 @@ use serde_json::Value;
 
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::hosts::protocol::{self, Answer, Frame, GREETING, Kind, Refusal, SILENCE_MAX};
+use crate::hosts::protocol::{self, Answer, DISK_FIX, Frame, GREETING, Kind, Refusal, SILENCE_MAX};
 
 /// Maximum number of frames that wait for the agent.
 const FRAMES_MAX: usize = 16;
+
+/// Time after which a disk counts as hanging.
+const READ_TIME_MAX: Duration = Duration::from_secs(30);
 
 pub(super) struct Wire {
     frames: Receiver<Frame>,
@@ -93,14 +96,30 @@ impl Wire {
     pub(super) fn send_file(&self, file: File) -> Result<(), Failure> {
         protocol::in_pieces(file, |piece| send(Kind::Data, piece)).map_err(failed("cannot send a file"))
     }
+}
 
-    pub(super) fn reply(&self, result: Result<Value, Failure>) -> Result<(), Failure> {
-        let answer: Answer<Value> = result.map_err(|Failure { code, what, cause, fix, .. }| Refusal {
-            code: code.to_owned(),
-            what,
-            cause,
-            fix: fix.map(|fix| fix.to_string()),
-        });
-        Ok(send(Kind::Message, &serde_json::to_vec(&answer).expect("an answer is plain data"))?)
-    }
+/// Does work that only reads. If a disk hangs, this answers with a failure and ends the agent.
+pub(super) fn or_give_up<T>(work: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    let (working, ended) = mpsc::channel::<()>();
+    let watch = threads::start(move || {
+        if ended.recv_timeout(READ_TIME_MAX) == Err(RecvTimeoutError::Timeout) {
+            let what = format!("its files could not be read within {} s", READ_TIME_MAX.as_secs());
+            std::process::exit(reply(Err(Failure::new("E0241", what).fix(DISK_FIX))).map_or(1, |()| 0));
+        }
+    })?;
+    let result = work();
+    drop(working);
+    // Only one of the two threads may answer.
+    let _ = watch.join();
+    result
+}
+
+pub(super) fn reply(result: Result<Value, Failure>) -> Result<(), Failure> {
+    let answer: Answer<Value> = result.map_err(|Failure { code, what, cause, fix, .. }| Refusal {
+        code: code.to_owned(),
+        what,
+        cause,
+        fix: fix.map(|fix| fix.to_string()),
+    });
+    Ok(send(Kind::Message, &serde_json::to_vec(&answer).expect("an answer is plain data"))?)
 }

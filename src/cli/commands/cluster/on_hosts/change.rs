@@ -161,9 +161,9 @@ pub(super) fn retire(context: &Context, fleet: &mut Fleet, config: &Config, purg
         warn_of_data_left(context, machine);
     }
     for (place, failure) in fleet.absent.drain(..) {
-        let cause = failure.cause.unwrap_or(failure.what);
+        let cause = [Some(failure.what), failure.cause].into_iter().flatten().collect::<Vec<_>>().join(": ");
         context.printer.alert(format_args!(
-            "{} was not reached, so it keeps its service and its data, including the CA key of a voter: {cause}",
+            "{} was not changed, so it keeps its service and its data, including the CA key of a voter: {cause}",
             place.name()
         ));
     }

@@ -164,7 +164,9 @@ fn members_on_hosts(fleet: &Fleet, spec: &Spec, files: &AppliedFiles) -> Vec<Cur
 pub fn takeovers(fleet: &Fleet) -> impl Iterator<Item = String> {
     fleet.machines.iter().filter(|one| !one.state.is_saved).filter_map(|one| {
         let (record, unchecked) = (one.node()?.1, one.state.unchecked.join(" "));
-        let step = format!("take over {} in {}", one.session.name, record.data_dir.display());
+        let owner =
+            one.state.owner.as_ref().map(|name| format!(", and run it as its owner, {name}")).unwrap_or_default();
+        let step = format!("take over {} in {}{owner}", one.session.name, record.data_dir.display());
         Some(if unchecked.is_empty() {
             step
         } else {
