@@ -252,6 +252,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     fs::write(&node_file, text.replace(id, &"a".repeat(id.len()))).unwrap();
     fails(&machines, "cluster up prod.yaml --fresh --yes", &["another cluster than the context"]);
     fs::write(node_file, text).unwrap();
+    fails(&machines, "cluster up prod.yaml --fresh --yes", &["add `data_dir: /var/lib/n1`"]);
 
     // Neither a disk that is not mounted nor a wiped machine leads to a second cluster.
     fs::rename(machines.file(1, "lib/n1"), machines.file(1, "lib/unmounted")).unwrap();

@@ -100,7 +100,9 @@ pub(super) fn property(unit: &str, name: &str) -> Result<String, Failure> {
 /// Whether systemd knows of a disk for this path that is not mounted.
 pub(super) fn is_unmounted(path: &Path) -> bool {
     let is = |name, value| property(&path.to_string_lossy(), name).is_ok_and(|found| found == value);
-    is("LoadState", "loaded") && !is("ActiveState", "active")
+    // systemd remembers a mount that a user has made and removed by hand.
+    let is_former = || property(&path.to_string_lossy(), "SourcePath").is_ok_and(|path| path.ends_with("/mountinfo"));
+    is("LoadState", "loaded") && !is("ActiveState", "active") && !is_former()
 }
 
 /// Whether the service starts when the host boots.

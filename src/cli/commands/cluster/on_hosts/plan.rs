@@ -208,3 +208,15 @@ pub(super) fn data_dir(cluster: &str, machine: &Machine) -> PathBuf {
     let earlier = machine.state.record.as_ref().map(|record| &record.data_dir).or(machine.state.missing.as_ref());
     machine.place.data_dir.as_ref().or(earlier).cloned().unwrap_or_else(|| Path::new(DATA_HOME).join(cluster))
 }
+
+/// Refuses a new cluster in a directory that only the old one knows. It may be on a disk of its own, and after an
+/// interruption the node would be created on another.
+pub(super) fn refuse_unlisted_directory(cluster: &str, machine: &Machine) -> Result<(), Failure> {
+    let (directory, usual) = (data_dir(cluster, machine), Path::new(DATA_HOME).join(cluster));
+    if machine.place.data_dir.is_some() || directory == usual {
+        return Ok(());
+    }
+    Err(Failure::new("E0242", format!("the file does not say where {} has its data", machine.session.name))
+        .cause("nothing was deleted")
+        .fix(format!("add `data_dir: {}` to that node, and run the same command again", directory.display())))
+}

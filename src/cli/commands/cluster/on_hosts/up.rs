@@ -264,6 +264,7 @@ impl Up<'_> {
         }
         let future = |node: &NodeSpec| {
             let machine = fleet.machine(&node.name)?;
+            plan::refuse_unlisted_directory(&spec.cluster, machine)?;
             self.binaries.for_node(&machine.session.name, &machine.session.platform)?;
             Ok(Future { machine, config: with_address(machine, &node.own)?, is_new: true })
         };
@@ -303,10 +304,6 @@ impl Up<'_> {
         self.check_creation(fleet)?;
         if arguments.fresh {
             self.ask(purge::deletions(fleet))?;
-            // The purge deletes the records that name the directories, which may be on disks of their own.
-            for machine in &mut fleet.machines {
-                machine.place.data_dir = Some(data_dir(&fleet.cluster, machine));
-            }
         }
         let spec = &self.description.spec;
         let machines = spec.nodes.iter().map(|node| fleet.machine(&node.name)).collect::<Result<Vec<_>, _>>()?;
