@@ -5295,7 +5295,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__member__subcmd__allow__subcmd__stop)
-            opts="-o -q -v -h --ttl --cancel --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --ttl --cancel --dry-run --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

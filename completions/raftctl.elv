@@ -913,6 +913,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --timeout 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]'
             cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
             cand --cancel 'Return the permit of this node, which will not be stopped'
+            cand --dry-run 'Only say whether the permit would be granted now'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
             cand -v 'Print more details to stderr'

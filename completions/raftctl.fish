@@ -827,6 +827,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_
 always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l cancel -d 'Return the permit of this node, which will not be stopped'
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l dry-run -d 'Only say whether the permit would be granted now'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s h -l help -d 'Print help (see more with \'--help\')'

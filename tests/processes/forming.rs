@@ -148,9 +148,16 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
         String::from_utf8(peers.command(1, "status").output().unwrap().stdout).unwrap().contains("runs on n2")
     });
     assert!(restore(0, "n0").contains("already has a restored cluster"));
-    peers.wipe(2);
+    assert!(restore(2, "n2").contains("one that has no data"));
+    // The data of the old cluster is kept, but not where a later recovery looks.
+    peers.stop(2);
+    fs::rename(peers.path("n2/node"), peers.path("n2/node.removed")).unwrap();
+    fs::remove_dir_all(peers.path("n2/home")).unwrap();
     peers.start(2);
     assert_ne!(peers.formed(0), first);
+    let names = fs::read_dir(peers.path("n2")).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let [kept] = &names.filter(|name| name.contains("removed")).collect::<Vec<_>>()[..] else { panic!("one is kept") };
+    assert!(kept != "node.removed" && peers.ok(2, &format!("inspect n2/{kept}")).contains(first.as_str().unwrap()));
     assert_eq!(peers.ok(0, "get colour"), "green\n");
 
     // Roles follow the file in both directions, and a voter that is always needed may stop.
@@ -238,6 +245,8 @@ fn clients_reach_each_member_through_an_address_that_leads_to_any_of_them() {
     let admin = fs::read(peers.path("n1/home/demo/client/key.pem")).unwrap();
     peers.ok(1, "cert issue --role admin --name ops --out ops");
     peers.ok(1, "cert revoke cli --identity ops");
+    // A user has taken the permit for this pod, and then deletes it.
+    peers.ok(1, "member allow-stop n1 --identity ops");
     peers.ok(1, "node --secret secret --config cluster.yaml --name n1 --data-dir n1/node --pre-stop");
     assert!(peers.ok(1, "get raftctl/stop-permit --identity ops").contains("the pod n1"));
     wait_until("the revoked admin is replaced", || {

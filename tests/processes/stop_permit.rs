@@ -24,6 +24,8 @@ fn the_permit_lasts_until_its_node_is_back() {
     assert!(restart.stderr.contains("E1009"), "a rolling restart needs the same permit: {restart:?}");
     home.ok(&["cluster", "stop", one]);
     home.ok(&["member", "allow-stop", one, "--cancel"]);
+    assert_eq!([other, one].map(|node| home.run(&["member", "allow-stop", node, "--dry-run"]).exit), [5, 0]);
+    assert_ne!(home.run(&["get", "raftctl/stop-permit"]).exit, 0, "a question takes nothing");
     is_refused(&home, other, "no majority would remain");
     home.ok(&["cluster", "start", one]);
     allow(one);

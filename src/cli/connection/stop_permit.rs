@@ -47,10 +47,20 @@ pub struct Wanted<'a> {
     /// The caller, in words. It may replace its own permit, so two callers with one name must never run at once.
     pub holder: &'a str,
     pub ttl: Duration,
-    /// Whether the node loses its vote, and does not stop. The leader itself checks that a majority remains then.
-    pub is_leaving: bool,
+    pub purpose: Purpose,
     /// Time to wait for other holders, and for the other members to keep up.
     pub wait: Duration,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Stop,
+    /// The caller is the node's own pod, so it carries out the permit that anyone has for this node.
+    StopItself,
+    /// The node loses its vote, and does not stop. The leader itself checks that a majority remains then.
+    Leave,
+    /// The caller only asks, and gets nothing.
+    Ask,
 }
 
 impl Permit {
@@ -89,13 +99,14 @@ pub fn take(context: &Context, wanted: &Wanted<'_>) -> Result<(), Failure> {
 /// # Errors
 /// The cluster does not answer.
 pub async fn try_once(context: &Context, client: &mut Client, wanted: &Wanted<'_>) -> Result<Option<Failure>, Failure> {
-    let Wanted { node, holder, ttl, .. } = *wanted;
+    let Wanted { node, holder, ttl, purpose, .. } = *wanted;
     let report = status_report::view_within(context, client, STATUS_TIMEOUT).await?;
-    if let Some(refusal) = lacks_majority(&report, node).filter(|_| !wanted.is_leaving) {
+    if let Some(refusal) = lacks_majority(&report, node).filter(|_| purpose != Purpose::Leave) {
         return Ok(Some(refusal));
     }
     let present = read(context, client).await?;
-    if let Some((other, _)) = present.as_ref().filter(|(one, _)| one.holder != holder && !one.is_used_up(&report)) {
+    let is_own = |one: &Permit| one.holder == holder || purpose == Purpose::StopItself && one.node == node;
+    if let Some((other, _)) = present.as_ref().filter(|(one, _)| !is_own(one) && !one.is_used_up(&report)) {
         let cancel = raftctl("member allow-stop").with(&other.node).with("--cancel");
         let refusal = refused(node).cause(format!("{} has it for {}", other.holder, other.node));
         let wait = match &other.started {
@@ -104,6 +115,9 @@ pub async fn try_once(context: &Context, client: &mut Client, wanted: &Wanted<'_
             None => format!("{} was down when it got the permit, so wait until that expires", other.node),
         };
         return Ok(Some(refusal.fix((format!("{wait}; if that caller will not stop {}: ", other.node), cancel))));
+    }
+    if purpose == Purpose::Ask {
+        return Ok(None);
     }
     let started = report.members.iter().find(|one| one.name == node).and_then(|one| one.started.clone());
     let permit = Permit { node: node.to_owned(), started, holder: holder.to_owned() };
@@ -115,7 +129,7 @@ pub async fn try_once(context: &Context, client: &mut Client, wanted: &Wanted<'_
     }
     // Another holder may have come and gone since the first check.
     let refusal = lacks_majority(&status_report::view_within(context, client, STATUS_TIMEOUT).await?, node);
-    let refusal = refusal.filter(|_| !wanted.is_leaving);
+    let refusal = refusal.filter(|_| purpose != Purpose::Leave);
     if refusal.is_some() {
         write_if(context, client, Test::Value(value), [Operation::Delete]).await?;
     }

@@ -97,8 +97,7 @@ impl StatefulSet {
         let (set, known) = (self.clone(), Mutex::new(BTreeMap::new()));
         host_names::ask_first(move |address| {
             let (host, port) = address.rsplit_once(':')?;
-            let (pod, domain) = host.split_once('.')?;
-            ordinal(&set.name, pod).filter(|_| domain == set.name || host == set.host(pod))?;
+            let pod = set.pod_called(host)?;
             let known = || known.lock().unwrap_or_else(PoisonError::into_inner);
             let cached = known().get(pod).copied().filter(|(until, _)| Instant::now() < *until);
             let (_, found) = cached.unwrap_or_else(|| {
@@ -110,6 +109,14 @@ impl StatefulSet {
             let port = port.parse().ok()?;
             Some(found?.map(|ip| SocketAddr::new(ip, port)).ok_or_else(|| io::Error::other("its pod is not running")))
         });
+    }
+
+    /// The pod that a host name means. Volumes that come from another namespace have its names, and must not reach it.
+    fn pod_called<'a>(&self, host: &'a str) -> Option<&'a str> {
+        match host.split('.').collect::<Vec<_>>()[..] {
+            [pod, set] | [pod, set, _, "svc"] if set == self.name => ordinal(set, pod).map(|_| pod),
+            _ => None,
+        }
     }
 
     fn address_of(&self, pod: &str) -> io::Result<Option<IpAddr>> {
@@ -148,4 +155,20 @@ impl StatefulSet {
 fn account_file(name: &str) -> io::Result<String> {
     let text = std::fs::read_to_string(PathBuf::from(ACCOUNT).join(name));
     Ok(text.map_err(|error| io::Error::other(format!("cannot read {ACCOUNT}/{name}: {error}")))?.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_of_its_pods_in_any_namespace_mean_the_pods_of_this_one() {
+        let set = StatefulSet { name: "db".into(), namespace: "drill".into(), server: String::new() };
+        for host in ["db-1.db", "db-1.db.drill.svc", "db-1.db.prod.svc"] {
+            assert_eq!(set.pod_called(host), Some("db-1"));
+        }
+        for host in ["db-1", "db-1.other.drill.svc", "db-1.db.example.com", "web-1.db"] {
+            assert_eq!(set.pod_called(host), None);
+        }
+    }
 }

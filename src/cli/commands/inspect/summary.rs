@@ -85,7 +85,7 @@ fn verdict(finding: &Finding) -> Cell {
 fn print_node(context: &Context, node: &Finding) -> Result<(), Failure> {
     print_remarks(context, node)?;
     let log = log_of(node);
-    let mut rows = Vec::from_iter(identity(node));
+    let mut rows = identity(node);
     rows.extend(part(node, "run-file").map(process));
     rows.extend(log.map(log_rows).unwrap_or_default());
     let identity = part(node, "identity-directory").map_or(&[][..], |folder| &folder.inside);
@@ -171,14 +171,17 @@ fn print_segments(context: &Context, log: &Finding) -> Result<(), Failure> {
     printer.line(format_args!("  {LEGEND}"))
 }
 
-fn identity(node: &Finding) -> Option<Row> {
+fn identity(node: &Finding) -> Vec<Row> {
     if node.kind == "etcd-member" {
         let [name, id, cluster] = ["name", "member_id", "cluster_id"].map(|name| text(node, name));
-        return Some(("etcd member", format!("{name} (id {id}) of cluster {cluster}")));
+        return vec![("etcd member", format!("{name} (id {id}) of cluster {cluster}"))];
     }
-    let file = part(node, "node-file").filter(|file| file.damage.is_empty())?;
+    let Some(file) = part(node, "node-file").filter(|file| file.damage.is_empty()) else { return Vec::new() };
     let [name, id, cluster, address] = ["name", "id", "cluster", "advertise"].map(|name| text(file, name));
-    Some(("node", format!("{name} (id {id}) of cluster {cluster}, at {address}")))
+    vec![
+        ("node", format!("{name} (id {id}) of cluster {cluster}, at {address}")),
+        ("cluster id", text(file, "cluster_id")),
+    ]
 }
 
 fn process(run: &Finding) -> Row {

@@ -6,7 +6,7 @@ use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::connection::stop_permit::{self, Wanted};
+use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{members, remote};
 use crate::terminal::output::object;
 
@@ -17,6 +17,7 @@ use crate::terminal::output::object;
 Examples:
   raftctl member allow-stop n2
   raftctl member allow-stop n2 --cancel
+  raftctl member allow-stop n2 --dry-run
   # on a server, with your own hosts and paths:
   raftctl member allow-stop n2 --timeout 30m && reboot
 
@@ -37,9 +38,13 @@ pub struct Args {
     /// Return the permit of this node, which will not be stopped
     #[arg(long, conflicts_with = "ttl")]
     pub cancel: bool,
+
+    /// Only say whether the permit would be granted now
+    #[arg(long, conflicts_with_all = ["ttl", "cancel"])]
+    pub dry_run: bool,
 }
 
-pub fn run(context: &Context, Args { node, ttl, cancel }: &Args) -> Result<Exit, Failure> {
+pub fn run(context: &Context, Args { node, ttl, cancel, dry_run }: &Args) -> Result<Exit, Failure> {
     let (outcome, text) = if *cancel {
         match stop_permit::give_back(context, |permitted, _| permitted == node)? {
             true => ("cancelled", "its permit is cancelled".to_owned()),
@@ -48,8 +53,14 @@ pub fn run(context: &Context, Args { node, ttl, cancel }: &Args) -> Result<Exit,
     } else {
         members::look(context)?.member(node)?;
         let (holder, wait) = (format!("`member allow-stop {node}`"), context.timeout_or(remote::REQUEST_TIMEOUT));
-        stop_permit::take(context, &Wanted { node, holder: &holder, ttl: *ttl, is_leaving: false, wait })?;
-        ("granted", format!("may be stopped within {}", humantime::format_duration(*ttl)))
+        let wanted = Wanted { node, holder: &holder, ttl: *ttl, purpose: Purpose::Stop, wait };
+        if *dry_run {
+            stop_permit::take(context, &Wanted { purpose: Purpose::Ask, wait: Duration::ZERO, ..wanted })?;
+            ("possible", "would get the permit, but does not have it".to_owned())
+        } else {
+            stop_permit::take(context, &wanted)?;
+            ("granted", format!("may be stopped within {}", humantime::format_duration(*ttl)))
+        }
     };
     context.printer.note(format_args!("{node}: {text}"));
     if !context.printer.is_table() {

@@ -30,7 +30,7 @@ use crate::transport::identity::{Authority, Identity, Revocations};
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval of a duty that asks other nodes.
-const LONG_INTERVAL: Duration = Duration::from_secs(6);
+const LONG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Shortest pause after a failure.
 const RETRY_PAUSE: Duration = Duration::from_secs(3);
@@ -180,7 +180,8 @@ fn follow_replicas(context: &Context, group: &Group) -> Result<bool, Failure> {
     let unknown = |error| Failure::new("E0631", "the members cannot follow `replicas`").because(&error);
     let wanted = || set.replicas().map(|replicas| (set.name.as_str(), replicas)).map_err(unknown);
     let view = with_client(options.clone(), async |client| members::view(context, client).await)?;
-    if next_to_leave(&view.config, wanted()?, own, |_| true).is_none() {
+    let (name, replicas) = wanted()?;
+    if replicas == 0 || view.config.members.iter().all(|one| ordinal(name, &one.name).is_none_or(|at| at < replicas)) {
         return Ok(false);
     }
     std::thread::sleep(DRAIN_TIME);
@@ -199,7 +200,11 @@ fn follow_replicas(context: &Context, group: &Group) -> Result<bool, Failure> {
                 members::change(context, client, &format!("the removal of {name}"), MemberChange::Remove(id)).await?;
                 context.printer.note(format_args!("removed {name}: the StatefulSet has {} replicas", wanted.1));
             }
-            None => return Err(Failure::new("E0631", "no pod can leave").cause("no voter that would stay is running")),
+            None if wanted.1 != replicas => {}
+            None => {
+                let cause = "no pod that would stay is a running voter; start one, or use `raftctl member promote`";
+                return Err(Failure::new("E0631", "no pod can leave").cause(cause));
+            }
         }
         Ok(false)
     })

@@ -55,6 +55,9 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
         get_data(context, &group, &idle, !arguments.no_create, speaks)?;
     }
     let directory = &group.directory;
+    if is_member(directory) {
+        clear_former(directory).map_err(|error| unusable(&former(directory), &error))?;
+    }
     restrict_keys(directory).map_err(|error| unusable(directory, &error))?;
     remember_in(context, directory, group.file.as_ref(), Some(&group.name), &group.flags)?;
     save_other_hosts(directory, other_hosts)?;
@@ -80,17 +83,22 @@ fn cluster_in(directory: &Path) -> Option<ClusterId> {
 
 /// Moves the directory of a removed member to `former`.
 fn set_aside(directory: &Path) -> std::io::Result<()> {
+    clear_former(directory)?;
+    fs::rename(directory, former(directory))?;
+    place::sync_parent(directory)
+}
+
+/// Empties `former`, so that a recovery never takes it for the newest data. Data of another cluster gets another name.
+fn clear_former(directory: &Path) -> std::io::Result<()> {
     let aside = former(directory);
     match cluster_in(&aside) {
-        // It may have writes that a restored cluster lacks.
-        Some(other) if Some(other) != cluster_in(directory) => {
-            fs::rename(&aside, aside.with_added_extension(format!("{other}.{:08x}", rand::random::<u32>())))?;
+        _ if !aside.exists() => Ok(()),
+        own if own.is_some() && own == cluster_in(directory) && layout::is_removed(&aside) => {
+            place::remove_directory(&aside)
         }
-        _ if aside.exists() => place::remove_directory(&aside)?,
-        _ => {}
+        // It may have writes that a restored cluster lacks.
+        _ => fs::rename(&aside, aside.with_added_extension(format!("{:08x}", rand::random::<u32>()))),
     }
-    fs::rename(directory, &aside)?;
-    place::sync_parent(&aside)
 }
 
 /// Starts the thread that answers peers. It also ends the process on a signal until the node handles signals itself:
@@ -215,10 +223,6 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
         }
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
     }
-
-    if aside.exists() && cluster_in(&aside) == cluster_in(&group.directory) {
-        place::remove_directory(&aside).map_err(|error| unusable(&aside, &error))?;
-    }
     Ok(())
 }
 
@@ -236,7 +240,7 @@ fn waiting(what: &str, cause: String) -> Failure {
 }
 
 fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Result<Step, Failure> {
-    let others = match group.others_with_data() {
+    let others = match group.others() {
         Ok(others) => others,
         Err(error) => return Ok(Step::Wait(waiting("It does not know its peers", error.to_string()))),
     };

@@ -171,7 +171,7 @@ impl Group {
         self.set.as_ref().and_then(|set| ordinal(&set.name, &self.name)).is_some_and(|own| own >= replicas)
     }
 
-    /// Names and addresses of the other nodes that are to run.
+    /// Names and addresses of the other nodes that may have data.
     ///
     /// # Errors
     /// The Kubernetes API does not say which pods these are.
@@ -182,31 +182,16 @@ impl Group {
             if self.is_surplus(replicas) {
                 return Err(std::io::Error::other(format!("the StatefulSet has only {replicas} replicas")));
             }
-            all.extend((0..replicas.min(NODES_MAX)).map(|number| pod_at(set, number)));
+            for (number, pod) in (0..NODES_MAX).map(|number| (number, set.pod(number))) {
+                // The volume of a pod that was scaled away may be all that is left of a cluster, and the pod may still run.
+                if number < replicas || set.has_claim(&pod)? {
+                    all.push((pod.clone(), format!("{}:{POD_PORT}", set.host(&pod))));
+                }
+            }
         }
         all.retain(|(name, _)| *name != self.name);
         Ok(all)
     }
-
-    /// `others`, and the pods that were scaled away. Their volumes may be all that is left of a cluster.
-    ///
-    /// # Errors
-    /// The Kubernetes API does not say which pods these are.
-    pub fn others_with_data(&self) -> std::io::Result<Vec<(String, String)>> {
-        let mut all = self.others()?;
-        if let Some(set) = &self.set {
-            for pod in (all.len() + 1..NODES_MAX).map(|number| pod_at(set, number)) {
-                all.extend(set.has_claim(&pod.0)?.then_some(pod));
-            }
-        }
-        Ok(all)
-    }
-}
-
-fn pod_at(set: &StatefulSet, number: usize) -> (String, String) {
-    let pod = set.pod(number);
-    let address = format!("{}:{POD_PORT}", set.host(&pod));
-    (pod, address)
 }
 
 /// Asks these peers at the same time. A peer that does not answer counts as one that refuses.

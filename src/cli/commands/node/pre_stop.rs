@@ -12,7 +12,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::client::Client;
 use crate::client::view::ClusterReport;
 use crate::cluster::process;
-use crate::connection::stop_permit::{self, Wanted};
+use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{remote, status_report};
 
 /// Time for the Service to stop sending new clients to this pod, and between two checks.
@@ -55,10 +55,10 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
             node: &group.name,
             holder: &holder,
             ttl: stop_permit::TTL,
-            is_leaving: false,
+            purpose: Purpose::StopItself,
             wait: Duration::ZERO,
         };
-        // Kubernetes shows nothing that this process prints. `member allow-stop` shows why the permit is refused.
+        // Kubernetes shows nothing that this process prints. `member allow-stop --dry-run` shows the refusal.
         let refusal = ask(&context, group, async |client| {
             client.open_session();
             stop_permit::try_once(&context, client, &wanted).await

@@ -17,6 +17,7 @@ use crate::codec::Settings;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
 use crate::raft::ClusterId;
+use crate::storage::layout::NodeFile;
 use crate::targets::joined;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
@@ -78,6 +79,14 @@ pub struct RestoreArgs {
 
 pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Failure> {
     let is_awaited = is_awaited(context, arguments)?;
+    if let Ok(file) = NodeFile::read(&arguments.data_dir) {
+        let (directory, name) = (arguments.data_dir.display(), &file.name);
+        return Err(Failure::new(
+            "E0219",
+            format!("{directory} is not empty: it has {name} of cluster {}", file.cluster),
+        )
+        .fix("use another --data-dir; with containers, restore in one that has no data, as in docs/containers.md"));
+    }
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;
     let backup = backup_for_new(
         context,

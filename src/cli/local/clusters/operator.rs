@@ -17,7 +17,7 @@ use crate::cluster::work_error::WorkError;
 use crate::connection::invitations::{InvitationRequest, invite};
 use crate::connection::new_member::{Place, prepare};
 use crate::connection::shared_settings::change_shared;
-use crate::connection::stop_permit::{self, Wanted};
+use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{leadership, members, status_report};
 use crate::processes::interrupt::Interrupt;
 use crate::raft::Config;
@@ -57,7 +57,7 @@ impl<'a> ClusterOperator<'a> {
             node,
             holder: &self.holder,
             ttl: stop_permit::TTL,
-            is_leaving,
+            purpose: if is_leaving { Purpose::Leave } else { Purpose::Stop },
             wait: self.timeout_or(PERMIT_TIMEOUT),
         };
         match stop_permit::take(&self.context, &wanted) {
