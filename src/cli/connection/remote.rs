@@ -505,7 +505,7 @@ async fn identify_on_hosts(
             return Ok(answering);
         }
         let gateways = saved.hosts()?.into_iter().map(|host| (host, tunnel::AGENT.to_owned())).collect();
-        for SavedHost { node, destination, .. } in tunnel::open(identity.cluster(), gateways)? {
+        for SavedHost { node, destination, .. } in tunnel::open(context, identity.cluster(), gateways)? {
             context.printer.alert(format_args!("SSH to {destination} does not answer, so {node} may only seem down"));
         }
     }

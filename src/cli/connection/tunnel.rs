@@ -3,7 +3,7 @@
 //! Each node gets a local UDP port and an `ssh` to its host, where `relay` sends the packets on. If that host is down,
 //! another one takes over. TLS still ends at the node, so the relay needs no rights.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, Read as _, Write as _};
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::process::ChildStdin;
@@ -13,9 +13,10 @@ use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 
+use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::processes::ssh::Ssh;
+use crate::processes::ssh::{Ssh, is_login_refused};
 use crate::raft::ClusterId;
 use crate::targets::saved_hosts::SavedHost;
 use crate::transport::tunnel;
@@ -38,14 +39,22 @@ const CLIENTS_MAX: usize = 512;
 /// Maximum number of packets that wait for the SSH connection. QUIC sends lost ones again.
 const PACKETS_MAX: usize = 1_024;
 
-/// Pause before the next host is tried.
-const RETRY_AFTER: Duration = Duration::from_millis(300);
+/// Pause before the next host is tried. It doubles with each failure in a row, up to the second value.
+const RETRY_AFTER: (Duration, Duration) = (Duration::from_millis(300), Duration::from_secs(10));
 
 /// Time for the other hosts after the first has answered, in addition to the time that this one has needed.
 const OTHERS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A host, and the path of its agent.
 pub type Gateway = (SavedHost, String);
+
+/// The hosts of one tunnel.
+struct Gateways {
+    all: Vec<Gateway>,
+    /// The destinations that have refused a login. Further attempts could get this machine banned there.
+    refused: Mutex<BTreeSet<String>>,
+    context: Context,
+}
 
 /// Reports whether the first attempt for the node at an address has succeeded.
 type Started = SyncSender<(String, Result<(), Failure>)>;
@@ -54,15 +63,16 @@ type Started = SyncSender<(String, Result<(), Failure>)>;
 ///
 /// # Errors
 /// No host can be reached.
-pub fn open(cluster: ClusterId, gateways: Vec<Gateway>) -> Result<Vec<SavedHost>, Failure> {
-    let (began, (started, results)) = (Instant::now(), mpsc::sync_channel(gateways.len()));
+pub fn open(context: &Context, cluster: ClusterId, all: Vec<Gateway>) -> Result<Vec<SavedHost>, Failure> {
+    let (began, (started, results)) = (Instant::now(), mpsc::sync_channel(all.len()));
+    let gateways = Arc::new(Gateways { all, refused: Mutex::default(), context: context.with(context.global.clone()) });
     let mut entrances = BTreeMap::new();
-    for address in gateways.iter().filter_map(|(host, _)| host.address.clone()) {
+    for address in gateways.all.iter().filter_map(|(host, _)| host.address.clone()) {
         let entrance = forward(&address, &gateways, Some(started.clone()))?;
         entrances.insert(address, entrance);
     }
     drop(started);
-    let mut silent: Vec<SavedHost> = gateways.iter().map(|(host, _)| host.clone()).collect();
+    let mut silent: Vec<SavedHost> = gateways.all.iter().map(|(host, _)| host.clone()).collect();
     let mut heard = |(address, result): (String, Result<(), Failure>)| {
         silent.retain(|host| host.address.as_ref().is_some_and(|own| result.is_err() || *own != address));
         result
@@ -87,7 +97,7 @@ pub fn open(cluster: ClusterId, gateways: Vec<Gateway>) -> Result<Vec<SavedHost>
 }
 
 /// Opens the local port for one node. Its threads end with the process.
-fn forward(address: &str, gateways: &[Gateway], mut started: Option<Started>) -> Result<SocketAddr, Failure> {
+fn forward(address: &str, gateways: &Arc<Gateways>, mut started: Option<Started>) -> Result<SocketAddr, Failure> {
     let no_port = |error: io::Error| Failure::new("E0512", "cannot open a UDP port").because(&error);
     let socket = Arc::new(UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).map_err(no_port)?);
     let entrance = socket.local_addr().map_err(no_port)?;
@@ -102,10 +112,17 @@ fn forward(address: &str, gateways: &[Gateway], mut started: Option<Started>) ->
             }
         }
     })?;
-    let (address, mut gateways) = (address.to_owned(), gateways.to_vec());
-    gateways.sort_by_key(|(host, _)| host.address.as_ref() != Some(&address));
+    let (address, gateways, mut order) = (address.to_owned(), Arc::clone(gateways), gateways.all.clone());
+    order.sort_by_key(|(host, _)| host.address.as_ref() != Some(&address));
     threads::start(move || {
-        for gateway in gateways.iter().cycle() {
+        let mut pause = RETRY_AFTER.0;
+        for gateway in order.iter().cycle() {
+            let destination = &gateway.0.destination;
+            let refused = || gateways.refused.lock().unwrap_or_else(PoisonError::into_inner);
+            if started.is_none() && refused().contains(destination) {
+                std::thread::sleep(RETRY_AFTER.0);
+                continue;
+            }
             // While it is locked, packets wait in the socket.
             let mut input = input.lock().unwrap_or_else(PoisonError::into_inner);
             let session = connect(gateway, &address).map(|(ssh, stdin)| {
@@ -113,14 +130,23 @@ fn forward(address: &str, gateways: &[Gateway], mut started: Option<Started>) ->
                 ssh
             });
             drop(input);
+            if session.as_ref().is_err_and(is_login_refused)
+                && refused().insert(destination.clone())
+                && started.is_none()
+            {
+                let text = format!("{destination} has refused the SSH login, and this command does not try it again");
+                gateways.context.printer.alert(text);
+            }
             if let Some(started) = started.take() {
                 // The command does not wait for the slowest host.
                 let _ = started.send((address.clone(), session.as_ref().map(drop).map_err(Failure::clone)));
             }
             if let Ok(mut ssh) = session {
                 while deliver(&mut ssh, &socket).is_ok() {}
+                pause = RETRY_AFTER.0;
             }
-            std::thread::sleep(RETRY_AFTER);
+            std::thread::sleep(pause);
+            pause = (pause * 2).min(RETRY_AFTER.1);
         }
     })?;
     Ok(entrance)
@@ -130,7 +156,8 @@ fn connect((host, agent): &Gateway, address: &str) -> Result<(Ssh, ChildStdin), 
     let (mut ssh, mut input) = Ssh::start(&host.destination, COMMAND)?;
     // Behind NAT, a host may not reach the address that its node advertises.
     let address = host.local.as_deref().filter(|_| host.address.as_deref() == Some(address)).unwrap_or(address);
-    match input.write_all(format!("{agent}\n{address}\n").as_bytes()).and_then(|()| ssh.line_after(MARKER)) {
+    let sent = input.write_all(format!("{agent}\n{address}\n").as_bytes());
+    match sent.and_then(|()| ssh.wait_for_greeting()).and_then(|()| ssh.line_after(MARKER)) {
         Ok(_) => Ok((ssh, input)),
         Err(_) => Err(ssh.failure(format!("cannot reach the cluster over UDP, or over SSH to {}", host.destination))),
     }

@@ -94,7 +94,11 @@ impl Access {
             access.remember(fleet)?;
         }
         selection::advise_about(context, About::Hosts(name.clone()));
-        tunnel::open(id, hosts.into_iter().zip(fleet.machines.iter().map(|one| one.session.agent.clone())).collect())?;
+        tunnel::open(
+            context,
+            id,
+            hosts.into_iter().zip(fleet.machines.iter().map(|one| one.session.agent.clone())).collect(),
+        )?;
         Ok(access)
     }
 

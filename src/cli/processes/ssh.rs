@@ -40,6 +40,8 @@ const GREETING_TIMEOUT: Timespec = Timespec { tv_sec: 40, tv_nsec: 0 };
 /// Note among the errors of `ssh` that this time has passed.
 const SILENT: &str = "raftctl: no greeting";
 
+const REFUSED: &str = "the login was refused";
+
 /// Parts of what `ssh` and `sudo` print, each with its meaning and its remedy. `HOST` stands for the destination.
 const REMEDIES: &[(&str, &str, &str)] = &[
     ("REVOKED HOST KEY", "its host key is revoked", "ask the owner of the machine; `ssh HOST` shows the key"),
@@ -54,7 +56,12 @@ const REMEDIES: &[(&str, &str, &str)] = &[
         "run `ssh HOST` once, and verify the key that it shows",
     ),
     // The banner of a server may contain the words of sudo.
-    ("Permission denied (", "the login was refused", "make `ssh HOST` work without a prompt, for example with ssh-add"),
+    (
+        "Permission denied (",
+        REFUSED,
+        "make `ssh HOST` work without a prompt, for example with ssh-add\n\
+        for a jump host, first set `BatchMode yes` in ~/.ssh/config: it counts each attempt as a wrong password",
+    ),
     ("password is required", "sudo asks for a password", "allow this user sudo with NOPASSWD, or connect as root"),
     (
         "authentication is required",
@@ -74,6 +81,11 @@ pub struct Ssh {
     pub output: BufReader<ChildStdout>,
     errors: Arc<Mutex<Vec<u8>>>,
     error_reader: JoinHandle<()>,
+}
+
+/// Whether a session has failed because the host, or a jump host, does not accept the user.
+pub fn is_login_refused(failure: &Failure) -> bool {
+    failure.cause.as_deref().is_some_and(|cause| cause.starts_with(REFUSED))
 }
 
 impl Ssh {
@@ -130,13 +142,19 @@ impl Ssh {
     /// The session has ended first.
     pub fn line_after(&mut self, marker: &str) -> io::Result<String> {
         let mut limited = (&mut self.output).take(TEXT_BYTES_MAX as u64);
+        let mut last = Vec::new();
         loop {
             let mut line = Vec::new();
             if limited.read_until(b'\n', &mut line)? == 0 {
+                // A forced command says why it refuses, as for root on cloud images.
+                self.errors.lock().unwrap_or_else(PoisonError::into_inner).extend(last);
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
             if let Some((_, rest)) = String::from_utf8_lossy(&line).split_once(marker) {
                 return Ok(rest.trim().to_owned());
+            }
+            if !line.trim_ascii().is_empty() {
+                last = line;
             }
         }
     }
@@ -156,7 +174,11 @@ impl Ssh {
                 .fix(("to install it, and start the nodes: ", raftctl("cluster up").with("FILE")));
         }
         if let Some((_, cause, fix)) = REMEDIES.iter().find(|(part, ..)| said.contains(part)) {
-            return failure.cause(*cause).fix(fix.replace("HOST", &self.destination));
+            // ssh names the user and the host, which may be a jump host.
+            let login =
+                said.lines().find_map(|line| line.split_once(": Permission denied (")).filter(|_| *cause == REFUSED);
+            let cause = login.map_or_else(|| (*cause).to_owned(), |(login, _)| format!("{cause} for {login}"));
+            return failure.cause(cause).fix(fix.replace("HOST", &self.destination));
         }
         let lines: Vec<&str> = said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
         let last = lines[lines.len().saturating_sub(3)..].join("\n");

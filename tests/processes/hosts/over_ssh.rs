@@ -300,4 +300,20 @@ fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
     let removed = machines.ok("cluster up two.yaml --yes").stderr;
     assert!(removed.contains("keeps its service and its data") && removed.contains("is read-only"), "{removed}");
     assert_eq!(status(&machines)["voters"], 2);
+
+    // A key expires while a long command uses the tunnel.
+    machines.ok("submit put colour green --cluster prod");
+    let mut watch = machines.command("ann", "watch colour --cluster prod");
+    let mut watch = watch.stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    let relays = "$(grep -ls 'hos[t].relay' $(sed 's|.*|/proc/&/cmdline|' /run/pids) | cut -d/ -f3)";
+    let own = "for p in /proc/[0-9]*; do [ $p/ns/net -ef /proc/self/ns/net ] && echo ${p#/proc/}; done >/run/pids";
+    wait_until("the tunnel is open", || machines.ssh(1, &format!("{own}; echo {relays}")).stdout.trim() != "");
+    let key = fs::read_to_string(machines.path("user_key.pub")).unwrap();
+    fs::write(machines.file(2, "etc/user_key.pub"), format!("command=\"echo log in as ubuntu\" {key}")).unwrap();
+    fails(&machines, "cluster down prod", &["n2 (root@h2)", "log in as ubuntu"]);
+    assert_eq!(machines.ssh(1, &format!("{own}; rm /etc/user_key.pub; kill {relays}")).exit, 0);
+    let mut said = BufReader::new(watch.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(said.any(|line| line.contains("h1 has refused the SSH login")));
+    watch.kill().and_then(|()| watch.wait()).unwrap();
+    fails(&machines, "cluster down prod", &["the login was refused for root@"]);
 }

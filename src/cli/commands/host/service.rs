@@ -203,7 +203,7 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
 
 /// Starts the service, and waits until the node has opened its data. Then starts the `bound` units again.
 pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure> {
-    let (directory, began) = (&record.data_dir, Instant::now());
+    let directory = &record.data_dir;
     let since = format!("--since=@{}", jiff::Timestamp::now().as_second());
     let not_started = |otherwise: String| {
         let journal = output_of(Command::new("journalctl").args(["-o", "cat", "-q", &since, "-u", &record.unit]), &[]);
@@ -230,6 +230,8 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
     // Earlier starts count against the start limit of a unit. This fails if systemd has not loaded the unit.
     let _ = systemctl(&["reset-failed", "--", &record.unit]);
     systemctl(&["start", "--", &record.unit]).map_err(|failure| not_started(failure.cause.unwrap_or(failure.what)))?;
+    // That has waited for the units that this one needs, such as the network.
+    let began = Instant::now();
     while process::running(directory).is_none() {
         if systemctl(&["is-active", "--", &record.unit]).is_err() {
             // The journal gets the last lines a moment later.
