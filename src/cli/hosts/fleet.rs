@@ -103,10 +103,18 @@ impl Machine {
         })
     }
 
+    /// Whether a purge has begun to delete its node, and has not ended.
+    pub fn is_deleting(&self) -> bool {
+        self.state.record.as_ref().is_some_and(|record| record.is_deleting)
+    }
+
     /// What it has in place of a node.
     pub fn why_empty(&self) -> String {
         match (&self.state.node, &self.state.missing) {
             (Some(node), _) => format!("it has a former member called {}", node.file.name),
+            (None, Some(path)) if self.is_deleting() => {
+                format!("the deletion of {} has begun, and files may be left", path.display())
+            }
             (None, Some(path)) => self.state.damage.clone().unwrap_or_else(|| {
                 format!("{} has no node: its disk is not mounted, or files are damaged", path.display())
             }),
@@ -222,7 +230,10 @@ impl Fleet {
     fn add(&mut self, context: &Context, place: Place, session: Session, lock: Option<u64>) -> Result<(), Failure> {
         let mut is_known = lock.map_or(Ok(false), |id| take_lock(context, &session, id))?;
         // A host whose disk fails must not hold up the others, or its own replacement.
-        let state = match look(&self.cluster, &place, &session).and_then(|state| refuse_read_only(&place, state)) {
+        // Nothing can be removed from one that is read-only, so it leaves like one that is gone.
+        let may_leave =
+            |state| if place.is_listed { Ok(state) } else { require_writable(&place, &state).map(|()| state) };
+        let state = match look(&self.cluster, &place, &session).and_then(may_leave) {
             Ok(state) => state,
             Err(failure) => {
                 self.absent.push((place, failure));
@@ -251,10 +262,12 @@ impl Fleet {
         Ok(())
     }
 
-    /// Fails unless all listed hosts have answered.
+    /// Fails unless all listed hosts have answered, and can write to their disks.
     pub fn require_all(&self) -> Result<(), Failure> {
         let mut absent = self.absent.iter().filter(|(place, _)| place.is_listed);
-        let Some((_, failure)) = absent.next() else { return Ok(()) };
+        let Some((_, failure)) = absent.next() else {
+            return self.machines.iter().try_for_each(|one| require_writable(&one.place, &one.state));
+        };
         let others: Vec<String> = absent.map(|(place, _)| place.name()).collect();
         Err(match others.is_empty() {
             true => failure.clone(),
@@ -373,14 +386,9 @@ fn look(cluster: &str, place: &Place, session: &Session) -> Result<HostState, Fa
     Ok(HostState { ahead_s: state.time_s - now_s, ..state })
 }
 
-/// Nothing can be removed from such a host, so it leaves like one that is gone.
-fn refuse_read_only(place: &Place, state: HostState) -> Result<HostState, Failure> {
-    match state.read_only.as_ref().filter(|_| !place.is_listed) {
-        None => Ok(state),
-        Some(path) => {
-            Err(Failure::new("E0241", format!("{}: {} is read-only", place.name(), path.display())).fix(DISK_FIX))
-        }
-    }
+fn require_writable(place: &Place, state: &HostState) -> Result<(), Failure> {
+    let Some(path) = &state.read_only else { return Ok(()) };
+    Err(Failure::new("E0241", format!("{}: {} is read-only", place.name(), path.display())).fix(DISK_FIX))
 }
 
 /// Waits for the lock of a host. Returns whether this command has it already, under another name of the host.

@@ -296,10 +296,21 @@ fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
     fails(&machines, "cluster up prod.yaml", &["n3 (h3)", "take the host out"]);
     machines.ok("cluster start n1 --cluster prod");
     assert_eq!(machines.ssh(3, "cd /var/lib/raftctl/prod; mv kept node.yaml; mount -o remount,bind,ro /etc").exit, 0);
+    for line in ["cluster up prod.yaml --fresh --yes", "cluster down prod --purge --yes"] {
+        fails(&machines, line, &["n3 (h3)", "is read-only"]);
+    }
     fs::write(machines.path("two.yaml"), FILE.split("- {name: n3").next().unwrap()).unwrap();
     let removed = machines.ok("cluster up two.yaml --yes").stderr;
     assert!(removed.contains("keeps its service and its data") && removed.contains("is read-only"), "{removed}");
     assert_eq!(status(&machines)["voters"], 2);
+
+    // A deletion that fails on one host says what is gone, and is resumed.
+    assert_eq!(machines.ssh(2, "cd /var/lib/raftctl/prod; touch held; mount --bind held held").exit, 0);
+    fails(&machines, "cluster up two.yaml --fresh --yes", &["n2 (root@h2)", "data on n1 (h1) is already deleted"]);
+    let begun = "umount /var/lib/raftctl/prod/held; sed -i /is_deleting/s/false/true/ /etc/raftctl/prod.json";
+    assert_eq!(machines.ssh(2, begun).exit, 0);
+    fails(&machines, "cluster up two.yaml", &["the deletion of /var/lib/raftctl/prod has begun"]);
+    machines.ok("cluster up two.yaml --fresh --yes");
 
     // A key expires while a long command uses the tunnel.
     machines.ok("submit put colour green --cluster prod");

@@ -525,10 +525,11 @@ impl Upgrade<'_> {
             self.confirm_outage(fleet, &config)?;
         }
         // No node offers the new version while a record still promises a way back.
-        self.save_releases(fleet, |record| Release { former: None, ..record.release.clone() })?;
-        self.save_releases(fleet, finished)?;
+        let begun = |failure: Failure| failure.also("--finish has begun, and the same command completes it");
+        self.save_releases(fleet, |record| Release { former: None, ..record.release.clone() }).map_err(begun)?;
+        self.save_releases(fleet, finished).map_err(begun)?;
         restart::one_by_one(&self.access, &starts(fleet, finished), &self.interrupt, (UPGRADE, true))
-            .map_err(|halted| halted.failure)?;
+            .map_err(|halted| begun(halted.failure))?;
         self.verify(fleet)?;
         releases::clean(self.context, &fleet.machines.iter().collect::<Vec<_>>());
         self.context.printer.note(format_args!("{}: the upgrade is final; {}", fleet.cluster, who_runs_what(fleet)));

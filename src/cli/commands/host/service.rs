@@ -71,7 +71,12 @@ pub(super) fn records() -> Result<Vec<HostRecord>, Failure> {
 pub(super) fn write_record(record: &HostRecord) -> Result<(), Failure> {
     let path = record_file(&record.cluster)?;
     fs::create_dir_all(RECORDS).map_err(failed_at("create", Path::new(RECORDS)))?;
-    write_file(&path, &serde_json::to_vec_pretty(record).map_err(failed_at("write", &path))?)
+    write_file(&path, &serde_json::to_vec_pretty(record).map_err(failed_at("write", &path))?).map_err(on_this_host)
+}
+
+/// The usual advice is to choose another location, which is fixed here.
+fn on_this_host(failure: Failure) -> Failure {
+    failure.fix("free up space on that host, or repair its disk, and run the same command again")
 }
 
 pub(super) fn remove_record(record: &HostRecord) -> Result<(), Failure> {
@@ -196,7 +201,7 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
     files.retain(|(path, text)| fs::read_to_string(path).ok().as_ref() != Some(text));
     for (path, text) in &files {
         path.parent().map_or(Ok(()), fs::create_dir_all).map_err(failed_at("write", path))?;
-        write_open_file(path, text.as_bytes())?;
+        write_open_file(path, text.as_bytes()).map_err(on_this_host)?;
     }
     if files.is_empty() && is_enabled(record) { Ok(()) } else { systemctl(&["enable", "--", &record.unit]).map(drop) }
 }

@@ -50,7 +50,7 @@ pub(super) fn check(fleet: &Fleet, spec: &Spec, futures: &[Future<'_>], staying:
     let check_one = |future: &Future<'_>| {
         let needs = Needs {
             witness: spec.witness.clone().filter(|_| future.is_new && staying.is_empty()),
-            ..needs(spec, future)?
+            ..needs(spec, future, staying.is_empty())?
         };
         let is_probed = needs.udp.is_some();
         future.machine.session.ask::<()>(&Request::Check(needs)).map(|()| is_probed)
@@ -88,7 +88,7 @@ fn check_clocks(fleet: &Fleet) -> Result<(), Failure> {
     }
 }
 
-fn needs(spec: &Spec, Future { machine, config, is_new }: &Future<'_>) -> Result<Needs, Failure> {
+fn needs(spec: &Spec, Future { machine, config, is_new }: &Future<'_>, is_new_cluster: bool) -> Result<Needs, Failure> {
     let services = |config: &NodeConfig| [config.http, config.etcd.map(EtcdAddress::socket)].into_iter().flatten();
     // The ports of the present node are free once it has stopped.
     let held = machine.state.node.as_ref().filter(|node| node.process.is_some()).map(|node| &node.config);
@@ -106,8 +106,8 @@ fn needs(spec: &Spec, Future { machine, config, is_new }: &Future<'_>) -> Result
         is_new.then(|| (data_dir(&spec.cluster, machine), unit_name(&spec.cluster, &machine.place.node), bytes));
     // What the host has of this cluster is removed first.
     let replaced = machine.state.record.as_ref().map(|record| record.unit.clone());
-    let former =
-        machine.state.record.as_ref().filter(|_| machine.state.node.is_some()).map(|record| record.data_dir.clone());
+    let is_removed_first = machine.state.node.is_some() || is_new_cluster && machine.is_deleting();
+    let former = machine.state.record.as_ref().filter(|_| is_removed_first).map(|record| record.data_dir.clone());
     let udp = udp.filter(|one| one.port() != 0);
     Ok(Needs { place, former_unit: replaced, former_directory: former, udp, tcp, witness: None })
 }

@@ -4,15 +4,14 @@ use std::path::Path;
 
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::hosts::fleet::{Fleet, Machine, on_all};
+use crate::hosts::fleet::{Fleet, Machine, at_once, on_all};
 use crate::hosts::protocol::Request;
 use crate::targets::saved_contexts;
 
 /// Says what the removal of a node may have left on its host.
 pub(super) fn warn_of_data_left(context: &Context, machine: &Machine) {
     let name = &machine.session.name;
-    let was_begun = machine.state.record.as_ref().is_some_and(|record| record.is_deleting);
-    if let Some(path) = machine.state.missing.as_deref().filter(|_| !was_begun).map(Path::display) {
+    if let Some(path) = machine.state.missing.as_deref().filter(|_| !machine.is_deleting()).map(Path::display) {
         context
             .printer
             .alert(format_args!("{name}: {path} had no readable node; check it, and its disk, for data that is left"));
@@ -42,8 +41,18 @@ pub(super) fn deletions(fleet: &Fleet) -> Vec<String> {
 pub(super) fn purge(context: &Context, fleet: &Fleet) -> Result<(), Failure> {
     let records = || fleet.machines.iter().filter_map(|one| Some((one, one.state.record.clone()?)));
     // No node may accept a write once another one is gone.
-    on_all(records(), |(one, record)| one.session.ask::<Vec<String>>(&Request::Stop(record)))?;
-    on_all(records(), |(one, record)| one.session.ask::<()>(&Request::Remove { record, purge: true }))?;
+    on_all(records(), |(one, record)| one.session.ask::<Vec<String>>(&Request::Stop(record)))
+        .map_err(|failure| failure.also("nothing was deleted, but nodes may have been stopped"))?;
+    let results = at_once(records(), |(one, record)| one.session.ask::<()>(&Request::Remove { record, purge: true }))?;
+    if let Some(failure) = results.iter().find_map(|result| result.clone().err()) {
+        let deleted =
+            records().zip(&results).filter(|(_, result)| result.is_ok()).map(|((one, _), _)| &*one.session.name);
+        let done = match deleted.collect::<Vec<_>>().join(", ") {
+            names if names.is_empty() => "data may already be deleted".to_owned(),
+            names => format!("the data on {names} is already deleted"),
+        };
+        return Err(failure.also(&format!("{done}, and all nodes are stopped; the same command deletes the rest")));
+    }
     for (place, _) in &fleet.absent {
         context.printer.alert(format_args!(
             "{} still has the old cluster; keep it off or wipe it, because a majority of the old nodes would accept writes again",
