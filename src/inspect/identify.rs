@@ -305,6 +305,9 @@ fn file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Option<Finding>> {
         "witness" => {
             Some(Finding::new(path, "witness-seen", "the highest version that the node has seen in the witness"))
         }
+        "names" if path.parent().is_some_and(|folder| folder.ends_with("identity")) => {
+            Some(Finding::new(path, "host-names", "more host names for the node's certificate"))
+        }
         "removed" => Some(Finding::new(path, "removed", "the node was removed from the cluster")),
         "events.jsonl" => Some(Finding::new(path, "node-events", "the node's events, in machine-readable form")),
         "redacted" => Some(Finding::new(path, "redacted", "values were removed from the log next to it")),

@@ -139,6 +139,8 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     wait_until("n1 waits", || fs::read_dir(peers.path("n1/home")).unwrap().flatten().any(is_note));
 
     assert!(said(1, "cluster up -d --name demo").contains("E0631"));
+    let read = peers.command(1, "get colour --cluster demo").output().unwrap();
+    assert_eq!(read.status.code(), Some(4), "a node without data does not know whether a key exists");
     assert!(restore(1, "n0").contains("--name n1"));
     assert!(restore(1, "n1").contains("move it out of the state directory"));
     fs::rename(peers.path("n1/home/demo"), peers.path("n1/old")).unwrap();

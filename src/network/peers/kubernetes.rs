@@ -97,7 +97,7 @@ impl StatefulSet {
         let (set, known) = (self.clone(), Mutex::new(BTreeMap::new()));
         host_names::ask_first(move |address| {
             let (host, port) = address.rsplit_once(':')?;
-            let pod = set.pod_called(host)?;
+            let (pod, _) = set.pod_called(host).filter(|_| set.other_namespace(address).is_none())?;
             let known = || known.lock().unwrap_or_else(PoisonError::into_inner);
             let cached = known().get(pod).copied().filter(|(until, _)| Instant::now() < *until);
             let (_, found) = cached.unwrap_or_else(|| {
@@ -111,12 +111,19 @@ impl StatefulSet {
         });
     }
 
-    /// The pod that a host name means. Volumes that come from another namespace have its names, and must not reach it.
-    fn pod_called<'a>(&self, host: &'a str) -> Option<&'a str> {
-        match host.split('.').collect::<Vec<_>>()[..] {
-            [pod, set] | [pod, set, _, "svc"] if set == self.name => ordinal(set, pod).map(|_| pod),
-            _ => None,
-        }
+    /// The pod that a host name means, and the namespace if the name has one.
+    fn pod_called<'a>(&self, host: &'a str) -> Option<(&'a str, Option<&'a str>)> {
+        let (pod, set, namespace) = match host.split('.').collect::<Vec<_>>()[..] {
+            [pod, set] => (pod, set, None),
+            [pod, set, namespace, "svc"] => (pod, set, Some(namespace)),
+            _ => return None,
+        };
+        (set == self.name && ordinal(set, pod).is_some()).then_some((pod, namespace))
+    }
+
+    /// The namespace of the pod at `host:port`, if that is not this one.
+    pub fn other_namespace<'a>(&self, address: &'a str) -> Option<&'a str> {
+        self.pod_called(address.rsplit_once(':')?.0)?.1.filter(|namespace| *namespace != self.namespace)
     }
 
     fn address_of(&self, pod: &str) -> io::Result<Option<IpAddr>> {
@@ -162,13 +169,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_its_pods_in_any_namespace_mean_the_pods_of_this_one() {
+    fn the_address_of_a_pod_shows_that_its_volume_comes_from_another_namespace() {
         let set = StatefulSet { name: "db".into(), namespace: "drill".into(), server: String::new() };
-        for host in ["db-1.db", "db-1.db.drill.svc", "db-1.db.prod.svc"] {
-            assert_eq!(set.pod_called(host), Some("db-1"));
+        assert_eq!(set.other_namespace("db-1.db.prod.svc:7101"), Some("prod"));
+        for address in ["db-1.db:7101", "db-1.db.drill.svc:7101", "db-1:7101", "db-1.db.example.com:7101"] {
+            assert_eq!(set.other_namespace(address), None);
         }
-        for host in ["db-1", "db-1.other.drill.svc", "db-1.db.example.com", "web-1.db"] {
-            assert_eq!(set.pod_called(host), None);
-        }
+        assert_eq!(set.pod_called("db-1.db"), Some(("db-1", None)));
+        assert_eq!(set.pod_called("db-1.other.drill.svc"), None);
     }
 }

@@ -46,6 +46,10 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     group.check_secret()?;
     let (group, idle) = (Arc::new(group), Arc::new(Mutex::new(Presence::Joining)));
     let other_hosts = node_settings::other_hosts(&group.flags, &NodeFlags::in_environment(&context.environment))?;
+    if let Some(why) = why_unusable(&group, &group.directory) {
+        set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
+        context.printer.warning(format_args!("the data of {} {why}, so it is set aside", group.name));
+    }
     if !has_joined(&group.directory) {
         // Files of a damaged node must not count as emptiness.
         refuse_used(&group.directory)?;
@@ -55,8 +59,10 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
         get_data(context, &group, &idle, !arguments.no_create, speaks)?;
     }
     let directory = &group.directory;
-    if is_member(directory) {
-        clear_former(directory).map_err(|error| unusable(&former(directory), &error))?;
+    if is_member(directory)
+        && let Some(kept) = clear_former(directory).map_err(|error| unusable(&former(directory), &error))?
+    {
+        context.printer.warning(format_args!("{} is kept: it may have writes that the cluster lacks", kept.display()));
     }
     restrict_keys(directory).map_err(|error| unusable(directory, &error))?;
     remember_in(context, directory, group.file.as_ref(), Some(&group.name), &group.flags)?;
@@ -72,7 +78,16 @@ fn is_member(directory: &Path) -> bool {
     has_joined(directory) && !layout::is_removed(directory)
 }
 
-/// Where the directory of a removed member waits until its successor has joined.
+/// Why a pod must not run the node in this directory. It waits instead: `kubectl exec` needs a pod that runs.
+fn why_unusable(group: &Group, directory: &Path) -> Option<String> {
+    let (set, file) = (group.set.as_ref()?, NodeFile::read(directory).ok()?);
+    if let Some(namespace) = set.other_namespace(&file.advertise) {
+        return Some(format!("comes from the namespace {namespace}, and would lead clients to the cluster there"));
+    }
+    layout::outdated_file(directory).exists().then(|| "is an outdated copy (E0611)".to_owned())
+}
+
+/// Where the directory of a former member waits until its successor has joined.
 fn former(directory: &Path) -> PathBuf {
     directory.with_added_extension("removed")
 }
@@ -81,23 +96,27 @@ fn cluster_in(directory: &Path) -> Option<ClusterId> {
     NodeFile::read(directory).ok().map(|file| file.cluster_id)
 }
 
-/// Moves the directory of a removed member to `former`.
+/// Moves the directory of a former member to `former`.
 fn set_aside(directory: &Path) -> std::io::Result<()> {
     clear_former(directory)?;
     fs::rename(directory, former(directory))?;
     place::sync_parent(directory)
 }
 
-/// Empties `former`, so that a recovery never takes it for the newest data. Data of another cluster gets another name.
-fn clear_former(directory: &Path) -> std::io::Result<()> {
+/// Empties `former`, so that a recovery never takes it for the newest data. Returns the new name of data that
+/// is kept.
+fn clear_former(directory: &Path) -> std::io::Result<Option<PathBuf>> {
     let aside = former(directory);
     match cluster_in(&aside) {
-        _ if !aside.exists() => Ok(()),
+        _ if !aside.exists() => Ok(None),
         own if own.is_some() && own == cluster_in(directory) && layout::is_removed(&aside) => {
-            place::remove_directory(&aside)
+            place::remove_directory(&aside).map(|()| None)
         }
-        // It may have writes that a restored cluster lacks.
-        _ => fs::rename(&aside, aside.with_added_extension(format!("{:08x}", rand::random::<u32>()))),
+        // It may have writes that the cluster lacks, as after a restore.
+        _ => {
+            let kept = aside.with_added_extension(format!("{:08x}", rand::random::<u32>()));
+            fs::rename(&aside, &kept).map(|()| Some(kept))
+        }
     }
 }
 
@@ -206,7 +225,9 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
             }
         };
         let mut text = format!("{}: {}", reason.what, reason.cause.as_deref().unwrap_or_default());
-        if aside.exists() {
+        if let Some(why) = why_unusable(group, &aside) {
+            text.push_str(&format!(". Its data in {} {why}", aside.display()));
+        } else if aside.exists() {
             text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
         }
 
@@ -252,7 +273,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
             (name, Reply::Refused(because)) => format!("{name}: {because}"),
             (name, Reply::Presence(Presence::Member { cluster })) => format!("{name} is in the cluster {cluster}"),
             (name, Reply::Presence(Presence::Joining)) => format!("{name} is joining"),
-            (name, _) => format!("{name} has the old data of a removed member, in its directory or in DIR.removed"),
+            (name, _) => format!("{name} has the data of a former member, in its directory or in DIR.removed"),
         };
         those.iter().map(one).collect::<Vec<_>>().join("; ")
     };

@@ -150,7 +150,7 @@ fn is_awaited(context: &Context, arguments: &RestoreArgs) -> Result<bool, Failur
             .fix(format!("use --new-cluster {cluster} --name {name} --data-dir {}", directory.display())));
     }
     if waiting.has_conflict {
-        return Err(Failure::new("E0631", "a peer already has a restored cluster")
+        return Err(Failure::new("E0630", "a peer already has a restored cluster")
             .cause(waiting.reason.clone())
             .fix("to restore another backup, first delete the data of the peer in which you restored the last one"));
     }
