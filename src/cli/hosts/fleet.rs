@@ -103,6 +103,18 @@ impl Machine {
         })
     }
 
+    /// The hosts that its own copy of the applied files has for the name of its node.
+    fn known_hosts(&self) -> impl Iterator<Item = &str> {
+        let hosts = self.node().into_iter().flat_map(|(_, record)| record.files.hosts());
+        hosts.filter(|(node, _)| *node == self.place.node).map(|(_, host)| host)
+    }
+
+    /// Whether the name of its node went to another host while this one was away.
+    fn is_replaced(&self, listed: &[Place]) -> bool {
+        let present = || listed.iter().filter(|one| one.node == self.place.node);
+        present().next().is_some() && self.known_hosts().any(|host| present().all(|one| one.destination != host))
+    }
+
     /// Whether a purge has begun to delete its node, and has not ended.
     pub fn is_deleting(&self) -> bool {
         self.state.record.as_ref().is_some_and(|record| record.is_deleting)
@@ -193,10 +205,16 @@ impl Fleet {
         let listed: Vec<Place> = files.hosts().map(|(node, host)| Place::new(node, host, true)).collect();
         if !listed.is_empty() {
             let is_listed = |place: &Place| listed.iter().any(|one| one.destination == place.destination);
+            for one in fleet.machines.extract_if(.., |one| !is_listed(&one.place) && one.is_replaced(&listed)) {
+                let (host, node) = (&one.place.destination, &one.place.node);
+                context.printer.alert(format_args!("{host} has the data of a former {node}, and is left as it is"));
+            }
             // Another user may know a host by a name that only works on their machine.
-            let has_node = |name: &str| fleet.machines.iter().any(|one| one.place.node == name && one.node().is_some());
-            let new =
-                listed.iter().filter(|one| !has_node(&one.node)).map(|one| Place { is_listed: false, ..one.clone() });
+            let is_reached = |place: &Place| {
+                let is_it = |one: &Machine| one.known_hosts().all(|host| host == place.destination);
+                fleet.machines.iter().any(|one| one.place.node == place.node && one.node().is_some() && is_it(one))
+            };
+            let new = listed.iter().filter(|one| !is_reached(one)).map(|one| Place { is_listed: false, ..one.clone() });
             let new = new.collect();
             fleet.absent.retain(|(place, _)| is_listed(place));
             fleet.machines.retain(|one| is_listed(&one.place) || one.node().is_some());

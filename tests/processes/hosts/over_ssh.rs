@@ -166,7 +166,9 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     assert_eq!(machines.ssh(2, other).exit, 0);
     assert_eq!(machines.ssh(1, "echo 'ExecStart=-raftctl node' >/etc/systemd/system/bare.service").exit, 0);
     assert_eq!(machines.ssh(1, "sed -i 's|/var/lib/raftctl/.home|/srv|' /etc/passwd").exit, 0);
+    assert_eq!(machines.ssh(2, "echo mine >/var/lib/raftctl/.home/backup").exit, 0);
     assert!(machines.ok("cluster down prod --purge --yes").stderr.contains("/var/lib/fast was linked"));
+    assert_eq!(machines.ssh(2, "id raftctl && rm /var/lib/raftctl/.home/backup && rm -r /var/lib/raftctl").exit, 0);
     assert_eq!([1, 3].map(|host| machines.ssh(host, "id raftctl").exit), [0, 1], "only our own user is deleted");
     assert_eq!([1, 2].map(|host| machines.ssh(host, "raftctl version && rm /usr/local/bin/raftctl").exit), [0, 0]);
     assert!((1..=3).all(is_empty));
@@ -327,4 +329,28 @@ fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
     assert!(said.any(|line| line.contains("h1 has refused the SSH login")));
     watch.kill().and_then(|()| watch.wait()).unwrap();
     fails(&machines, "cluster down prod", &["the login was refused for root@"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn an_old_context_finds_the_host_that_has_replaced_another() {
+    let Some(machines) = Machines::new("r", 3) else { return };
+    let file =
+        "cluster: prod\nnodes:\n- {name: n1, host: h1}\n- {name: n2, host: h2, role: learner, data_dir: /var/lib/n/}";
+    fs::write(machines.path("prod.yaml"), file).unwrap();
+    machines.ok("cluster up prod.yaml");
+    machines.ok("member remove n2 --yes --cluster prod");
+    wait_until("n2 knows of its removal", || machines.file(2, "lib/n/removed").exists());
+    machines.ok("cluster up prod.yaml --yes");
+
+    let colleague = |line: &str| Ran::from(machines.command("bob", line).output().unwrap());
+    assert_eq!(colleague("cluster up prod.yaml").exit, 0);
+    machines.ok("cluster stop n2 --cluster prod");
+    fs::rename(machines.file(2, "etc/user_key.pub"), machines.path("away")).unwrap();
+    fs::write(machines.path("prod.yaml"), file.replace("h2", "h3")).unwrap();
+    machines.ok("cluster up prod.yaml --yes");
+    fs::rename(machines.path("away"), machines.file(2, "etc/user_key.pub")).unwrap();
+
+    let said = colleague("cluster stop n2 --cluster prod").stderr;
+    assert!(said.contains("n2 (h3): stopped") && said.contains("h2 has the data of a former n2"), "{said}");
 }

@@ -260,7 +260,7 @@ pub(super) fn unlink(cluster: &str, directory: &Path) -> Result<(), Failure> {
 
 /// The directories of former members of this cluster that were renamed to make room in `directory`.
 pub(super) fn set_aside(cluster: &str, directory: &Path) -> Vec<PathBuf> {
-    let start = [directory.as_os_str().as_encoded_bytes(), b"."].concat();
+    let start = [directory.components().as_path().as_os_str().as_encoded_bytes(), b"."].concat();
     let is_it = |path: &PathBuf| {
         path.as_os_str().as_encoded_bytes().starts_with(&start)
             && path.extension().is_some_and(|end| end.as_encoded_bytes().starts_with(b"id"))

@@ -83,7 +83,8 @@ fn create_for(user: &User, directory: &Path) -> Result<(), Failure> {
 /// Renames the directory of a former member. Its id is never used again.
 fn set_aside_removed(directory: &Path) -> Result<(), Failure> {
     let Some(file) = NodeFile::read(directory).ok().filter(|_| layout::is_removed(directory)) else { return Ok(()) };
-    let mut name = directory.as_os_str().to_owned();
+    // `as_path` leaves out a slash at the end.
+    let mut name = directory.components().as_path().as_os_str().to_owned();
     name.push(format!(".{}.id{}", &file.cluster_id.to_string()[..8], file.id.0));
     fs::rename(directory, name).map_err(|error| {
         failed_at("rename", directory)(error).fix("it has the data of a former member; to delete that, add --purge")
@@ -175,10 +176,8 @@ pub(super) fn clean(store: &Store) -> Result<(), Failure> {
         .keep_only(binaries.map(|binary| binary.hash.clone()).collect())
         .map_err(failed("cannot remove old binaries"))?;
     let names = fs::read_dir(DATA_HOME).into_iter().flatten().flatten().map(|entry| entry.path()).collect::<Vec<_>>();
-    // The user stays while it owns the data of a former member.
-    let is_in_use =
-        || fs::read_dir(Path::new(SERVICE_HOME).join(".local/state/raftctl")).is_ok_and(|mut all| all.next().is_some());
-    if records.is_empty() && names == [Path::new(SERVICE_HOME)] && !is_in_use() {
+    // The user stays while it owns anything, such as the data of a former member, or a backup.
+    if records.is_empty() && names == [Path::new(SERVICE_HOME)] && has_no_files(Path::new(SERVICE_HOME)) {
         if User::find(SERVICE_USER).is_some_and(|user| user.is_ours) {
             output_of(Command::new("userdel").arg(SERVICE_USER), &[])?;
         }
@@ -187,4 +186,10 @@ pub(super) fn clean(store: &Store) -> Result<(), Failure> {
         let _ = fs::remove_dir(DATA_HOME);
     }
     Ok(())
+}
+
+fn has_no_files(directory: &Path) -> bool {
+    let is_empty =
+        |entry: fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir()) && has_no_files(&entry.path());
+    fs::read_dir(directory).is_ok_and(|mut entries| entries.all(|entry| entry.is_ok_and(is_empty)))
 }

@@ -83,7 +83,9 @@ fn with_drop_ins(name: &str, text: String) -> String {
 
 /// The settings of a user's unit that generated units lack. They stay, and may start or stop the node unexpectedly.
 pub(super) fn unchecked(name: &str) -> Vec<String> {
-    let text = unit_files().filter(|path| path.ends_with(name)).find_map(|path| fs::read_to_string(path).ok());
+    let read =
+        |name: &str| unit_files().filter(|path| path.ends_with(name)).find_map(|path| fs::read_to_string(path).ok());
+    let text = read(name).or_else(|| read(&format!("{}@.service", name.split_once('@')?.0)));
     unusual_keys(&with_drop_ins(name, text.unwrap_or_default()))
 }
 
