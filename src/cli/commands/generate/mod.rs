@@ -106,13 +106,17 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Systemd(arguments) => return systemd(context, arguments),
         Command::Compose(ComposeArgs { file, no_create, out }) => {
             let options = containers::Options { secret: &secret(&out, containers::COMPOSE_FILE), no_create };
-            deliver_with_secret(context, &containers::compose(&read(context, &file)?, &options), out)?;
+            deliver_with_secret(
+                context,
+                &containers::compose(&read(context, &file, "in compose.override.yaml")?, &options),
+                out,
+            )?;
             context
                 .printer
                 .note("on one host, all deployments with this cluster name share their containers and volumes");
         }
         Command::Kubernetes(KubernetesArgs { file, image, secret: own, no_create, out }) => {
-            let spec = read(context, &file)?;
+            let spec = read(context, &file, "with a Kustomize patch")?;
             let name = containers::set_name(&spec);
             if !name.ends_with(&spec.cluster) {
                 context.printer.warning(format_args!(
@@ -146,14 +150,15 @@ fn systemd(context: &Context, arguments: systemd::Args) -> Result<Exit, Failure>
     Ok(Exit::Done)
 }
 
-/// Reads the cluster file, and says what containers do differently.
-fn read(context: &Context, path: &Path) -> Result<Spec, Failure> {
+/// Reads the cluster file, and says what containers do differently. `how`: where users put their own changes, so that
+/// generating the files again keeps them.
+fn read(context: &Context, path: &Path, how: &str) -> Result<Spec, Failure> {
     let spec = spec::read(&Source::File(path.to_path_buf()), None, &[]).map_err(|error| Failure::from(&error))?;
-    notes(&spec).iter().for_each(|note| context.printer.warning(note));
+    notes(&spec, how).iter().for_each(|note| context.printer.warning(note));
     Ok(spec)
 }
 
-fn notes(spec: &Spec) -> Vec<String> {
+fn notes(spec: &Spec, how: &str) -> Vec<String> {
     let is_address = |key: &&str| {
         ["listen", "advertise", "host", "data_dir", "http"].contains(&key.rsplit('.').next().unwrap_or(key))
     };
@@ -167,7 +172,7 @@ fn notes(spec: &Spec) -> Vec<String> {
         }),
         spec.common.program.is_some().then(|| "the image must have `sh` and your program".to_owned()),
         spec.witness.as_ref().map(|witness| {
-            format!("each container needs access to the witness {witness}: add its mount or its credentials")
+            format!("each container needs access to the witness {witness}: add its mount or its credentials {how}")
         }),
     ];
     notes.into_iter().flatten().collect()
@@ -185,10 +190,12 @@ mod tests {
 
     #[test]
     fn what_containers_do_differently_is_said() {
-        let said = |text: &str| notes(&spec::parse("f.yaml", &format!("cluster: demo\n{text}"), None, &[]).unwrap());
+        let said =
+            |text: &str| notes(&spec::parse("f.yaml", &format!("cluster: demo\n{text}"), None, &[]).unwrap(), "there");
         let notes =
             said("nodes: [{name: a, listen: '10.0.0.1:7'}]\nprogram: bank\nstorage: {sync: none}\netcd: 127.0.0.1:0\n");
         assert!(notes.len() == 3 && notes[0].ends_with("without nodes.a.listen"), "{notes:?}");
+        assert!(said("nodes: 2\nwitness: /mnt/raft\n")[0].ends_with("credentials there"));
         assert!(said("nodes: 1\netcd: 0.0.0.0:2379\n").is_empty());
     }
 }

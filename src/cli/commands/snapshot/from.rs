@@ -36,8 +36,12 @@ struct Saved {
 pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failure> {
     let place = arguments.file.as_path();
     if place == Path::new("-") {
-        return Err(Failure::new("E0101", "--from names no directory with the log of a raftctl node")
-            .fix("check the path; the data of etcd needs the name of a new file, such as rescued.db"));
+        let former = arguments.from.iter().map(|path| path.with_added_extension("removed")).find(|path| path.is_dir());
+        let fix = former.map_or_else(
+            || "check the path; the data of etcd needs the name of a new file, such as rescued.db".to_owned(),
+            |path| format!("check the path; {} has the data of a former member", quoted_path(&path)),
+        );
+        return Err(Failure::new("E0101", "--from names no directory with the log of a raftctl node").fix(fix));
     }
     if place.is_dir() {
         return Err(Failure::new("E0101", "--from needs the name of a new file").fix("use a name such as rescued.db"));

@@ -1,4 +1,5 @@
 # Build it in a checkout of raftctl: docker build -t raftctl -f PATH/OF/THIS/Dockerfile .
+# Edit a copy under another name, because `raftctl generate compose --force` overwrites this file.
 FROM rust:alpine AS build
 RUN apk add --no-cache musl-dev
 WORKDIR /src
