@@ -113,8 +113,10 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         }
         Command::Ls(LsArgs {}) => list(context, &home)?,
         Command::Rm(RmArgs { name }) => {
+            let was_selected = saved_contexts::used(&home).is_ok_and(|used| used.as_ref() == Some(&name));
             saved_contexts::remove(&home, &name)?;
-            context.printer.note(format_args!("{name}: deleted"));
+            let selection = if was_selected { "; no cluster is selected now" } else { "" };
+            context.printer.note(format_args!("{name}: deleted{selection}"));
             print_result(context, Some(&name), "removed")?;
         }
     }

@@ -68,6 +68,8 @@ pub enum Request {
     Probe(Vec<(String, u64)>),
     /// The tags that have arrived at the address of `Check`. `Vec<u64>`.
     Heard,
+    /// Fails unless this binary can read the backup in the data.
+    ReadBackup { hash: String },
     /// Creates the directory of a node, and saves its record. `HostRecord`.
     Prepare(Box<NewNode>),
     /// Saves the record, and installs the service that it describes.

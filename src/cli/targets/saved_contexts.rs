@@ -254,7 +254,12 @@ pub fn remove(home: &Path, name: &str) -> Result<(), Failure> {
         return named(home, name).map(drop);
     }
     deselect(home, name)?;
-    fs::remove_dir_all(&directory).map_err(|error| not_removed(&directory, &error))
+    delete(&directory)
+}
+
+/// Deletes the files of a context. A selection of its name stays, so commands do not go to another cluster.
+pub(crate) fn delete(directory: &Path) -> Result<(), Failure> {
+    fs::remove_dir_all(directory).map_err(|error| not_removed(directory, &error))
 }
 
 /// Reads an identity and verifies that its authorities belong to its own cluster.

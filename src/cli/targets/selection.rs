@@ -224,6 +224,16 @@ pub fn used(environment: &Environment) -> Result<Option<Used>, Failure> {
     })
 }
 
+/// Ends the selection of a deleted cluster.
+pub(crate) fn deselect(context: &Context, name: &str) -> Result<(), Failure> {
+    if saved_contexts::deselect(&saved_contexts::home(&context.environment)?, name)? {
+        context
+            .printer
+            .note(format_args!("{name} was the cluster selected with `context use`; no cluster is selected now"));
+    }
+    Ok(())
+}
+
 /// The context or the local cluster with this name.
 pub fn selectable(environment: &Environment, name: &str) -> Result<Used, Failure> {
     let (contexts, home) = (saved_contexts::home(environment)?, home(environment)?);

@@ -256,18 +256,30 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     fs::write(node_file, text).unwrap();
     fails(&machines, "cluster up prod.yaml --fresh --yes", &["add `data_dir: /var/lib/n1`"]);
 
+    // A restore that cannot succeed deletes nothing.
+    fs::write(machines.path("prod.yaml"), "cluster: prod\nnodes: [{name: n1, host: h1, data_dir: /var/lib/n1}]")
+        .unwrap();
+    let inside = machines.path("ann/.contexts/prod/kept.snap");
+    fs::copy(machines.path("before.snap"), &inside).unwrap();
+    fails(&machines, &format!("cluster up prod.yaml --fresh --yes --restore {}", inside.display()), &["would delete"]);
+    fs::write(machines.file(1, "lib/raftctl"), "in the way of the backup").unwrap();
+    fails(&machines, "cluster up prod.yaml --fresh --yes --restore before.snap", &["backup", "nothing was deleted"]);
+    fs::remove_file(machines.file(1, "lib/raftctl")).unwrap();
+
     // Neither a disk that is not mounted nor a wiped machine leads to a second cluster.
     fs::rename(machines.file(1, "lib/n1"), machines.file(1, "lib/unmounted")).unwrap();
     let colleague = Ran::from(machines.command("bob", "cluster up prod.yaml").output().unwrap());
     assert!(colleague.stderr.contains("E0242") && colleague.stderr.contains("not mounted"), "{colleague:?}");
     machines.wipe(1);
     fails(&machines, "cluster up prod.yaml", &["E0242", "has existed"]);
+    machines.ok("context use prod");
     // A repeated `--fresh` that began again would never end.
     assert_eq!(
         killed_at_each(&machines, "cluster up prod.yaml --fresh --restore before.snap --yes", &["created on"]),
         1
     );
-    assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
+    assert_eq!(machines.ok("get colour").stdout, "green\n", "the new context is still selected");
+    assert!(machines.ok("cluster down prod --purge --yes").stderr.contains("no cluster is selected now"));
 }
 
 #[test]

@@ -91,7 +91,7 @@ pub(super) fn check(
         refuse_unreadable(cluster)?;
         if let Some((file, earlier)) = restored {
             let sources = std::iter::once(file).chain(earlier.logs.iter().map(|log| &**log));
-            refuse_source_inside(&sources.collect::<Vec<_>>(), &earlier.moment, cluster)?;
+            refuse_source_inside(&sources.collect::<Vec<_>>(), &earlier.moment, &cluster.directory)?;
         }
         // The old cluster is removed only if the new one can be created.
         return make::check_addresses(&description.spec, &addresses(cluster)?)
@@ -108,9 +108,9 @@ pub(super) fn check(
 }
 
 /// Refuses to delete the backup or a log that is restored. It may be the only copy.
-fn refuse_source_inside(sources: &[&Path], moment: &MomentArgs, cluster: &LocalCluster) -> Result<(), Failure> {
+pub(super) fn refuse_source_inside(sources: &[&Path], moment: &MomentArgs, deleted: &Path) -> Result<(), Failure> {
     // The sources are already read, so an unreadable path is not that of a regular file.
-    let Ok(directory) = cluster.directory.canonicalize() else { return Ok(()) };
+    let Ok(directory) = deleted.canonicalize() else { return Ok(()) };
     let is_inside = |source: &&&Path| source.canonicalize().is_ok_and(|place| place.starts_with(&directory));
     let Some(source) = sources.iter().find(is_inside) else { return Ok(()) };
     let failure = Failure::new("E0219", format!("--fresh would delete {}", quoted_path(source)))

@@ -15,6 +15,7 @@ use crate::cluster::spec::{self, Source, Spec};
 use crate::cluster::steps::{Description, DesiredState};
 use crate::codec::Settings;
 use crate::connection::earlier_state::backup_for_new;
+use crate::hosts::access::saved_context;
 use crate::local::clusters::file_of;
 use crate::targets::saved_contexts;
 use crate::targets::selection::{self, How, LocalCluster, Used};
@@ -100,6 +101,9 @@ fn desired_state(context: &Context, home: &Path, arguments: &Args) -> Result<(Lo
             if selection::find(home, &name).is_some() {
                 let line = raftctl("cluster up").with(format_args!("-d --cluster {name}"));
                 return Failure::from(&error).fix(("to start the cluster of that name: ", line));
+            }
+            if saved_context(context, &name).is_ok_and(|saved| saved.is_some_and(|one| one.has_hosts())) {
+                return Failure::from(&error).fix(format!("{name} runs on hosts; give the path of its cluster file"));
             }
             let file = format!("for a cluster without a file: raftctl cluster up --name {name}");
             Failure::from(&error).fix((format!("{file}; `"), raftctl("config init"), "` creates a file to start from"))

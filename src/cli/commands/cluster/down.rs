@@ -14,7 +14,7 @@ use crate::cluster::local::link_target;
 use crate::entry::corrections::stop_or_remove;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{deletion, purge, refuse_unreadable, stop_cluster};
-use crate::targets::saved_contexts::{self, SavedContext};
+use crate::targets::saved_contexts::SavedContext;
 use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::confirm::confirm;
 
@@ -146,13 +146,7 @@ fn take_down(context: &Context, cluster: &LocalCluster, is_purged: bool) -> Resu
         return Ok(nodes);
     }
     purge(context, cluster)?;
-    if saved_contexts::deselect(&saved_contexts::home(&context.environment)?, &cluster.name)? {
-        let name = &cluster.name;
-        context
-            .printer
-            .note(format_args!("{name} was the cluster selected with `context use`; no cluster is selected now"));
-    }
-    Ok(nodes)
+    selection::deselect(context, &cluster.name).map(|()| nodes)
 }
 
 /// The cluster to delete if the command line names none: it must be the only one.

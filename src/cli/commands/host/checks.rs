@@ -97,6 +97,12 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         return refused(format!("it contains {}", place::listed(&files)), fix);
     }
     let user = User::find(SERVICE_USER);
+    if let Some(user) = user.as_ref().filter(|user| user.name().is_none()) {
+        return refused(
+            format!("the group {} of the user {SERVICE_USER} does not exist", user.gid),
+            "create that group",
+        );
+    }
     let is_closed = |above: &&Path| {
         let may_enter = |facts: std::fs::Metadata| {
             let is_own = user.as_ref().is_some_and(|user| facts.uid() == user.uid || facts.gid() == user.gid);

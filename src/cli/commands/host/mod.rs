@@ -103,6 +103,7 @@ impl Agent {
             }
             Request::Probe(targets) => value(checks::probe(listener, &targets)),
             Request::Heard => value(listener.as_mut().map_or(Ok(Vec::new()), Listener::heard)),
+            Request::ReadBackup { hash } => value(node::read_backup(wire, &hash)),
             Request::Prepare(new) => value(node::prepare(store, wire, *new)),
             Request::Save(record) => value(node::save(store, &record)),
             Request::Start { record, config, restart } => value(node::start(store, &record, config, restart)),

@@ -28,14 +28,13 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
     // During an upgrade, both binaries must be able to open it.
     let mut command =
         user.command(&store::path(&record.release.former.as_ref().unwrap_or(&record.release.binary).hash)?);
-    let (backup, mut token) = (Temporary::beside(&Path::new(DATA_HOME).join(".backup")), String::new());
+    let (backup, mut token) = (backup_file(), String::new());
     match origin {
         Origin::Bootstrap => {
             command.args(["node", "--bootstrap", "--prepare"]).arg(format!("--cluster={}", record.cluster))
         }
         Origin::Backup => {
-            let file = crate::base::private_file::create(backup.path());
-            file.and_then(|mut file: File| wire.receive(&mut file)).map_err(failed_at("write", backup.path()))?;
+            receive(wire, backup.path())?;
             user.give(backup.path())?;
             command.args(["snapshot", "restore"]).arg(backup.path()).arg(format!("--new-cluster={}", record.cluster))
         }
@@ -55,6 +54,26 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
     record.cluster_id = Some(NodeFile::read(&directory).map_err(failed_at("read", &directory))?.cluster_id.to_string());
     save(store, &record)?;
     Ok(record)
+}
+
+fn backup_file() -> Temporary {
+    Temporary::beside(&Path::new(DATA_HOME).join(".backup"))
+}
+
+fn receive(wire: &Wire, path: &Path) -> Result<(), Failure> {
+    let file = fs::create_dir_all(DATA_HOME).and_then(|()| crate::base::private_file::create(path));
+    file.and_then(|mut file: File| wire.receive(&mut file)).map_err(failed_at("write", path))
+}
+
+pub(super) fn read_backup(wire: &Wire, hash: &str) -> Result<(), Failure> {
+    let backup = backup_file();
+    receive(wire, backup.path())?;
+    let mut command = Command::new(store::path(hash)?);
+    command.args(["snapshot", "show", "-o", "json"]).arg(backup.path());
+    output_of(&mut command, &[]).map(drop).map_err(|mut failure| {
+        failure.what = "the binary for its node cannot read the backup".to_owned();
+        failure.fix("use a newer binary, or an older backup")
+    })
 }
 
 fn service_user() -> Result<User, Failure> {

@@ -215,6 +215,7 @@ pub fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool)
         let hosts = purge(context, &fleet);
         super::releases::clean(context, &machines);
         hosts?;
+        selection::deselect(context, &fleet.cluster)?;
     } else {
         let dependents = on_all(machines.iter().copied(), stop_one)?;
         machines.iter().zip(dependents).for_each(|(machine, units)| warn_of_dependents(context, machine, &units));

@@ -1,6 +1,6 @@
 //! Deletes nodes on their hosts, and says what that removes and what it leaves.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::Context;
 use crate::base::failure::Failure;
@@ -22,9 +22,13 @@ pub(super) fn warn_of_data_left(context: &Context, machine: &Machine) {
 }
 
 /// The directories that a purge deletes on a host.
+pub(super) fn directories(machine: &Machine) -> impl Iterator<Item = &PathBuf> {
+    machine.state.record.iter().map(|record| &record.data_dir).chain(&machine.state.set_aside)
+}
+
+/// `directories`, in words.
 pub(super) fn purged_on(machine: &Machine) -> Option<String> {
-    let former: String = machine.state.set_aside.iter().map(|path| format!(" and {}", path.display())).collect();
-    Some(format!("{}{former}", machine.state.record.as_ref()?.data_dir.display()))
+    directories(machine).map(|path| path.display().to_string()).reduce(|all, one| format!("{all} and {one}"))
 }
 
 /// What `purge` deletes, for a question.
@@ -62,5 +66,5 @@ pub(super) fn purge(context: &Context, fleet: &Fleet) -> Result<(), Failure> {
     fleet.machines.iter().for_each(|machine| warn_of_data_left(context, machine));
 
     let home = saved_contexts::home(&context.environment)?;
-    saved_contexts::find(&home, &fleet.cluster)?.map_or(Ok(()), |saved| saved_contexts::remove(&home, &saved.name))
+    saved_contexts::find(&home, &fleet.cluster)?.map_or(Ok(()), |saved| saved_contexts::delete(&saved.directory()))
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::super::check::refuse_source_inside;
 use super::super::desired_state::Request as UpRequest;
 use super::super::show;
 use super::change::{self, CHANGE, Change};
@@ -248,7 +249,7 @@ impl Up<'_> {
                 "to restore keys in it: ",
                 raftctl("restore").with("--help"),
                 format!(
-                    "\nfor a second cluster, add --name NAME\nwith --fresh, the backup replaces all data of {name}"
+                    "\nfor a second cluster, use a file with another name and other ports\nwith --fresh, the backup replaces all data of {name}"
                 ),
             )))
     }
@@ -261,6 +262,14 @@ impl Up<'_> {
         } else if let (Some(saved), Ok(id)) = (saved_context(self.context, &fleet.cluster)?, fleet.cluster_id()) {
             // The cluster of the context would keep running, and lose its context.
             crate::hosts::fleet::refuse_other_cluster(&saved, id)?;
+        }
+        let arguments = &self.request.arguments;
+        if let Some(backup) = arguments.restore.as_deref().filter(|_| arguments.fresh) {
+            // This command may run on one of the hosts.
+            let context = saved_context(self.context, &fleet.cluster)?.map(|saved| saved.directory());
+            for directory in fleet.machines.iter().flat_map(purge::directories).chain(&context) {
+                refuse_source_inside(&[backup], &arguments.earlier.moment, directory)?;
+            }
         }
         let future = |node: &NodeSpec| {
             let machine = fleet.machine(&node.name)?;
@@ -319,6 +328,12 @@ impl Up<'_> {
         let origin = if backup.is_some() { Origin::Backup } else { Origin::Bootstrap };
         let new = NewNode { record: HostRecord { files, ..record }, config: with_address(machine, &node.own)?, origin };
         if arguments.fresh {
+            // This command has read the backup, but the host may have no room for it, or get an older binary.
+            if backup.is_some() {
+                let request = Request::ReadBackup { hash: new.record.release.binary.hash.clone() };
+                let read = machine.session.exchange::<()>(&request, backup, &mut |_, _| Ok(()));
+                read.map_err(|failure| failure.also("nothing was deleted"))?;
+            }
             purge::purge(context, fleet)?;
             context.printer.note(format_args!("{}: the old cluster is deleted on the hosts that answer", spec.cluster));
         }
