@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::net::{SocketAddr, UdpSocket};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
@@ -206,6 +206,49 @@ fn a_node_learns_of_its_removal_although_all_members_that_it_knows_were_replaced
     peers.start(2);
     peers.wait_for_log(2, "will not start again");
     assert!(peers.running.remove(&2).unwrap().wait().unwrap().success());
+
+    // A pod would now join again. Its log does not show the removal, so its data stays.
+    fs::rename(peers.path("n2/node"), peers.path("n2/node.removed")).unwrap();
+    peers.start(2);
+    peers.wait_for_log(2, "is kept");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_majority_of_old_copies_is_reported_by_the_member_that_knows_better() {
+    let mut peers = Peers::new();
+    (0..3).for_each(|at| peers.start(at));
+    peers.formed(0);
+    for at in [1, 2] {
+        peers.stop(at);
+        let copy = Command::new("cp")
+            .arg("-a")
+            .arg(peers.path(&format!("n{at}")))
+            .arg(peers.path(&format!("old{at}")))
+            .status();
+        assert!(copy.unwrap().success());
+    }
+    (1..3).for_each(|at| peers.start(at));
+    peers.formed(0);
+    peers.ok(0, "leader transfer --to n0");
+    for at in [1, 2] {
+        peers.ok(0, &format!("member remove n{at} --yes"));
+        assert!(peers.running.remove(&at).unwrap().wait().unwrap().success());
+        fs::remove_dir_all(peers.path(&format!("n{at}"))).unwrap();
+        fs::rename(peers.path(&format!("old{at}")), peers.path(&format!("n{at}"))).unwrap();
+    }
+    peers.stop(0);
+    // Without the secret, no peer ends them.
+    for at in [1, 2] {
+        let node = peers.command(at, &format!("node --data-dir n{at}/node")).stderr(Stdio::null()).spawn();
+        peers.running.insert(at, node.unwrap());
+    }
+    peers.ok(1, "status --wait writable");
+    peers.start(0);
+    wait_until("the old copies report n0", || {
+        let said = String::from_utf8(peers.command(1, "status").output().unwrap().stdout).unwrap();
+        said.contains("E0708 error") && said.contains("keep the data of n0") && !said.contains("check the network")
+    });
 }
 
 /// Sends each port of a client to the next node, as a Kubernetes Service does. It ends a minute after the last packet.

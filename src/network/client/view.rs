@@ -574,8 +574,9 @@ impl ClusterView {
         let (name, leader) = (voter.name.as_str(), self.leader.as_deref()?);
         let is_cut =
             known.iter().any(|one| one.code == "E0712" && [Some(name), Some(leader)].contains(&one.node.as_deref()));
-        let explains =
-            |code| matches!(code, "E0303" | "E0613" | "E0702" | "E0703" | "E0705" | "E0713" | "E0716" | "E0720");
+        let explains = |code| {
+            matches!(code, "E0303" | "E0613" | "E0702" | "E0703" | "E0705" | "E0708" | "E0713" | "E0716" | "E0720")
+        };
         let is_explained = known.iter().any(|one| one.node.as_deref() == Some(name) && explains(one.code));
         // A member that has just started needs a moment to reach the leader.
         let has_just_started = self.members.iter().any(|one| one.name == name && self.has_just_started(one));

@@ -93,4 +93,19 @@ impl EventLoop {
         };
         apart.filter_map(problem).collect()
     }
+
+    /// Members that know of the removal of this leader, although a majority follows it. That majority runs on old data.
+    pub(super) fn members_with_other_history(&self) -> Vec<Problem> {
+        let core = self.replica.core();
+        let is_leading = self.replica.is_leader() && core.config().is_member(core.id()) && !self.is_reported_removed();
+        let members = self.removed_by.iter().filter(|_| is_leading).filter_map(|id| core.config().member(*id));
+        let problem = |name: &str| {
+            let own = self.name_of(core.id());
+            let message =
+                format!("{name} knows that {own}, the leader, was removed, so {own} has an old copy of its data");
+            let fix = format!("stop writing, and keep the data of {name}, which is newer: raftctl explain E0708");
+            Problem::new("E0708", Severity::Error, Some(name), message, fix)
+        };
+        members.map(|member| problem(&member.name)).collect()
+    }
 }

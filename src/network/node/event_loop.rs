@@ -267,7 +267,7 @@ impl EventLoop {
 
     /// Whether more than half of the other voters say that this node was removed. A single peer may be wrong, or know
     /// of a removal that is never committed.
-    fn is_reported_removed(&self) -> bool {
+    pub(super) fn is_reported_removed(&self) -> bool {
         if self.removed_by.is_empty() {
             return false;
         }

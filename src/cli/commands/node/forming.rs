@@ -28,7 +28,7 @@ use crate::storage::layout::{self, NodeFile};
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::waiting::{CONFLICT_FIX, Waiting};
-use crate::targets::{joined, selection};
+use crate::targets::{disk_status, joined, selection};
 
 /// Time for the cluster to admit the node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -109,7 +109,7 @@ fn clear_former(directory: &Path) -> std::io::Result<Option<PathBuf>> {
     let aside = former(directory);
     match cluster_in(&aside) {
         _ if !aside.exists() => Ok(None),
-        own if own.is_some() && own == cluster_in(directory) && layout::is_removed(&aside) => {
+        own if own.is_some() && own == cluster_in(directory) && has_logged_removal(&aside) => {
             place::remove_directory(&aside).map(|()| None)
         }
         // It may have writes that the cluster lacks, as after a restore.
@@ -118,6 +118,13 @@ fn clear_former(directory: &Path) -> std::io::Result<Option<PathBuf>> {
             fs::rename(&aside, &kept).map(|()| Some(kept))
         }
     }
+}
+
+/// Whether the log of a former member reaches its removal. One that only heard of it may be an old copy, which has
+/// accepted writes in the meantime.
+fn has_logged_removal(directory: &Path) -> bool {
+    let Some(file) = NodeFile::read(directory).ok().filter(|_| layout::is_removed(directory)) else { return false };
+    disk_status::read_config(directory, &file).1.is_some_and(|config| !config.is_member(file.id))
 }
 
 /// Starts the thread that answers peers. It also ends the process on a signal until the node handles signals itself:
