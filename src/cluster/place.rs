@@ -175,6 +175,15 @@ pub fn linked(directory: &Path) -> Vec<PathBuf> {
     links.filter_map(|link| link.canonicalize().ok()).filter(|target| !target.starts_with(&own)).collect()
 }
 
+/// The names in the directory of a node that raftctl has not created, such as a backup.
+pub fn files_of_others(directory: &Path) -> Vec<String> {
+    const FILES: [&str; 5] = ["node.yaml", "run.json", "node.log", "events.jsonl", "keep-logs"];
+    const REST: [&str; 5] = ["program", "superseded", "removed", "outdated", LOST_AND_FOUND];
+    let is_own = |name: &str| [&FILES, &REST, PARTS].iter().any(|names| names.contains(&name));
+    let names = names_in(directory).unwrap_or_default().into_iter();
+    names.filter(|name| !name.starts_with('.') && !is_own(name.strip_suffix(".1").unwrap_or(name))).collect()
+}
+
 /// Removes a directory with everything in it. If it is a link, as for a node with its data on another disk, the target
 /// is removed, too. The root of a volume cannot be removed, and stays, with `LOST_AND_FOUND`.
 ///

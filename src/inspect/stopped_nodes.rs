@@ -66,7 +66,7 @@ pub struct FoundState {
 pub enum Doubt {
     #[error("the result lacks writes: entries {first}..{last} were committed, but none of the logs has them")]
     LacksWrites { first: Index, last: Index },
-    #[error("the result may lack writes: the log is missing, damaged or outdated on {}", .voters.join(" "))]
+    #[error("the result may lack writes: the log was not given, or is damaged or outdated, on {}", .voters.join(" "))]
     MayLackWrites { voters: Vec<String> },
     #[error(
         "no log has an entry from before that time, so the date of a snapshot file of {name} selects this state; if \

@@ -146,7 +146,7 @@ fn a_recovery_plan_does_not_count_an_outdated_copy_towards_a_majority() {
     let [backup, n1, n2] = ["backup.snap", "demo/nodes/n1", "demo/nodes/n2"].map(|name| home.0.path().join(name));
     let [backup, n1, n2] = [&backup, &n1, &n2].map(|path| path.to_str().expect("temporary paths are UTF-8"));
     let saved = home.ok(&["snapshot", "save", backup, "--from", n1, n2]);
-    assert!(saved.stderr.contains("missing, damaged or outdated on ") && saved.stderr.contains("n2 n3"), "{saved:?}");
+    assert!(saved.stderr.contains("damaged or outdated, on ") && saved.stderr.contains("n2 n3"), "{saved:?}");
 }
 
 /// A process on a copied directory, which is killed at the end.

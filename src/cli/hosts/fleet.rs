@@ -173,7 +173,13 @@ impl Fleet {
         let mut fleet = Fleet { cluster: spec.cluster.clone(), machines: Vec::new(), absent: Vec::new() };
         let session = rand::random();
         fleet.connect(context, spec.nodes.iter().filter_map(place).collect(), how, session)?;
-        fleet.require_all()?;
+        fleet.require_all().map_err(|failure| match failure.code {
+            "E0240" => {
+                let fix = format!("{}\nif that host is gone for good, take it out of the file", failure.fix_text());
+                failure.fix(fix)
+            }
+            _ => failure,
+        })?;
         let mut earlier: Vec<Place> = fleet.files().hosts().map(|(node, host)| Place::new(node, host, false)).collect();
         let listed_id = fleet.cluster_id()?;
         if listed_id.is_none()

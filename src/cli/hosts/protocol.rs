@@ -127,6 +127,9 @@ pub struct HostState {
     /// What the node has outside of its directory, through links. A purge does not follow them.
     #[serde(default)]
     pub linked: Vec<PathBuf>,
+    /// The names in the node's directory that raftctl has not created.
+    #[serde(default)]
+    pub others: Vec<String>,
     /// A directory for the files of its node that is on a read-only file system.
     pub read_only: Option<PathBuf>,
     /// The user who runs a node that is to be taken over.

@@ -213,6 +213,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     make_other_build(&machines);
     fs::write(machines.path("other.yaml"), "cluster: prod\nnodes: [{name: a, host: h1}]").unwrap();
     fails(&machines, "cluster upgrade other.yaml --binary next --yes", &["the file calls it a"]);
+    assert_eq!(machines.ssh(1, "raftctl config set raft.clock_drift=10%").exit, 0);
     let upgraded = machines.ok("cluster upgrade prod.yaml --binary next --yes --backup before.snap").stderr;
     assert!(upgraded.contains("keeps these, unchecked: PartOf=\n"), "{upgraded}");
     machines.ok("snapshot show before.snap");
@@ -279,6 +280,10 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
         1
     );
     assert_eq!(machines.ok("get colour").stdout, "green\n", "the new context is still selected");
+    assert_eq!(machines.ok("cluster diff prod.yaml").stdout, "prod: no differences\n", "the file has the last word");
+    fs::write(machines.file(1, "lib/n1/notes.txt"), "mine").unwrap();
+    let asked = ["/var/lib/n1, with your files notes.txt;", "not the cluster that is deleted"];
+    fails(&machines, "cluster up prod.yaml --fresh --restore before.snap", &asked);
     assert!(machines.ok("cluster down prod --purge --yes").stderr.contains("no cluster is selected now"));
 }
 
@@ -365,4 +370,12 @@ fn an_old_context_finds_the_host_that_has_replaced_another() {
 
     let said = colleague("cluster stop n2 --cluster prod").stderr;
     assert!(said.contains("n2 (h3): stopped") && said.contains("h2 has the data of a former n2"), "{said}");
+
+    // The first node leaves, with its admin identity.
+    let admin = machines.file(1, "lib/raftctl/.home/.local/state/raftctl/prod/client");
+    assert!(admin.exists());
+    fs::write(machines.path("prod.yaml"), "cluster: prod\nnodes: [{name: n2, host: h3, data_dir: /var/lib/n}]")
+        .unwrap();
+    machines.ok("cluster up prod.yaml --yes");
+    assert!(!admin.exists());
 }

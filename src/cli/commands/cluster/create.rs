@@ -70,14 +70,20 @@ pub(super) fn create(
             printer
                 .next_step((format!("{name}: no node runs the program yet; its state is kept until you run: "), start));
         }
-        for changed in settings_differences(&backup.loaded.settings, &spec.settings) {
-            printer.note(format_args!("{name}: settings that differ from the backup: {changed}"));
-        }
-        if backup.loaded.meta.config.uses_witness() && spec.witness.is_none() {
-            printer.note(format_args!("{name}: unlike the cluster of the backup, it has no witness"));
-        }
+        note_changed_settings(context, spec, backup);
     }
     note_moved_nodes(context, cluster, spec)
+}
+
+/// A restored cluster has the settings of the file, not those of the backup.
+pub(super) fn note_changed_settings(context: &Context, spec: &Spec, backup: &Backup) {
+    let (name, printer) = (&spec.cluster, &context.printer);
+    for changed in settings_differences(&backup.loaded.settings, &spec.settings) {
+        printer.note(format_args!("{name}: settings that differ from the backup: {changed}"));
+    }
+    if backup.loaded.meta.config.uses_witness() && spec.witness.is_none() {
+        printer.note(format_args!("{name}: unlike the cluster of the backup, it has no witness"));
+    }
 }
 
 /// The addresses of all clusters on this machine, if the user creates another cluster from the same file under a new

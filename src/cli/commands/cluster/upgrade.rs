@@ -375,7 +375,8 @@ impl Upgrade<'_> {
             Ok(()) => self.verify(fleet).map(|()| path),
             Err(Halted { failure, has_node_failed: true }) => Err(self.undo(fleet, &failure)),
             Err(Halted { failure, .. }) => {
-                let again = "fix the cause and run the same command again; or go back: ";
+                let first = if failure.code == "E1009" { failure.fix_text() } else { "fix the cause".to_owned() };
+                let again = format!("{first}\nthen run the same command again; or go back: ");
                 Err(failure
                     .also("the upgrade is incomplete")
                     .fix((again, raftctl("cluster upgrade").with("--rollback"))))

@@ -42,7 +42,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         return Ok(HostState { is_saved: saved.is_some(), record: saved, ..state });
     };
     state.read_only = state.read_only.or_else(|| is_read_only(&directory).then(|| directory.clone()));
-    state.linked = place::linked(&directory);
+    (state.linked, state.others) = (place::linked(&directory), place::files_of_others(&directory));
     let (is_removed, run) = (layout::is_removed(&directory), process::running(&directory));
     let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
     let process =

@@ -170,7 +170,9 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
     let has_node = NodeFile::read(&directory).is_ok_and(|file| file.cluster == record.cluster);
     let is_damaged = layout::node_file(&directory).exists() && NodeFile::read(&directory).is_err();
     if has_node && !purge {
-        User::owning(&directory)?.work(store.agent(), &Job::Retire { data_dir: directory })?;
+        let user = User::owning(&directory)?;
+        let admin_of = user.is_ours.then(|| record.cluster.clone());
+        user.work(store.agent(), &Job::Retire { data_dir: directory, admin_of })?;
     } else if purge
         && (has_node || record.is_deleting || is_damaged && record.cluster_id.is_some())
         && directory.exists()

@@ -5,6 +5,7 @@
 
 mod change;
 mod checks;
+mod leader;
 pub(super) mod logs;
 pub(super) mod nodes;
 pub(super) mod plan;

@@ -1,5 +1,6 @@
 //! `cluster start`, `stop`, `restart` and `down` for nodes on hosts.
 
+use super::leader::warn_of_other_members;
 use super::purge::{deletions, purge};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -49,26 +50,6 @@ fn named<'a>(context: &Context, fleet: &'a Fleet, names: &[String]) -> Result<Ve
 fn require_all_nodes(fleet: &Fleet) -> Result<(), Failure> {
     fleet.require_all()?;
     fleet.machines.iter().try_for_each(|one| one.record().map(drop))
-}
-
-/// Names the members that a command for all nodes leaves out, such as one that has joined by hand.
-fn warn_of_other_members(context: &Context, fleet: &Fleet) {
-    if !fleet.machines.iter().any(Machine::is_running) {
-        return;
-    }
-    let config = match Access::open(context, fleet, false).and_then(|access| super::up::ask_leader(&access, fleet)) {
-        Ok(Some(leader)) => leader.config,
-        Ok(None) => return context.printer.alert("there is no leader, so members on other hosts are unknown"),
-        Err(failure) => {
-            return context.printer.alert(format_args!("members on other hosts are unknown: {}", failure.what));
-        }
-    };
-    for member in config.members.iter().filter(|member| fleet.machine(&member.name).is_err()) {
-        let (name, address) = (&member.name, &member.address);
-        context.printer.alert(format_args!(
-            "the member {name} at {address} has no host in the cluster file, and is left as it is"
-        ));
-    }
 }
 
 /// Refuses to stop all nodes of a cluster that the command does not name.

@@ -60,7 +60,10 @@ pub(super) fn plan(
     }
     let stopped = fleet.machines.iter().filter(|one| is_member(one) && one.place.is_listed && !one.is_running());
     let here = NodesHere { stopped: stopped.map(|one| elsewhere(&one.place.node)).collect(), ..NodesHere::default() };
-    let (facts, unfinished) = earlier_files(files, &members);
+    // A restored node has the settings of the backup. They give way to the file, also to its defaults.
+    let restored = leader.filter(|_| files.is_creating && files.restored.is_some());
+    let (facts, mut unfinished) = earlier_files(files, &members);
+    unfinished.extend(restored.map(|leader| spec.facts().into_iter().chain(leader.settings.clone()).collect()));
     let file = description.file.clone();
     let present = PresentState {
         exists: true,

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::Context;
 use crate::base::failure::Failure;
+use crate::cluster::place;
 use crate::hosts::fleet::{Fleet, Machine, at_once, on_all};
 use crate::hosts::protocol::Request;
 use crate::targets::saved_contexts;
@@ -28,7 +29,10 @@ pub(super) fn directories(machine: &Machine) -> impl Iterator<Item = &PathBuf> {
 
 /// `directories`, in words.
 pub(super) fn purged_on(machine: &Machine) -> Option<String> {
-    directories(machine).map(|path| path.display().to_string()).reduce(|all, one| format!("{all} and {one}"))
+    let all =
+        directories(machine).map(|path| path.display().to_string()).reduce(|all, one| format!("{all} and {one}"))?;
+    let others = &machine.state.others;
+    Some(if others.is_empty() { all } else { format!("{all}, with your files {}", place::listed(others)) })
 }
 
 /// What `purge` deletes, for a question.
@@ -36,8 +40,7 @@ pub(super) fn deletions(fleet: &Fleet) -> Vec<String> {
     let deletion =
         |one: &Machine| Some(format!("delete the service and all data of {} in {}", one.session.name, purged_on(one)?));
 
-    let absent =
-        fleet.absent.iter().map(|(place, _)| format!("leave {} as it is, which does not answer", place.name()));
+    let absent = fleet.absent.iter().map(|(one, _)| format!("leave {} as it is, which does not answer", one.name()));
     fleet.machines.iter().filter_map(deletion).chain(absent).collect()
 }
 

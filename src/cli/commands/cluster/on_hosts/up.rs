@@ -5,24 +5,22 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use super::super::check::refuse_source_inside;
+use super::super::create::{describe_backup, note_changed_settings};
 use super::super::desired_state::Request as UpRequest;
 use super::super::show;
 use super::change::{self, CHANGE, Change};
 use super::checks::{self, Future};
+use super::leader::{ask_leader, in_force, wait_until_heard, warn_of_other_members};
 use super::plan::{self, InForce, data_dir, first_node, joining, takeovers, with_address};
 use super::{purge, releases};
 use crate::Context;
 use crate::api::advice::raftctl;
-use crate::base::arguments::GlobalArguments;
 use crate::base::failure::{Exit, Failure};
 use crate::client::view::ClusterReport;
 use crate::cluster::spec::{NodeSpec, Spec};
 use crate::cluster::steps::{Description, Step, Steps};
-use crate::connection::shared_settings::Shared;
-use crate::connection::{members, remote};
 use crate::hosts::access::{Access, saved_context};
 use crate::hosts::binaries::Binaries;
 use crate::hosts::fleet::{Fleet, Machine, Use};
@@ -36,9 +34,6 @@ use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
 use crate::terminal::plan::{Plan, show as show_plan};
 use crate::text::setting::settings_of;
-
-/// Time for a running cluster to report its members, before it counts as one without a leader.
-const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// One run of `cluster up`.
 struct Up<'a> {
@@ -155,28 +150,6 @@ fn preview(
     Ok((access, steps, refused))
 }
 
-/// What the leader reports; none if there is no leader now.
-pub(super) fn ask_leader(access: &Access, fleet: &Fleet) -> Result<Option<InForce>, Failure> {
-    if !fleet.machines.iter().any(Machine::is_running) {
-        return Ok(None);
-    }
-    let context =
-        access.context.with(GlobalArguments { timeout: Some(LEADER_TIMEOUT), ..access.context.global.clone() });
-    match in_force(&context) {
-        Err(failure) if failure.exit == Exit::Unavailable => Ok(None),
-        answer => answer.map(Some),
-    }
-}
-
-fn in_force(context: &Context) -> Result<InForce, Failure> {
-    const WHAT: &str = "the request for the member list";
-    remote::read_with_client(context, None, WHAT, async |client| {
-        let config = members::view(context, client).await?.config;
-        let settings = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
-        Ok(InForce { config, settings: Shared::of(&settings.map_err(|error| remote::failure(WHAT, &error))?).facts() })
-    })
-}
-
 /// The machines whose nodes are members. Without a configuration, each node counts.
 fn members<'a>(fleet: &'a Fleet, config: Option<&Config>) -> Vec<&'a Machine> {
     let is_member = |one: &&Machine| config.map_or(one.node().is_some(), |config| one.member_of(config).is_some());
@@ -238,6 +211,14 @@ impl Up<'_> {
         self.request.backup.as_ref().map(|backup| format!("{:016x}", backup.loaded.meta.digest))
     }
 
+    /// The step that restores the backup. One of another cluster may be older than the user thinks.
+    fn restoration(&self, fleet: &Fleet) -> Option<String> {
+        let backup = self.request.backup.as_ref()?;
+        let is_other = fleet.cluster_id().is_ok_and(|id| id.is_some_and(|id| id != backup.cluster_id));
+        let origin = if is_other { ", which is not the cluster that is deleted" } else { "" };
+        Some(format!("restore {}{origin}", describe_backup(backup)))
+    }
+
     /// Refuses a backup for an existing cluster.
     fn refuse_backup(&self, fleet: &Fleet) -> Result<(), Failure> {
         if self.request.backup.is_none() {
@@ -282,14 +263,13 @@ impl Up<'_> {
 
     fn show_creation(&self, fleet: &Fleet) -> Result<Exit, Failure> {
         let spec = &self.description.spec;
-        let mut steps = if self.request.arguments.fresh { purge::deletions(fleet) } else { Vec::new() };
+        let mut steps = Vec::new();
+        if self.request.arguments.fresh {
+            warn_of_other_members(self.context, fleet);
+            steps = purge::deletions(fleet);
+        }
         steps.push(format!("create a certificate authority for {}", spec.cluster));
-        steps.extend(
-            self.request
-                .backup
-                .iter()
-                .map(|backup| format!("restore {}", super::super::create::describe_backup(backup))),
-        );
+        steps.extend(self.restoration(fleet));
         for node in &spec.nodes {
             let machine = fleet.machine(&node.name)?;
             let listen = with_address(machine, &node.own)?.listen.map(|listen| listen.to_string()).unwrap_or_default();
@@ -312,7 +292,8 @@ impl Up<'_> {
         let (context, arguments) = (self.context, &self.request.arguments);
         self.check_creation(fleet)?;
         if arguments.fresh {
-            self.ask(purge::deletions(fleet))?;
+            warn_of_other_members(context, fleet);
+            self.ask(purge::deletions(fleet).into_iter().chain(self.restoration(fleet)).collect())?;
         }
         let spec = &self.description.spec;
         let machines = spec.nodes.iter().map(|node| fleet.machine(&node.name)).collect::<Result<Vec<_>, _>>()?;
@@ -339,6 +320,7 @@ impl Up<'_> {
         }
         machine.session.exchange::<HostRecord>(&Request::Prepare(Box::new(new)), backup, &mut |_, _| Ok(()))?;
         context.printer.note(format_args!("{}: created on {}", spec.cluster, machine.session.name));
+        self.request.backup.iter().for_each(|backup| note_changed_settings(context, spec, backup));
         fleet.machines.retain(|one| one.place.is_listed);
         fleet.absent.clear();
         fleet.refresh()
@@ -369,6 +351,9 @@ impl Up<'_> {
 
         fleet.set_files(&fleet.files().begun(&facts))?;
         start_stopped(context, fleet, &steps, false)?;
+        if !steps.start.is_empty() && !steps.changes.is_empty() {
+            wait_until_heard(&access, &steps.start, &interrupt)?;
+        }
         Change { fleet, access: &access, steps: &steps, releases, purge, interrupt: &interrupt }.run()?;
         fleet.refresh()?;
         let leader = in_force(&access.context)?;
