@@ -16,7 +16,7 @@ const PREFIX: &str = ".waiting-";
 const CONFLICT_PREFIX: &str = ".conflict-";
 
 /// The remedy for peers in different clusters.
-pub const CONFLICT_FIX: &str = "compare the keys of both, and delete the data of the peers in the cluster that you do not want; \
+pub const CONFLICT_FIX: &str = "compare the keys of both with `raftctl scan --consistency stale`, and delete the data of the peers in the cluster that you do not want; \
     `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
 
 #[derive(Debug, Serialize, Deserialize)]

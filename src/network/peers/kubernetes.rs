@@ -83,6 +83,15 @@ impl StatefulSet {
             .is_some_and(|one| !one["metadata"]["deletionTimestamp"].is_null())
     }
 
+    /// The grace period of a pod that is being deleted. A second deletion can shorten it. It is zero once the pod is gone.
+    ///
+    /// # Errors
+    /// The API does not answer, or refuses.
+    pub fn grace_period(&self, pod: &str) -> io::Result<Option<Duration>> {
+        let pod = self.get("api/v1", &format!("pods/{pod}"), REQUEST_TIMEOUT)?;
+        Ok(pod.map_or(Some(0), |pod| pod["metadata"]["deletionGracePeriodSeconds"].as_u64()).map(Duration::from_secs))
+    }
+
     /// Whether the volume claim of a pod exists. It outlives the pod when the StatefulSet is scaled down.
     ///
     /// # Errors

@@ -56,6 +56,7 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     }
     answer_peers(context, &group, &idle)?;
     if !is_member(&group.directory) && (group.set.is_some() || !layout::is_removed(&group.directory)) {
+        forget_cluster(context, &group)?;
         get_data(context, &group, &idle, !arguments.no_create, speaks)?;
     }
     let directory = &group.directory;
@@ -71,7 +72,30 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
         context.printer.warning(format_args!("commands here will not find this node: {}", failure.what));
     }
     duties::begin(context, &group)?;
-    node_process::run(context, directory.clone(), Supervision::None, speaks)
+    match node_process::run(context, directory.clone(), Supervision::None, speaks) {
+        Err(failure) if failure.exit == Exit::Corrupt && group.set.is_some() => stay_damaged(context, failure),
+        ended => ended,
+    }
+}
+
+/// Keeps a pod with damaged data running: `kubectl exec` is the way to its files.
+fn stay_damaged(context: &Context, failure: Failure) -> ! {
+    let failure = failure.also("the pod waits, so that you can inspect its data, and save it").fix((
+        "if the others are a majority, delete its claim and its pod; otherwise save what is readable first: ",
+        raftctl("snapshot save").with("- --from /data/node"),
+    ));
+    loop {
+        context.printer.failure(&failure);
+        std::thread::sleep(REMINDER_INTERVAL);
+    }
+}
+
+/// Deletes what the state directory of a pod has of its former node. That directory outlives a restart of the
+/// container, and the next node may be in another cluster.
+fn forget_cluster(context: &Context, group: &Group) -> Result<(), Failure> {
+    let place = selection::home(&context.environment).ok().map(|home| home.join(&group.cluster));
+    let place = place.filter(|place| group.set.is_some() && place.exists() && !group.directory.starts_with(place));
+    place.map_or(Ok(()), |place| fs::remove_dir_all(&place).map_err(|error| unusable(&place, &error)))
 }
 
 fn is_member(directory: &Path) -> bool {

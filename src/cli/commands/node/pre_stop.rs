@@ -24,8 +24,17 @@ const OUTAGE_MAX: Duration = Duration::from_secs(15);
 /// Returns when the pod has left the cluster, or a majority remains without it.
 pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
     let (context, mut writable_at) = (context_of(context, group)(), Instant::now());
+    let (began, mut grace) = (Instant::now(), None);
     loop {
         std::thread::sleep(PAUSE);
+        // The kubelet does not end this process when the grace period is shortened.
+        if let Some(Ok(present)) = group.set.as_ref().map(|set| set.grace_period(&group.name)) {
+            // After a forced deletion, a new pod has this name.
+            grace = present.or(grace.map(|_| Duration::ZERO));
+        }
+        if grace.is_some_and(|grace| began.elapsed() >= grace) {
+            return Ok(Exit::Done);
+        }
         if process::running(&group.directory).is_none()
             || group.set.as_ref().is_some_and(|set| set.is_namespace_ending())
         {

@@ -20,6 +20,7 @@ use crate::connection::backup::rescued::{explain, members_at, read, verdict};
 use crate::inspect::moment::Target;
 use crate::inspect::rescue::Report;
 use crate::state_machine::StateMachine;
+use crate::storage::layout;
 use crate::system::disk::sync;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::{counted, quoted_path};
@@ -36,11 +37,17 @@ struct Saved {
 pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failure> {
     let place = arguments.file.as_path();
     if place == Path::new("-") {
-        let former = arguments.from.iter().map(|path| path.with_added_extension("removed")).find(|path| path.is_dir());
-        let fix = former.map_or_else(
-            || "check the path; the data of etcd needs the name of a new file, such as rescued.db".to_owned(),
-            |path| format!("check the path; {} has the data of a former member", quoted_path(&path)),
-        );
+        let beside =
+            arguments.from.iter().filter_map(|path| path.parent()).flat_map(std::fs::read_dir).flatten().flatten();
+        let nodes: Vec<String> = beside
+            .map(|entry| entry.path())
+            .filter(|path| layout::node_file(path).exists())
+            .map(|path| quoted_path(&path))
+            .collect();
+        let fix = match nodes.is_empty() {
+            true => "check the path; the data of etcd needs the name of a new file, such as rescued.db".to_owned(),
+            false => format!("check the path; these directories have nodes: {}", nodes.join(" ")),
+        };
         return Err(Failure::new("E0101", "--from names no directory with the log of a raftctl node").fix(fix));
     }
     if place.is_dir() {

@@ -78,7 +78,7 @@ pub struct RestoreArgs {
 }
 
 pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Failure> {
-    let is_awaited = is_awaited(context, arguments)?;
+    let waiting = waiting_for(context, arguments)?;
     if let Ok(file) = NodeFile::read(&arguments.data_dir) {
         let (directory, name) = (arguments.data_dir.display(), &file.name);
         return Err(Failure::new(
@@ -111,7 +111,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         backup: backup_ref,
         entry_version: crate::raft::ENTRY_VERSION_NEWEST,
     };
-    if is_awaited {
+    if waiting.is_some() {
         // The state directory may have outlived the data. No cluster has the id 0.
         let home = selection::home(&context.environment)?;
         if !joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))? {
@@ -124,26 +124,27 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     }
     let made = make_single_node(context, &alone)?;
     report(context, arguments, &made.cluster, &made.node, &backup)?;
-    if context.printer.is_table() {
-        context.printer.note(match is_awaited {
-            true => format!(
-                "{name} was waiting, and starts by itself; peers that still have data stay in their old cluster"
-            ),
-            false => format!("start it: raftctl cluster start {name} --cluster {cluster}"),
-        });
+    if let Some(Waiting { reason, .. }) = waiting {
+        context.printer.note(format_args!("{name} was waiting, and starts by itself. {reason}"));
+        context.printer.alert(
+            "peers with data stay in their old cluster, also stopped ones, and a majority of them accepts writes; \
+            once you have checked your keys here, delete their data",
+        );
+    } else if context.printer.is_table() {
+        context.printer.note(format_args!("start it: raftctl cluster start {name} --cluster {cluster}"));
     }
     Ok(Exit::Done)
 }
 
-/// Whether a node with `--secret` waits for this directory.
+/// The node with `--secret` that waits for this directory.
 ///
 /// # Errors
 /// That node could not use it, or would be the third cluster among its peers.
-fn is_awaited(context: &Context, arguments: &RestoreArgs) -> Result<bool, Failure> {
+fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Waiting>, Failure> {
     let is_there = |one: &Waiting| std::path::absolute(&arguments.data_dir).is_ok_and(|path| path == one.directory);
     let all = Waiting::all(&selection::home(&context.environment)?);
     let near = all.filter(|one| is_there(one) || one.cluster == arguments.new_cluster).max_by_key(is_there);
-    let Some(waiting) = near else { return Ok(false) };
+    let Some(waiting) = near else { return Ok(None) };
     let Waiting { cluster, name, directory, .. } = &waiting;
     if !is_there(&waiting) || (cluster, name) != (&arguments.new_cluster, &arguments.name) {
         return Err(Failure::new("E0630", format!("{name} of {cluster} waits here, and could not use that node"))
@@ -154,7 +155,7 @@ fn is_awaited(context: &Context, arguments: &RestoreArgs) -> Result<bool, Failur
             .cause(waiting.reason.clone())
             .fix("to restore another backup, first delete the data of the peer in which you restored the last one"));
     }
-    Ok(true)
+    Ok(Some(waiting))
 }
 
 /// Copies stdin to a file, because a backup is read more than once.
