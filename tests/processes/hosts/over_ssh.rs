@@ -5,6 +5,7 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::Stdio;
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use super::sshd::{Machines, install};
@@ -284,6 +285,14 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     fs::write(machines.file(1, "lib/n1/notes.txt"), "mine").unwrap();
     let asked = ["/var/lib/n1, with your files notes.txt;", "not the cluster that is deleted"];
     fails(&machines, "cluster up prod.yaml --fresh --restore before.snap", &asked);
+    let mut fresh = machines.command("ann", "cluster up prod.yaml --fresh --restore before.snap --yes");
+    let mut fresh = fresh.stderr(Stdio::piped()).spawn().unwrap();
+    let mut said = BufReader::new(fresh.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(said.any(|line| line.ends_with("is ready")));
+    kill_process(Pid::from_child(&fresh), Signal::INT).unwrap();
+    let rest: Vec<String> = said.collect();
+    assert!(!fresh.wait().unwrap().success() && rest.iter().any(|line| line.contains("E0513")), "{rest:?}");
+    assert!(machines.file(1, "lib/n1/notes.txt").exists(), "Ctrl-C comes before the deletion");
     assert!(machines.ok("cluster down prod --purge --yes").stderr.contains("no cluster is selected now"));
 }
 
@@ -296,10 +305,15 @@ fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
 
     // A restart brings back a service with `BindsTo=`, and a stop names its timer.
     let bound = "cd /etc/systemd/system; echo app.service >raftctl-prod-n1.service.BoundBy
-        echo app.timer >app.service.TriggeredBy; echo active | tee app.service.ActiveState >app.timer.ActiveState";
+        echo app.timer >app.service.TriggeredBy; echo web.service >app.service.RequiredBy
+        echo active | tee app.service.ActiveState web.service.ActiveState >app.timer.ActiveState";
     assert_eq!(machines.ssh(1, bound).exit, 0);
     machines.ok("cluster restart n1 --wait healthy --cluster prod");
-    assert!(machines.file(1, "etc/systemd/system/app.service.started").exists());
+    assert!(
+        ["app", "web"]
+            .iter()
+            .all(|unit| machines.file(1, &format!("etc/systemd/system/{unit}.service.started")).exists())
+    );
     assert!(machines.ok("cluster down prod").stderr.contains("app.timer depends on the node"));
 
     // The system of h2 is reinstalled, and its data disk stays.
@@ -371,11 +385,11 @@ fn an_old_context_finds_the_host_that_has_replaced_another() {
     let said = colleague("cluster stop n2 --cluster prod").stderr;
     assert!(said.contains("n2 (h3): stopped") && said.contains("h2 has the data of a former n2"), "{said}");
 
-    // The first node leaves, with its admin identity.
-    let admin = machines.file(1, "lib/raftctl/.home/.local/state/raftctl/prod/client");
-    assert!(admin.exists());
+    // The first host has no admin identity that could expire, or stay behind.
+    let known = machines.file(1, "lib/raftctl/.home/.local/state/raftctl/prod");
+    assert!(known.join("nodes/n1").is_symlink() && !known.join("client").exists());
+    // A node is started and promoted in one change.
     fs::write(machines.path("prod.yaml"), "cluster: prod\nnodes: [{name: n2, host: h3, data_dir: /var/lib/n}]")
         .unwrap();
     machines.ok("cluster up prod.yaml --yes");
-    assert!(!admin.exists());
 }

@@ -273,7 +273,10 @@ impl Upgrade<'_> {
             let is_new = local.hash()? != release.binary.hash;
             if let Some(former) = release.former.as_ref().filter(|_| is_new) {
                 let cause = format!("{name} was upgraded from {former} to {}, not to {}", release.binary, local.shown);
-                let fix = (raftctl("cluster upgrade").with("--finish"), ", or --rollback");
+                let fix = (
+                    raftctl("cluster upgrade").with("--rollback"),
+                    "; or complete it with its own binary, then --finish",
+                );
                 return Err(refused("another upgrade is open", cause).fix(fix));
             }
             has_new |= is_new;

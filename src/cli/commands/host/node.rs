@@ -50,6 +50,9 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
         failure.what = "cannot create its node".to_owned();
         failure
     })?;
+    // The first node comes with an admin identity, which nobody would renew or delete.
+    user.work(store.agent(), &Job::Forget { cluster: record.cluster.clone(), id: None })?;
+    user.work(store.agent(), &Job::Record { data_dir: directory.clone() })?;
     user.work(store.agent(), &Job::Configure { data_dir: directory.clone(), config: Box::new(config) })?;
     record.cluster_id = Some(NodeFile::read(&directory).map_err(failed_at("read", &directory))?.cluster_id.to_string());
     save(store, &record)?;
@@ -149,7 +152,13 @@ pub(super) fn start(
         User::owning(&data_dir)?.work(store.agent(), &Job::Configure { data_dir, config })?;
         service::install(record)?;
     }
-    if process::running(&record.data_dir).is_some() { Ok(()) } else { service::start(record, &bound) }
+    if process::running(&record.data_dir).is_some() {
+        return Ok(());
+    }
+    service::start(record, &bound).map_err(|failure| match bound.is_empty() {
+        true => failure,
+        false => failure.also(&format!("these units have stopped with it; start them yourself: {}", bound.join(" "))),
+    })
 }
 
 pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Result<(), Failure> {
@@ -170,9 +179,7 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
     let has_node = NodeFile::read(&directory).is_ok_and(|file| file.cluster == record.cluster);
     let is_damaged = layout::node_file(&directory).exists() && NodeFile::read(&directory).is_err();
     if has_node && !purge {
-        let user = User::owning(&directory)?;
-        let admin_of = user.is_ours.then(|| record.cluster.clone());
-        user.work(store.agent(), &Job::Retire { data_dir: directory, admin_of })?;
+        User::owning(&directory)?.work(store.agent(), &Job::Retire { data_dir: directory })?;
     } else if purge
         && (has_node || record.is_deleting || is_damaged && record.cluster_id.is_some())
         && directory.exists()

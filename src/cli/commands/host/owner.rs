@@ -15,7 +15,8 @@ use crate::cluster::local::LocalNode;
 use crate::cluster::spec::NodeConfig;
 use crate::cluster::{carry_out, make};
 use crate::hosts::protocol::Signed;
-use crate::storage::layout;
+use crate::storage::layout::{self, NodeFile};
+use crate::targets::joined;
 use crate::transport::identity::{Authority, ClientRole, LEAF_VALID_DAYS, RENEWABLE, Subject};
 
 /// The user who runs new nodes.
@@ -46,10 +47,13 @@ pub(super) enum Job {
         name: String,
         request: Vec<u8>,
     },
-    /// Keeps the node from ever starting again. Also deletes this user's admin identity for the cluster `admin_of`.
+    /// Keeps the node from ever starting again.
     Retire {
         data_dir: PathBuf,
-        admin_of: Option<String>,
+    },
+    /// Lets this user's commands find the node, and use its certificate.
+    Record {
+        data_dir: PathBuf,
     },
     /// Removes a cluster from this user's list, with its admin identity. With `id`, only if it is that cluster.
     Forget {
@@ -110,7 +114,7 @@ pub(super) fn sign(agent: &Path, data_dir: PathBuf, name: String, request: Vec<u
 
 /// Does the job on stdin.
 pub(super) fn serve() -> Result<(), Failure> {
-    let place_of = |cluster: &str| PathBuf::from(std::env::var_os("RAFTCTL_HOME").unwrap_or_default()).join(cluster);
+    let home = PathBuf::from(std::env::var_os("RAFTCTL_HOME").unwrap_or_default());
     match serde_json::from_reader(std::io::stdin().lock()).map_err(failed("cannot read the job"))? {
         Job::Configure { data_dir, config } => {
             carry_out::write(&LocalNode { name: String::new(), directory: data_dir }, &config)
@@ -123,15 +127,14 @@ pub(super) fn serve() -> Result<(), Failure> {
             let signed = Signed { chain: chain.map_err(failed("cannot sign"))?, authorities: authority.certificates() };
             serde_json::to_writer(std::io::stdout().lock(), &signed).map_err(failed("cannot send the certificate"))
         }
-        Job::Retire { data_dir, admin_of } => {
-            layout::note_removed(&data_dir).map_err(failed("cannot note the removal"))?;
-            let admin = admin_of.map(|cluster| place_of(&cluster).join(make::CLIENT_DIRECTORY));
-            admin
-                .filter(|admin| admin.exists())
-                .map_or(Ok(()), |admin| fs::remove_dir_all(&admin).map_err(failed_at("remove", &admin)))
+        Job::Retire { data_dir } => layout::note_removed(&data_dir).map_err(failed("cannot note the removal")),
+        Job::Record { data_dir } => {
+            let node = NodeFile::read(&data_dir).map_err(failed_at("read", &data_dir))?;
+            let recorded = joined::record(&home, &node.cluster, node.cluster_id, &node.name, &data_dir);
+            recorded.map(drop).map_err(failed_at("write", &home))
         }
         Job::Forget { cluster, id } => {
-            let place = place_of(&cluster);
+            let place = home.join(cluster);
             let known = make::read_record(&place).ok().flatten().map(|record| record.cluster_id);
             match place.exists() && (id.is_none() || id == known) {
                 true => fs::remove_dir_all(&place).map_err(failed_at("remove", &place)),

@@ -251,10 +251,19 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
     bound.iter().try_for_each(|unit| systemctl(&["start", "--no-block", "--", unit]).map(drop))
 }
 
-/// The active units that systemd stops with this one, because of `BindsTo=`.
+/// The active units that systemd stops with this one: those with `BindsTo=`, and all that need these in turn.
 pub(super) fn running_bound(record: &HostRecord) -> Vec<String> {
-    let all = property(&record.unit, "BoundBy").unwrap_or_default();
-    all.split_whitespace().filter(|unit| is_running(unit)).map(str::to_owned).collect()
+    let (mut found, mut open) = (Vec::new(), vec![(record.unit.clone(), &["BoundBy"][..])]);
+    while let Some((unit, names)) = open.pop() {
+        let all: Vec<String> = names.iter().filter_map(|name| property(&unit, name).ok()).collect();
+        for other in all.iter().flat_map(|units| units.split_whitespace()).map(str::to_owned) {
+            if other != record.unit && !found.contains(&other) && is_running(&other) {
+                found.push(other.clone());
+                open.push((other, &["BoundBy", "RequiredBy", "ConsistsOf"]));
+            }
+        }
+    }
+    found
 }
 
 fn is_running(unit: &str) -> bool {

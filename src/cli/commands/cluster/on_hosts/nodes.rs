@@ -193,7 +193,7 @@ pub fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool)
     if is_purged {
         let parts: Vec<String> = deletions(&fleet).into_iter().chain(["delete the context".to_owned()]).collect();
         confirm(context, yes, &format!("{}: {}", fleet.cluster, parts.join("; ")))?;
-        let hosts = purge(context, &fleet);
+        let hosts = purge(context, &fleet, &Interrupt::listen()?);
         super::releases::clean(context, &machines);
         hosts?;
         selection::deselect(context, &fleet.cluster)?;

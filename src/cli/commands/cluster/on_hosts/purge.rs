@@ -7,6 +7,7 @@ use crate::base::failure::Failure;
 use crate::cluster::place;
 use crate::hosts::fleet::{Fleet, Machine, at_once, on_all};
 use crate::hosts::protocol::Request;
+use crate::processes::interrupt::Interrupt;
 use crate::targets::saved_contexts;
 
 /// Says what the removal of a node may have left on its host.
@@ -45,11 +46,14 @@ pub(super) fn deletions(fleet: &Fleet) -> Vec<String> {
 }
 
 /// Deletes the cluster on all hosts that answer, and then its context.
-pub(super) fn purge(context: &Context, fleet: &Fleet) -> Result<(), Failure> {
+pub(super) fn purge(context: &Context, fleet: &Fleet, interrupt: &Interrupt) -> Result<(), Failure> {
+    let go_on = |state: &str| interrupt.check("the deletion").map_err(|failure| failure.cause(state));
+    go_on("nothing was changed")?;
     let records = || fleet.machines.iter().filter_map(|one| Some((one, one.state.record.clone()?)));
     // No node may accept a write once another one is gone.
     on_all(records(), |(one, record)| one.session.ask::<Vec<String>>(&Request::Stop(record)))
         .map_err(|failure| failure.also("nothing was deleted, but nodes may have been stopped"))?;
+    go_on("nothing was deleted, but all nodes are stopped")?;
     let results = at_once(records(), |(one, record)| one.session.ask::<()>(&Request::Remove { record, purge: true }))?;
     if let Some(failure) = results.iter().find_map(|result| result.clone().err()) {
         let deleted =

@@ -291,10 +291,12 @@ impl Up<'_> {
     fn create(&mut self, fleet: &mut Fleet) -> Result<(), Failure> {
         let (context, arguments) = (self.context, &self.request.arguments);
         self.check_creation(fleet)?;
+        self.request.backup.iter().for_each(|backup| note_changed_settings(context, &self.description.spec, backup));
         if arguments.fresh {
             warn_of_other_members(context, fleet);
             self.ask(purge::deletions(fleet).into_iter().chain(self.restoration(fleet)).collect())?;
         }
+        let interrupt = Interrupt::listen()?;
         let spec = &self.description.spec;
         let machines = spec.nodes.iter().map(|node| fleet.machine(&node.name)).collect::<Result<Vec<_>, _>>()?;
         let staged = releases::stage(context, self.binaries, &machines)?;
@@ -315,15 +317,16 @@ impl Up<'_> {
                 let read = machine.session.exchange::<()>(&request, backup, &mut |_, _| Ok(()));
                 read.map_err(|failure| failure.also("nothing was deleted"))?;
             }
-            purge::purge(context, fleet)?;
+            purge::purge(context, fleet, &interrupt)?;
             context.printer.note(format_args!("{}: the old cluster is deleted on the hosts that answer", spec.cluster));
         }
+        interrupt.check(CHANGE)?;
         machine.session.exchange::<HostRecord>(&Request::Prepare(Box::new(new)), backup, &mut |_, _| Ok(()))?;
         context.printer.note(format_args!("{}: created on {}", spec.cluster, machine.session.name));
-        self.request.backup.iter().for_each(|backup| note_changed_settings(context, spec, backup));
         fleet.machines.retain(|one| one.place.is_listed);
         fleet.absent.clear();
-        fleet.refresh()
+        fleet.refresh()?;
+        interrupt.check(CHANGE)
     }
 
     /// Makes an existing cluster match the file.
