@@ -119,7 +119,7 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     fs::remove_dir_all(peers.path("n1/node")).unwrap();
     peers.start(0);
     peers.start(1);
-    peers.wait_for_log(0, "raftctl recover");
+    peers.wait_for_log(0, "has lost its data for good");
     let mut save = peers.command(2, "snapshot save - --from n2/node");
     assert!(save.stdout(File::create(peers.path("left.snap")).unwrap()).status().unwrap().success());
     let said = |at: usize, line: &str| {
@@ -145,11 +145,11 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     assert!(restore(1, "n1").contains("move it out of the state directory"));
     fs::rename(peers.path("n1/home/demo"), peers.path("n1/old")).unwrap();
     assert!(restore(1, "n1").contains("starts by itself"));
+    assert!(restore(0, "n0").contains("already has a restored cluster"), "n0 asks its peers again first");
     wait_until("n0 sees both clusters", || said(0, "status --cluster demo").contains("different clusters"));
     wait_until("n1 reports the other cluster", || {
         String::from_utf8(peers.command(1, "status").output().unwrap().stdout).unwrap().contains("runs on n2")
     });
-    assert!(restore(0, "n0").contains("already has a restored cluster"));
     assert!(restore(2, "n2").contains("one that has no data"));
     // The data of the old cluster is kept, but not where a later recovery looks.
     peers.stop(2);

@@ -25,8 +25,10 @@ pub struct Waiting {
     pub name: String,
     pub directory: PathBuf,
     pub reason: String,
-    /// Whether its peers are in different clusters, as after a restore.
-    pub has_conflict: bool,
+    /// Whether a peer has a cluster that works, or one that was restored.
+    pub has_other_cluster: bool,
+    /// The time at which it last began to ask its peers, in milliseconds since 1970; zero if it could not.
+    pub asked_ms: u64,
 }
 
 /// A member that runs while peers are in another cluster.
@@ -44,11 +46,11 @@ struct Note<T> {
     content: T,
 }
 
-fn write_note(home: &Path, name: &str, content: impl Serialize) -> Result<Temporary, Failure> {
-    let (file, pid) = (Temporary::beside(&home.join(name)), std::process::id());
+fn write_note(home: &Path, file: &Temporary, content: impl Serialize) -> Result<(), Failure> {
+    let pid = std::process::id();
     let note = Note { pid, start: start_of(pid).ok().flatten(), content };
     fs::create_dir_all(home).map_err(|error| unwritable(home, &error))?;
-    write_file(file.path(), &serde_json::to_vec(&note).expect("a note is plain data")).map(|()| file)
+    write_file(file.path(), &serde_json::to_vec(&note).expect("a note is plain data"))
 }
 
 /// The notes of the processes that still run.
@@ -62,7 +64,8 @@ fn notes<T: DeserializeOwned>(home: &Path, prefix: &'static str) -> impl Iterato
 impl Conflict {
     /// The note lasts as long as the result.
     pub fn note(&self, home: &Path) -> Result<Temporary, Failure> {
-        write_note(home, &format!("{CONFLICT_PREFIX}{}", self.name), self)
+        let file = Temporary::beside(&home.join(format!("{CONFLICT_PREFIX}{}", self.name)));
+        write_note(home, &file, self).map(|()| file)
     }
 
     pub fn all(home: &Path) -> impl Iterator<Item = Conflict> + use<> {
@@ -71,9 +74,10 @@ impl Conflict {
 }
 
 impl Waiting {
-    /// The note lasts as long as the result.
-    pub fn note(&self, home: &Path) -> Result<Temporary, Failure> {
-        write_note(home, &format!("{PREFIX}{}", self.name), self)
+    /// Writes the note, or replaces it. It lasts as long as `file`.
+    pub fn note(&self, home: &Path, file: &mut Option<Temporary>) -> Result<(), Failure> {
+        let file = file.get_or_insert_with(|| Temporary::beside(&home.join(format!("{PREFIX}{}", self.name))));
+        write_note(home, file, self)
     }
 
     /// The nodes that wait now.

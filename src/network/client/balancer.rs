@@ -1,5 +1,6 @@
 //! Reaches a member through an address that leads to any of them, as that of a Kubernetes Service does.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,10 +20,11 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(300);
 /// Time for a pod to answer at its own name, before the Service is tried, too.
 const HEAD_START: Duration = Duration::from_millis(50);
 
-/// The addresses among these that are not those of pods.
+/// The addresses among these that are not those of pods. A pod reaches its own node on loopback.
 pub(super) fn entrances(endpoints: &[Endpoint]) -> Arc<[String]> {
     let is_own = |one: &&Endpoint| is_in_kubernetes(&one.address) && one.address.starts_with(&format!("{}.", one.name));
-    endpoints.iter().filter(|one| !is_own(one)).map(|one| one.address.clone()).collect()
+    let is_local = |one: &&Endpoint| one.address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback());
+    endpoints.iter().filter(|one| !is_own(one) && !is_local(one)).map(|one| one.address.clone()).collect()
 }
 
 fn is_in_kubernetes(address: &str) -> bool {
@@ -96,4 +98,16 @@ pub(super) async fn members(connection: &mut ClientConnection) -> Option<Vec<End
     connection.send([Request { id: 0, ask: RequestBody::Status }]).ok()?;
     let Answer::Status(status) = connection.responses().await.ok()?.pop()?.answer else { return None };
     Some(status.members.into_iter().map(|one| Endpoint { id: one.id, name: one.name, address: one.address }).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pods_are_looked_for_only_behind_a_service() {
+        let at = |address: &str| Endpoint { id: NodeId(1), name: "a-0".to_owned(), address: address.to_owned() };
+        let endpoints = ["127.0.0.1:7101", "a-0.a.apps.svc:7101", "a-client.apps:7101"].map(at);
+        assert_eq!(*entrances(&endpoints), ["a-client.apps:7101"]);
+    }
 }

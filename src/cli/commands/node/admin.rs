@@ -14,6 +14,7 @@ use crate::connection::{invitations, members, remote};
 use crate::formation::{Admission, admission};
 use crate::raft::{NodeId, TrustChange};
 use crate::storage::layout::{self, NodeFile};
+use crate::targets::disk_status;
 use crate::transport::identity::{Authority, ClientRole};
 
 /// Name in the certificate with which a node acts as an admin.
@@ -84,6 +85,13 @@ pub(super) async fn status(client: &mut Client, own: NodeId) -> Option<Box<NodeS
         Answer::Status(status) => Some(status),
         _ => None,
     }
+}
+
+/// Whether this node has a leader, or is the only member, as it is right after a restore.
+pub(super) fn is_alive(group: &Group) -> bool {
+    let Ok(file) = NodeFile::read(&group.directory) else { return false };
+    let is_alone = || disk_status::read_config(&group.directory, &file).1.is_some_and(|one| one.members.len() == 1);
+    with_leader(group, async |_| Ok(true)).unwrap_or(false) || is_alone()
 }
 
 /// The answer to a peer that has no data.

@@ -13,7 +13,7 @@ use super::{Args, admin, duties};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
-use crate::base::files::{refuse_used, unusable};
+use crate::base::files::{Temporary, refuse_used, unusable};
 use crate::base::threads;
 use crate::cluster::{place, process};
 use crate::codec::token::Token;
@@ -21,7 +21,7 @@ use crate::connection::new_member::{self, Place, has_joined};
 use crate::connection::remote;
 use crate::formation::{Decision, Formation, Presence};
 use crate::local::node_process::{self, remember_in, save_other_hosts};
-use crate::node::Supervision;
+use crate::node::{Supervision, wall_ms};
 use crate::processes::signals::Signals;
 use crate::raft::{ClusterId, NodeId};
 use crate::storage::layout::{self, NodeFile};
@@ -73,15 +73,20 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     }
     duties::begin(context, &group)?;
     match node_process::run(context, directory.clone(), Supervision::None, speaks) {
-        Err(failure) if failure.exit == Exit::Corrupt && group.set.is_some() => stay_damaged(context, failure),
+        Err(failure) if failure.exit == Exit::Corrupt && is_in_container(&group) => stay_damaged(context, failure),
         ended => ended,
     }
 }
 
-/// Keeps a pod with damaged data running: `kubectl exec` is the way to its files.
+/// Compose starts the node as the first process.
+fn is_in_container(group: &Group) -> bool {
+    group.set.is_some() || std::process::id() == 1
+}
+
+/// Keeps a container with damaged data running: `exec` is the way to its files.
 fn stay_damaged(context: &Context, failure: Failure) -> ! {
-    let failure = failure.also("the pod waits, so that you can inspect its data, and save it").fix((
-        "if the others are a majority, delete its claim and its pod; otherwise save what is readable first: ",
+    let failure = failure.also("the container waits, so that you can inspect its data, and save it").fix((
+        "if the others are a majority, delete its volume and the container; otherwise save what is readable first: ",
         raftctl("snapshot save").with("- --from /data/node"),
     ));
     loop {
@@ -200,6 +205,7 @@ fn reply(context: &Context, group: &Group, idle: &Idle, request: &[u8]) -> Reply
     match request.question {
         Question::Presence => {}
         Question::Token(role) => return admin::token_for(context, group, &request.from, role),
+        Question::IsAlive => return Reply::IsAlive(admin::is_alive(group)),
         Question::WasRemoved { cluster, id } => {
             let is_own = NodeFile::read(&group.directory).is_ok_and(|file| file.cluster_id.to_string() == cluster);
             return Reply::WasRemoved(is_own && admin::was_removed(context, group, NodeId(id)));
@@ -228,15 +234,9 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
     let is_founder = may_create && !aside.exists() && group.founder().as_ref() == Some(&group.name);
     set(without_data());
     let (mut formation, began, mut said) = (Formation::default(), Instant::now(), None::<(String, Instant)>);
-    let noted = |reason: String, has_conflict| {
-        let (cluster, name, directory) = (group.cluster.clone(), group.name.clone(), group.directory.clone());
-        let waiting = Waiting { cluster, name, directory, reason, has_conflict };
-        let noted = selection::home(&context.environment).and_then(|home| waiting.note(&home));
-        noted.inspect_err(|failure| context.printer.warning(&failure.what)).ok()
-    };
-    let mut note = noted("It is asking its peers".to_owned(), false);
+    let mut note = WaitingNote::new(context, group);
     while !has_joined(&group.directory) {
-        let mut has_conflict = false;
+        let (mut has_other_cluster, mut asked_ms) = (true, wall_ms());
         let reason = match next_step(group, &mut formation, is_founder)? {
             Step::Again => continue,
             Step::Create => {
@@ -245,13 +245,18 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
             }
             Step::Join(token) => {
                 set(Presence::Joining);
+                note.write("A peer has admitted it", true, asked_ms);
                 let Err(failure) = join(context, group, &token) else { break };
                 set(without_data());
                 failure
             }
-            Step::Wait(reason) => reason,
-            Step::Conflict(reason) => {
-                has_conflict = true;
+            Step::Wait(reason) => {
+                has_other_cluster = false;
+                reason
+            }
+            Step::WaitBesideCluster(reason) => reason,
+            Step::WaitForPeerList(reason) => {
+                asked_ms = 0;
                 reason
             }
         };
@@ -261,7 +266,7 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
         } else if aside.exists() {
             text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
         }
-
+        note.write(&text, has_other_cluster, asked_ms);
         if said.as_ref().is_none_or(|(before, at)| *before != text || at.elapsed() > REMINDER_INTERVAL) {
             context.printer.note(format_args!(
                 "{} has no data, and waits. {}",
@@ -269,8 +274,6 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
                 text.trim_end_matches(": ")
             ));
             reason.fix.into_iter().for_each(|advice| context.printer.next_step(advice));
-            drop(note.take());
-            note = noted(text.clone(), has_conflict);
             said = Some((text, Instant::now()));
         }
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
@@ -278,13 +281,43 @@ fn get_data(context: &Context, group: &Group, idle: &Idle, may_create: bool, spe
     Ok(())
 }
 
+/// Tells commands in this container why the node waits.
+struct WaitingNote<'a> {
+    context: &'a Context,
+    group: &'a Group,
+    file: Option<Temporary>,
+    has_warned: bool,
+}
+
+impl<'a> WaitingNote<'a> {
+    fn new(context: &'a Context, group: &'a Group) -> WaitingNote<'a> {
+        let mut note = WaitingNote { context, group, file: None, has_warned: false };
+        note.write("It is asking its peers", false, 0);
+        note
+    }
+
+    fn write(&mut self, reason: &str, has_other_cluster: bool, asked_ms: u64) {
+        let (cluster, name, directory) =
+            (self.group.cluster.clone(), self.group.name.clone(), self.group.directory.clone());
+        let waiting = Waiting { cluster, name, directory, reason: reason.to_owned(), has_other_cluster, asked_ms };
+        let written = selection::home(&self.context.environment).and_then(|home| waiting.note(&home, &mut self.file));
+        if let Err(failure) = written
+            && !std::mem::replace(&mut self.has_warned, true)
+        {
+            self.context.printer.warning(&failure.what);
+        }
+    }
+}
+
 enum Step {
     Again,
     Create,
     Join(Token),
     Wait(Failure),
-    /// It waits because its peers are in different clusters.
-    Conflict(Failure),
+    /// It waits, but a peer has a cluster that works or was restored. A restore here would add another one.
+    WaitBesideCluster(Failure),
+    /// It could not ask anyone.
+    WaitForPeerList(Failure),
 }
 
 fn waiting(what: &str, cause: String) -> Failure {
@@ -294,7 +327,7 @@ fn waiting(what: &str, cause: String) -> Failure {
 fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Result<Step, Failure> {
     let others = match group.others() {
         Ok(others) => others,
-        Err(error) => return Ok(Step::Wait(waiting("It does not know its peers", error.to_string()))),
+        Err(error) => return Ok(Step::WaitForPeerList(waiting("It does not know its peers", error.to_string()))),
     };
     let replies = ask(group, &others, &Question::Presence)?;
     let presence = |reply: &Reply| if let Reply::Presence(presence) = reply { Some(presence.clone()) } else { None };
@@ -312,7 +345,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
     Ok(match formation.decide(is_founder, &answers) {
         Decision::Create => Step::Create,
         Decision::Confirm => Step::Again,
-        Decision::Join(members) => token_of(group, members.iter().map(|at| &others[*at]))?,
+        Decision::Join(members) => token_of(group, &members.iter().map(|at| others[*at].clone()).collect::<Vec<_>>())?,
         Decision::WaitForSilent(those) => {
             explained(waiting("A peer that may have data does not answer", described(&those)))
         }
@@ -320,7 +353,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
             explained(waiting("A cluster has existed, but no member answers", described(&those)))
         }
         Decision::Conflict(those) => {
-            Step::Conflict(waiting("Its peers are in different clusters", described(&those)).fix(CONFLICT_FIX))
+            Step::WaitBesideCluster(waiting("Its peers are in different clusters", described(&those)).fix(CONFLICT_FIX))
         }
         _ => {
             let cause = match group.founder().filter(|founder| *founder != group.name) {
@@ -334,7 +367,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
 }
 
 /// Asks one member after the other for a token.
-fn token_of<'a>(group: &Group, members: impl Iterator<Item = &'a (String, String)>) -> Result<Step, Failure> {
+fn token_of(group: &Group, members: &[(String, String)]) -> Result<Step, Failure> {
     let (mut refusals, mut lacks_leader) = (Vec::new(), false);
     for member in members {
         let because = match ask(group, std::slice::from_ref(member), &Question::Token(group.role(&group.name)))?.pop() {
@@ -351,12 +384,13 @@ fn token_of<'a>(group: &Group, members: impl Iterator<Item = &'a (String, String
         refusals.push(format!("{}: {because}", member.0));
     }
     let failure = waiting("The cluster cannot admit it", refusals.join("; "));
-    Ok(Step::Wait(match lacks_leader {
-        true => {
-            failure.fix(("if a majority of the voters has lost its data for good: ", raftctl("recover").with("--help")))
-        }
-        false => failure.fix(("if this lasts: ", raftctl("explain").with("E0631"))),
-    }))
+    let explanation = raftctl("explain").with("E0631");
+    if ask(group, members, &Question::IsAlive)?.iter().any(|reply| matches!(reply, Reply::IsAlive(true))) {
+        return Ok(Step::WaitBesideCluster(failure.fix(("if this lasts: ", explanation))));
+    }
+    let when =
+        if lacks_leader { "if a majority of the voters has lost its data for good: " } else { "if this lasts: " };
+    Ok(Step::Wait(failure.fix((when, explanation))))
 }
 
 fn create(context: &Context, group: &Group, entry_version: u16) -> Result<(), Failure> {

@@ -44,6 +44,8 @@ pub(super) enum Question {
     Presence,
     /// The sender wants to join in this role.
     Token(MemberRole),
+    /// Whether the peer's cluster has a leader, or needs no other node to elect one.
+    IsAlive,
     /// Whether the member with this id was removed from the cluster with this id.
     WasRemoved {
         cluster: String,
@@ -56,6 +58,7 @@ pub(super) enum Question {
 pub(super) enum Reply {
     Presence(Presence),
     Token(String),
+    IsAlive(bool),
     /// False if that is unknown.
     WasRemoved(bool),
     /// The member cannot reach a leader.

@@ -5,6 +5,7 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
@@ -16,6 +17,7 @@ use crate::cluster::make::Backup;
 use crate::codec::Settings;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
+use crate::node::wall_ms;
 use crate::raft::ClusterId;
 use crate::storage::layout::NodeFile;
 use crate::targets::joined;
@@ -25,6 +27,12 @@ use crate::targets::selection;
 use crate::targets::waiting::Waiting;
 use crate::terminal::output::object;
 use crate::text::words::counted;
+
+/// Time for a waiting node to ask all its peers again.
+const PEERS_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Pause between two checks of its answer.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Default name of a restored cluster.
 const DEFAULT_NAME: &str = "restored";
@@ -127,8 +135,8 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     if let Some(Waiting { reason, .. }) = waiting {
         context.printer.note(format_args!("{name} was waiting, and starts by itself. {reason}"));
         context.printer.alert(
-            "peers with data stay in their old cluster, also stopped ones, and a majority of them accepts writes; \
-            once you have checked your keys here, delete their data",
+            "members of the old cluster stay in it, also stopped ones, and a majority of them accepts writes; \
+            `raftctl status` names those that run. All other peers join, so keep their data",
         );
     } else if context.printer.is_table() {
         context.printer.note(format_args!("start it: raftctl cluster start {name} --cluster {cluster}"));
@@ -142,20 +150,37 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
 /// That node could not use it, or would be the third cluster among its peers.
 fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Waiting>, Failure> {
     let is_there = |one: &Waiting| std::path::absolute(&arguments.data_dir).is_ok_and(|path| path == one.directory);
-    let all = Waiting::all(&selection::home(&context.environment)?);
-    let near = all.filter(|one| is_there(one) || one.cluster == arguments.new_cluster).max_by_key(is_there);
-    let Some(waiting) = near else { return Ok(None) };
+    let home = selection::home(&context.environment)?;
+    let near =
+        || Waiting::all(&home).filter(|one| is_there(one) || one.cluster == arguments.new_cluster).max_by_key(is_there);
+    let Some(waiting) = near() else { return Ok(None) };
     let Waiting { cluster, name, directory, .. } = &waiting;
     if !is_there(&waiting) || (cluster, name) != (&arguments.new_cluster, &arguments.name) {
         return Err(Failure::new("E0630", format!("{name} of {cluster} waits here, and could not use that node"))
             .fix(format!("use --new-cluster {cluster} --name {name} --data-dir {}", directory.display())));
     }
-    if waiting.has_conflict {
-        return Err(Failure::new("E0630", "a peer already has a restored cluster")
-            .cause(waiting.reason.clone())
-            .fix("to restore another backup, first delete the data of the peer in which you restored the last one"));
+    // A peer may have been restored a moment ago, so only answers from now on count.
+    let (began_ms, deadline) = (wall_ms(), Instant::now() + context.timeout_or(PEERS_TIMEOUT));
+    loop {
+        let cause = match near() {
+            Some(one) if one.asked_ms < began_ms && Instant::now() < deadline => {
+                std::thread::sleep(POLL_INTERVAL);
+                continue;
+            }
+            Some(one) if one.asked_ms < began_ms => {
+                return Err(one.failure().also("it has not heard from its peers in time, so nothing was restored"));
+            }
+            Some(one) if !one.has_other_cluster => return Ok(Some(one)),
+            Some(one) => one.reason,
+            None => format!("{name} no longer waits"),
+        };
+        return Err(Failure::new("E0630", "a peer already has a restored cluster, or one that works")
+            .cause(cause)
+            .fix(
+                "one restore is enough, and the other nodes join\n\
+            to restore another backup, first save the data of that cluster, and then delete it",
+            ));
     }
-    Ok(Some(waiting))
 }
 
 /// Copies stdin to a file, because a backup is read more than once.
