@@ -716,6 +716,12 @@ impl Core {
         }
     }
 
+    /// The leader, unless it has been silent for longer than any election timeout. A voter has campaigned by then, but
+    /// a learner keeps its leader until it hears of another.
+    pub fn recent_leader(&self, now: Time) -> Option<NodeId> {
+        self.leader().filter(|_| self.role.is_leader() || now < self.timer_started + self.options.election_timeout * 2)
+    }
+
     /// The last entry that this node knows to be committed.
     pub fn commit(&self) -> Index {
         self.commit

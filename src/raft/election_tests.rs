@@ -160,6 +160,13 @@ fn a_learner_stands_in_until_a_leader_is_heard() {
     assert_eq!(removed.next_deadline(), None);
 }
 
+#[test]
+fn a_learner_does_not_report_a_leader_that_has_been_silent_for_long() {
+    let mut learner = non_voter(vec![NodeId(1)]);
+    hear(&mut learner, 2, Term(2), append(LogId::new(1, 1), &[], 1));
+    assert_eq!([TIMEOUT, TIMEOUT * 2].map(|after| learner.recent_leader(NOW + after)), [Some(NodeId(2)), None]);
+}
+
 /// R150: a follower hurries only where a wrong suspicion can neither unseat the leader nor break a promise.
 #[test]
 fn a_silent_machine_shortens_the_wait_only_where_the_other_voters_decide() {

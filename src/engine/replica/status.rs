@@ -26,7 +26,7 @@ pub(super) fn status(
         id: core.id(),
         state: if core.is_recovering() { "recovering" } else { role_word(core.role(), is_learner) }.to_owned(),
         term: core.term(),
-        leader: core.leader(),
+        leader: core.recent_leader(now),
         durable: core.durable(),
         commit: core.commit(),
         applied: Index(machine.applied()),

@@ -77,7 +77,7 @@ impl EventLoop {
         let reply = match request.page {
             Page::Health => good("the node works"),
             Page::Metrics => Reply { is_good: true, text: self.metrics(now) },
-            Page::Readiness if self.replica.core().leader().is_none() => bad("no leader is known"),
+            Page::Readiness if self.replica.core().recent_leader(now).is_none() => bad("no leader is known"),
             Page::Readiness if self.readiness.has_caught_up => good("ready"),
             Page::Readiness => {
                 self.readiness.waiting.retain(|waiting| !waiting.answer.is_closed());

@@ -264,7 +264,7 @@ impl EventLoop {
     /// with the same demands share one read.
     pub(super) fn take_state_queries(&mut self, first: Option<StateQuery>) {
         let now = self.clock.now();
-        self.services.state_queries.leaderless_since = match self.replica.core().leader() {
+        self.services.state_queries.leaderless_since = match self.replica.core().recent_leader(now) {
             Some(_) => None,
             None => self.services.state_queries.leaderless_since.or(Some(now)),
         };

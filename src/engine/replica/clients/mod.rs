@@ -74,12 +74,12 @@ impl Clients {
 
     /// Ends the watches that have waited long enough.
     pub(super) fn end_due_watches(&mut self, now: Time, core: &Core, answers: &mut Answers) {
-        self.watches.end_due(now, core.leader().is_some(), answers);
+        self.watches.end_due(now, core.recent_leader(now).is_some(), answers);
     }
 
     /// Ends all watches if this node is stopping, or has known no leader for a while.
     pub(super) fn settle_watches(&mut self, now: Time, is_stopping: bool, core: &Core, answers: &mut Answers) {
-        self.watches.settle(now, core.leader().is_some(), is_stopping, answers);
+        self.watches.settle(now, core.recent_leader(now).is_some(), is_stopping, answers);
     }
 
     /// When the next read or watch has waited long enough.
