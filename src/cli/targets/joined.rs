@@ -146,6 +146,11 @@ pub fn no_identity(cluster: &LocalCluster) -> Failure {
     let purge = raftctl("cluster down").with(format_args!("{name} --purge"));
     let nodes = cluster.directory.join("nodes");
     let Some(node) = local::names_in(&nodes).unwrap_or_default().into_iter().next() else {
+        if let Some((way, running)) = running_node().and_then(|node| Some((node.status_command()?, node.directory))) {
+            return failure
+                .cause(format!("the node in {} is running, but is not recorded here", running.display()))
+                .fix(way);
+        }
         return failure.cause("it no longer has nodes on this machine").fix((
             elsewhere,
             "\nif you no longer need what is left here: ",

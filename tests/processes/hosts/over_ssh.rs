@@ -127,6 +127,17 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     fs::copy(machines.path("next"), machines.file(2, "lib/next")).unwrap();
     assert_eq!(machines.ssh(2, hash).exit, 0);
     machines.ok("cluster upgrade prod.yaml --binary next");
+    // A node whose directory is moved keeps the binaries of the open upgrade.
+    machines.ok("cluster stop n1 --cluster prod");
+    for (from, to) in [("raftctl/prod", "moved"), ("moved", "raftctl/prod")] {
+        fs::rename(machines.file(1, &format!("lib/{from}")), machines.file(1, &format!("lib/{to}"))).unwrap();
+        fs::write(machines.path("moved.yaml"), FILE.replace("host: h1", &format!("host: h1, data_dir: /var/lib/{to}")))
+            .unwrap();
+        machines.ok("cluster up moved.yaml");
+        assert_eq!(other_builds(&machines), ["n1n2n3"]);
+        machines.ok("cluster stop n1 --cluster prod");
+    }
+    machines.ok("cluster up prod.yaml");
     machines.ok("cluster upgrade --cluster prod --rollback");
 
     machines.ok("cluster stop n3 --cluster prod");
@@ -134,6 +145,9 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     assert!(finished.contains("no upgrade is open") && finished.contains("not running: n3"), "{finished}");
     machines.ok("cluster down prod");
     assert_eq!(machines.ssh(1, "systemctl disable raftctl-prod-n1.service").exit, 0);
+    let said = machines.run("cluster diff prod.yaml").stderr;
+    assert!(said.contains("enable the service of n1") && said.contains("would start n2"), "{said}");
+    assert!(machines.run("doctor --cluster prod").stdout.contains("it is disabled"));
     machines.ok("cluster up prod.yaml");
     assert_eq!(machines.ssh(1, "systemctl is-enabled raftctl-prod-n1.service").exit, 0);
     machines.ok("member allow-stop n1 --cluster prod");

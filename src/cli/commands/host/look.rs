@@ -48,8 +48,13 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     let process =
         run.as_ref().zip(program.as_ref()).map(|(run, program)| process_of(store, run, program)).transpose()?;
 
-    let saved = saved.filter(|record| is_same(&record.data_dir, &directory) && record.node == file.name);
-    state.is_saved = saved.as_ref().is_some_and(|record| record.cluster_id.is_some());
+    let is_here = |record: &HostRecord| is_same(&record.data_dir, &directory);
+    let has_id = |record: &HostRecord| record.cluster_id == Some(file.cluster_id.to_string());
+    let saved = saved.filter(|record| record.node == file.name && (is_here(record) || has_id(record)));
+    state.is_saved = saved.as_ref().is_some_and(|record| record.cluster_id.is_some() && is_here(record));
+    // A node whose directory was moved keeps its binaries.
+    let saved = saved
+        .map(|record| if is_here(&record) { record } else { HostRecord { data_dir: directory.clone(), ..record } });
     let unit = units.iter().find(|one| is_same(&one.data_dir, &directory));
     let running = run.as_ref().map(service_of).transpose()?.flatten();
     let found = running.clone().or(unit.map(|unit| unit.name.clone()));

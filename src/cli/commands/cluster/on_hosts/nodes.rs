@@ -208,7 +208,10 @@ pub fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool)
     } else {
         context.printer.note(format_args!("{cluster}: stopped on {hosts}"));
 
-        context.printer.next_step(("its nodes start again when their hosts boot, or with: ", raftctl("cluster start")));
+        context.printer.next_step((
+            "enabled services start again when their hosts boot, and all with: ",
+            raftctl("cluster start"),
+        ));
     }
     print(context, &fleet, &machines, |_| if is_purged { "removed" } else { "stopped" }).map(|()| Exit::Done)
 }

@@ -178,6 +178,13 @@ pub fn takeovers(fleet: &Fleet) -> impl Iterator<Item = String> {
     })
 }
 
+/// `takeovers`, and one step for each service that a user has disabled or reverted.
+pub(super) fn service_steps(fleet: &Fleet) -> impl Iterator<Item = String> {
+    let is_changed = |one: &&Machine| one.state.is_saved && one.node().is_some_and(|(node, _)| !node.is_installed);
+    let changed = fleet.machines.iter().filter(|one| one.place.is_listed).filter(is_changed);
+    takeovers(fleet).chain(changed.map(|one| format!("install and enable the service of {} again", one.session.name)))
+}
+
 /// The nodes that join in these steps.
 pub(super) fn joining(steps: &Steps) -> impl Iterator<Item = &JoiningNode> {
     steps.changes.iter().filter_map(|step| if let Step::Join(node) = step { Some(node) } else { None })

@@ -13,7 +13,7 @@ use super::super::show;
 use super::change::{self, CHANGE, Change};
 use super::checks::{self, Future};
 use super::leader::{ask_leader, in_force, wait_until_heard, warn_of_other_members};
-use super::plan::{self, InForce, data_dir, first_node, joining, takeovers, with_address};
+use super::plan::{self, InForce, data_dir, first_node, joining, service_steps, with_address};
 use super::{purge, releases};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -81,7 +81,7 @@ pub(in crate::commands::cluster) fn run(
                 refused: refused.as_ref().map(show::refusal),
                 ..Plan::default()
             };
-            let plan = Plan { steps: takeovers(&fleet).chain(start).collect(), ..plan };
+            let plan = Plan { steps: service_steps(&fleet).chain(start).collect(), ..plan };
             return show::show_change(&access.context, &access.cluster, plan, &steps, false);
         }
         (false, true) => up.create(&mut fleet)?,
@@ -93,7 +93,7 @@ pub(in crate::commands::cluster) fn run(
         .filter(|one| one.node().is_some() && !is_new)
         .map(|one| (one.place.node.clone(), one.is_running()))
         .collect();
-    takeovers(&fleet).filter(|_| !is_new).for_each(|step| context.printer.note(format_args!("about to {step}")));
+    service_steps(&fleet).filter(|_| !is_new).for_each(|step| context.printer.note(format_args!("about to {step}")));
     let report = up.apply(&mut fleet)?;
 
     print_result(context, &fleet, &report, (is_new, &before)).map(|()| Exit::Done)
@@ -105,7 +105,10 @@ pub(in crate::commands::cluster) fn diff(context: &Context, described: &Descript
     let fleet =
         Fleet::of_file(context, &described.spec, Use { binaries: &binaries, agent: Agent::Installed, locks: false })?;
     let (access, steps, refused) = preview(context, &fleet, &for_hosts(described), (&binaries, false))?;
-    takeovers(&fleet).for_each(|step| context.printer.alert(format_args!("`cluster up` would {step}")));
+    let starts = steps.start.iter().map(|name| format!("start {name}"));
+    service_steps(&fleet)
+        .chain(starts)
+        .for_each(|step| context.printer.alert(format_args!("`cluster up` would {step}")));
     show::show_diff(&access.context, &access.cluster, described.file.as_deref(), &steps, refused.as_ref())
 }
 
