@@ -137,6 +137,9 @@ pub struct HostState {
     /// The settings of a unit that is to be taken over, beyond those of a generated one.
     #[serde(default)]
     pub unchecked: Vec<String>,
+    /// The directories of former members in other places. A purge does not delete them.
+    #[serde(default)]
+    pub left: Vec<PathBuf>,
     /// The renamed directories of former members.
     pub set_aside: Vec<PathBuf>,
 }

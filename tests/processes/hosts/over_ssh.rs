@@ -198,7 +198,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     install(Path::new(env!("CARGO_BIN_EXE_raftctl")), &machines.file(1, "local/bin/raftctl"));
     let by_hand = "set -e
         raftctl node --bootstrap --prepare --cluster prod --name n1 --listen 10.99.0.2:7101 --data-dir /var/lib/n1 \
-            --speaks 12
+            --speaks 12 --http 10.99.0.2:9100
         raftctl generate systemd --data-dir /var/lib/n1 --out /etc/systemd/system
         sed -i '/^ExecStart=/s/$/ --speaks 12/' /etc/systemd/system/raftctl-prod-n1.service
         systemctl restart raftctl-prod-n1.service
@@ -211,7 +211,8 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     let unit = machines.file(1, "etc/systemd/system/raftctl-prod-n1.service");
     let text = fs::read(&unit).unwrap();
     machines.ssh(1, hidden);
-    assert!(machines.ok("cluster up prod.yaml --dry-run").stdout.contains("take over n1 (h1) in /var/lib/n1"));
+    let plan = machines.ok("cluster up prod.yaml --dry-run").stdout;
+    assert!(plan.contains("take over n1 (h1) in /var/lib/n1") && plan.contains("them: http: 10.99.0.2:9100"), "{plan}");
     fs::write(unit, [&text[..], b"[Unit]\nPartOf=app.target\n"].concat()).unwrap();
 
     // A drop-in file has moved the stopped node, and its old directory is still there.

@@ -1,5 +1,6 @@
 //! Finds the node of a cluster on this host, also one that a user has set up by hand.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
@@ -29,9 +30,9 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     let (saved, units) = (service::read_record(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), ..HostState::default() };
     state.set_aside = saved.iter().flat_map(|record| set_aside(cluster, &record.data_dir)).collect();
-    let written = saved.iter().map(|record| record.data_dir.clone());
-    state.read_only = written.chain([PathBuf::from(UNITS)]).find(|path| is_read_only(path));
+    state.read_only = saved.iter().map(|one| one.data_dir.clone()).chain([UNITS.into()]).find(|one| is_read_only(one));
     let places = places(cluster, saved.as_ref(), &units, in_file);
+    let former = former_members(cluster, &places);
     let Some((directory, file)) = only_node(cluster, places)? else {
         let expected =
             saved.as_ref().filter(|record| record.cluster_id.is_some()).map(|record| record.data_dir.clone());
@@ -43,6 +44,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     };
     state.read_only = state.read_only.or_else(|| is_read_only(&directory).then(|| directory.clone()));
     (state.linked, state.others) = (place::linked(&directory), place::files_of_others(&directory));
+    state.left = former.into_iter().filter(|place| !is_same(place, &directory)).collect();
     let (is_removed, run) = (layout::is_removed(&directory), process::running(&directory));
     let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
     let process =
@@ -53,8 +55,8 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     let saved = saved.filter(|record| record.node == file.name && (is_here(record) || has_id(record)));
     state.is_saved = saved.as_ref().is_some_and(|record| record.cluster_id.is_some() && is_here(record));
     // A node whose directory was moved keeps its binaries.
-    let saved = saved
-        .map(|record| if is_here(&record) { record } else { HostRecord { data_dir: directory.clone(), ..record } });
+    let moved = |record| HostRecord { data_dir: directory.clone(), ..record };
+    let saved = saved.map(|record| if is_here(&record) { record } else { moved(record) });
     let unit = units.iter().find(|one| is_same(&one.data_dir, &directory));
     let running = run.as_ref().map(service_of).transpose()?.flatten();
     let found = running.clone().or(unit.map(|unit| unit.name.clone()));
@@ -93,6 +95,12 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         process,
     });
     Ok(state)
+}
+
+fn former_members(cluster: &str, places: &[PathBuf]) -> BTreeSet<PathBuf> {
+    let is_former =
+        |place: &&PathBuf| layout::is_removed(place) && NodeFile::read(place).is_ok_and(|file| file.cluster == cluster);
+    places.iter().filter(is_former).filter_map(|place| place.canonicalize().ok()).collect()
 }
 
 /// The directories in which the node may be.

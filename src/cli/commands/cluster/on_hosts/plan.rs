@@ -7,7 +7,7 @@ use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::cluster::present::{CurrentMember, NodesHere, PresentState};
 use crate::cluster::record::{ClusterRecord, FlatSettings};
-use crate::cluster::spec::{MemberRole, NodeConfig, NodeSpec, Spec};
+use crate::cluster::spec::{MemberRole, NodeConfig, NodeSpec, OF_NODE, Spec};
 use crate::cluster::steps::{Description, DesiredState, JoiningNode, Step, Steps, steps};
 use crate::hosts::fleet::{Fleet, Machine};
 use crate::hosts::record::{AppliedFiles, DATA_HOME};
@@ -166,16 +166,30 @@ fn members_on_hosts(fleet: &Fleet, spec: &Spec, files: &AppliedFiles) -> Vec<Cur
 /// One step for each node that a user has set up.
 pub fn takeovers(fleet: &Fleet) -> impl Iterator<Item = String> {
     fleet.machines.iter().filter(|one| !one.state.is_saved).filter_map(|one| {
-        let (record, unchecked) = (one.node()?.1, one.state.unchecked.join(" "));
+        let ((node, record), unchecked) = (one.node()?, one.state.unchecked.join(" "));
         let owner =
             one.state.owner.as_ref().map(|name| format!(", and run it as its owner, {name}")).unwrap_or_default();
-        let step = format!("take over {} in {}{owner}", one.session.name, record.data_dir.display());
+        let mut step = format!("take over {} in {}{owner}", one.session.name, record.data_dir.display());
+        if let Some(own) = own_settings(&node.config) {
+            step.push_str(&format!("; a replacement gets its settings only if the file has them: {own}"));
+        }
         Some(if unchecked.is_empty() {
             step
         } else {
             format!("{step}; {} keeps these, unchecked: {unchecked}", record.unit)
         })
     })
+}
+
+/// The settings in which a node differs from one that `cluster up` creates by default.
+fn own_settings(config: &NodeConfig) -> Option<String> {
+    let listen = config.listen.filter(|listen| listen.port() != PORT_DEFAULT).map(|listen| format!("listen: {listen}"));
+    // By default, a node picks a port on loopback.
+    let has_own_http = config.http.is_none_or(|address| !address.ip().is_loopback());
+    let others = OF_NODE.iter().filter(|one| one.key != "http" || has_own_http);
+    let changed = others.filter(|one| one.text(config) != one.text(&NodeConfig::default()));
+    let all = listen.into_iter().chain(changed.map(|one| format!("{}: {}", one.key, one.text(config))));
+    all.reduce(|all, one| format!("{all}, {one}"))
 }
 
 /// `takeovers`, and one step for each service that a user has disabled or reverted.

@@ -18,6 +18,11 @@ pub(super) fn warn_of_data_left(context: &Context, machine: &Machine) {
             .printer
             .alert(format_args!("{name}: {path} had no readable node; check it, and its disk, for data that is left"));
     }
+    for path in machine.state.left.iter().map(|path| path.display()) {
+        context
+            .printer
+            .alert(format_args!("{name}: {path} has the data and keys of a former member, and is not deleted"));
+    }
     for path in machine.state.linked.iter().map(|path| path.display()) {
         context.printer.alert(format_args!("{name}: {path} was linked into the node's directory, and is not deleted"));
     }
