@@ -839,7 +839,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;doctor' {
-            [CompletionResult]::new('--data-dir', '--data-dir', [CompletionResultType]::ParameterName, 'Directory whose disk to check [default: the directory of local clusters]')
+            [CompletionResult]::new('--data-dir', '--data-dir', [CompletionResultType]::ParameterName, 'Directory whose disk to check [default: that of this machine''s nodes]')
             [CompletionResult]::new('--witness', '--witness', [CompletionResultType]::ParameterName, 'Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the cluster''s witness, if the cluster is on this machine]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')

@@ -799,7 +799,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;doctor'= {
-            cand --data-dir 'Directory whose disk to check [default: the directory of local clusters]'
+            cand --data-dir 'Directory whose disk to check [default: that of this machine''s nodes]'
             cand --witness 'Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the cluster''s witness, if the cluster is on this machine]'
             cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'

@@ -725,7 +725,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l data-dir -d 'Directory whose disk to check [default: the directory of local clusters]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l data-dir -d 'Directory whose disk to check [default: that of this machine\'s nodes]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l witness -d 'Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the cluster\'s witness, if the cluster is on this machine]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r

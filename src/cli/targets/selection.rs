@@ -407,6 +407,7 @@ pub fn is_named(context: &Context) -> bool {
 pub fn named(home: &Path, name: &str) -> Result<LocalCluster, Failure> {
     cluster_name(name)
         .map_err(|error| Failure::new("E0112", format!("`{name}` is not a valid cluster name")).cause(error))?;
+    super::waiting::Waiting::refuse_damaged(home, name)?;
     if let Some(cluster) = find(home, name) {
         return Ok(cluster);
     }

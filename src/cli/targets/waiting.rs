@@ -19,6 +19,10 @@ const CONFLICT_PREFIX: &str = ".conflict-";
 pub const CONFLICT_FIX: &str = "compare the keys of both with `raftctl scan --consistency stale`, and delete the data of the peers in the cluster that you do not want; \
     `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
 
+/// The remedy for a container whose data is damaged.
+pub const DAMAGE_FIX: &str = "run `raftctl status` in another container; if the cluster is writable, delete this one and its volume\n\
+    otherwise keep the volume, add a node, such as by scaling up by one, and restore in that one as in docs/containers.md";
+
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Waiting {
     pub cluster: String,
@@ -29,6 +33,8 @@ pub struct Waiting {
     pub has_other_cluster: bool,
     /// The time at which it last began to ask its peers, in milliseconds since 1970; zero if it could not.
     pub asked_ms: u64,
+    /// Whether it has data, but cannot start with it.
+    pub is_damaged: bool,
 }
 
 /// A member that runs while peers are in another cluster.
@@ -90,7 +96,16 @@ impl Waiting {
         Waiting::all(home).find(|one| one.cluster == cluster).map_or(Ok(()), |one| Err(one.failure()))
     }
 
+    /// As `refuse`, for a cluster that has a directory here. Its other nodes may work, so it must not look stopped.
+    pub fn refuse_damaged(home: &Path, cluster: &str) -> Result<(), Failure> {
+        Waiting::all(home).find(|one| one.is_damaged && one.cluster == cluster).map_or(Ok(()), |one| Err(one.failure()))
+    }
+
     pub fn failure(&self) -> Failure {
+        if self.is_damaged {
+            let what = format!("{} has damaged data, so the state of {} is unknown here", self.name, self.cluster);
+            return Failure::new("E0631", what).cause(self.reason.clone()).fix(DAMAGE_FIX);
+        }
         Failure::new("E0631", format!("{} of {} has no data, and waits", self.name, self.cluster))
             .cause(self.reason.clone())
             .fix(raftctl("explain").with("E0631"))

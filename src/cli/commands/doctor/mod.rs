@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
+use rustix::fs::Access;
 use serde::Serialize;
 
 use crate::Context;
@@ -39,7 +40,7 @@ Examples:
 Writes a small temporary file to measure sync latency. For a cluster on hosts, it checks each host. Exits with 5 if a
 check fails.")]
 pub struct Args {
-    /// Directory whose disk to check [default: the directory of local clusters]
+    /// Directory whose disk to check [default: that of this machine's nodes]
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     pub data_dir: Option<PathBuf>,
     /// Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the
@@ -93,13 +94,24 @@ struct Report {
     election_timeout_min_ms: u64,
 }
 
+/// The directory of a node that is not in the state directory, as on a server or in a container.
+fn linked_node(context: &Context) -> Option<PathBuf> {
+    // The check of the cluster reports why none is selected.
+    let (cluster, _) = selection::local_cluster(context).ok()?;
+    let linked = selection::readable_nodes(&cluster).into_iter().filter(|node| node.directory.is_symlink());
+    linked
+        .filter_map(|node| node.directory.canonicalize().ok())
+        .find(|path| rustix::fs::access(path, Access::WRITE_OK).is_ok())
+}
+
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     if arguments.data_dir.is_none()
         && let Some(saved) = selection::on_hosts(context)?
     {
         return hosts::run(context, &saved, arguments.witness.as_ref());
     }
-    let sync = machine::measure_disk(context, arguments.data_dir.as_deref())?;
+    let data_dir = arguments.data_dir.clone().or_else(|| linked_node(context));
+    let sync = machine::measure_disk(context, data_dir.as_deref())?;
     let cluster = cluster::check(context)?;
     let least = election_timeout_min(sync.p99, cluster.round_trip.unwrap_or_default());
     let mut findings = vec![Finding::good("disk", sync.to_string()), machine::disk_space(&sync)];

@@ -27,7 +27,7 @@ use crate::raft::{ClusterId, NodeId};
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
-use crate::targets::waiting::{CONFLICT_FIX, Waiting};
+use crate::targets::waiting::{CONFLICT_FIX, DAMAGE_FIX, Waiting};
 use crate::targets::{disk_status, joined, selection};
 
 /// Time for the cluster to admit the node.
@@ -73,7 +73,9 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     }
     duties::begin(context, &group)?;
     match node_process::run(context, directory.clone(), Supervision::None, speaks) {
-        Err(failure) if failure.exit == Exit::Corrupt && is_in_container(&group) => stay_damaged(context, failure),
+        Err(failure) if failure.exit == Exit::Corrupt && is_in_container(&group) => {
+            stay_damaged(context, &group, failure)
+        }
         ended => ended,
     }
 }
@@ -84,11 +86,10 @@ fn is_in_container(group: &Group) -> bool {
 }
 
 /// Keeps a container with damaged data running: `exec` is the way to its files.
-fn stay_damaged(context: &Context, failure: Failure) -> ! {
-    let failure = failure.also("the container waits, so that you can inspect its data, and save it").fix((
-        "if the others are a majority, delete its volume and the container; otherwise save what is readable first: ",
-        raftctl("snapshot save").with("- --from /data/node"),
-    ));
+fn stay_damaged(context: &Context, group: &Group, failure: Failure) -> ! {
+    let mut note = WaitingNote { context, group, file: None, has_warned: false, is_damaged: true };
+    note.write(failure.cause.as_deref().unwrap_or(&failure.what), false, 0);
+    let failure = failure.also("the container waits, so that you can inspect its data, and save it").fix(DAMAGE_FIX);
     loop {
         context.printer.failure(&failure);
         std::thread::sleep(REMINDER_INTERVAL);
@@ -205,7 +206,11 @@ fn reply(context: &Context, group: &Group, idle: &Idle, request: &[u8]) -> Reply
     match request.question {
         Question::Presence => {}
         Question::Token(role) => return admin::token_for(context, group, &request.from, role),
-        Question::IsAlive => return Reply::IsAlive(admin::is_alive(group)),
+        Question::IsAlive => {
+            let home = selection::home(&context.environment);
+            let is_damaged = home.is_ok_and(|home| Waiting::refuse_damaged(&home, &group.cluster).is_err());
+            return Reply::IsAlive(!is_damaged && admin::is_alive(group));
+        }
         Question::WasRemoved { cluster, id } => {
             let is_own = NodeFile::read(&group.directory).is_ok_and(|file| file.cluster_id.to_string() == cluster);
             return Reply::WasRemoved(is_own && admin::was_removed(context, group, NodeId(id)));
@@ -287,11 +292,12 @@ struct WaitingNote<'a> {
     group: &'a Group,
     file: Option<Temporary>,
     has_warned: bool,
+    is_damaged: bool,
 }
 
 impl<'a> WaitingNote<'a> {
     fn new(context: &'a Context, group: &'a Group) -> WaitingNote<'a> {
-        let mut note = WaitingNote { context, group, file: None, has_warned: false };
+        let mut note = WaitingNote { context, group, file: None, has_warned: false, is_damaged: false };
         note.write("It is asking its peers", false, 0);
         note
     }
@@ -299,7 +305,8 @@ impl<'a> WaitingNote<'a> {
     fn write(&mut self, reason: &str, has_other_cluster: bool, asked_ms: u64) {
         let (cluster, name, directory) =
             (self.group.cluster.clone(), self.group.name.clone(), self.group.directory.clone());
-        let waiting = Waiting { cluster, name, directory, reason: reason.to_owned(), has_other_cluster, asked_ms };
+        let (reason, is_damaged) = (reason.to_owned(), self.is_damaged);
+        let waiting = Waiting { cluster, name, directory, reason, has_other_cluster, asked_ms, is_damaged };
         let written = selection::home(&self.context.environment).and_then(|home| waiting.note(&home, &mut self.file));
         if let Err(failure) = written
             && !std::mem::replace(&mut self.has_warned, true)

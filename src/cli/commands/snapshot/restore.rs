@@ -14,6 +14,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, unwritable};
 use crate::base::private_file;
 use crate::cluster::make::Backup;
+use crate::cluster::process;
 use crate::codec::Settings;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
@@ -31,7 +32,10 @@ use crate::text::words::counted;
 /// Time for a waiting node to ask all its peers again.
 const PEERS_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Pause between two checks of its answer.
+/// Time for a waiting node to start with the restored data.
+const START_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Pause between two checks of that node.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Default name of a restored cluster.
@@ -133,6 +137,11 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     let made = make_single_node(context, &alone)?;
     report(context, arguments, &made.cluster, &made.node, &backup)?;
     if let Some(Waiting { reason, .. }) = waiting {
+        // Until it has started, the next command would call the cluster stopped.
+        let deadline = Instant::now() + START_TIMEOUT;
+        while process::running(directory).is_none() && Instant::now() < deadline {
+            std::thread::sleep(POLL_INTERVAL);
+        }
         context.printer.note(format_args!("{name} was waiting, and starts by itself. {reason}"));
         context.printer.alert(
             "members of the old cluster stay in it, also stopped ones, and a majority of them accepts writes; \
@@ -159,6 +168,7 @@ fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Wait
         return Err(Failure::new("E0630", format!("{name} of {cluster} waits here, and could not use that node"))
             .fix(format!("use --new-cluster {cluster} --name {name} --data-dir {}", directory.display())));
     }
+    Waiting::refuse_damaged(&home, cluster)?;
     // A peer may have been restored a moment ago, so only answers from now on count.
     let (began_ms, deadline) = (wall_ms(), Instant::now() + context.timeout_or(PEERS_TIMEOUT));
     loop {
@@ -178,7 +188,7 @@ fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Wait
             .cause(cause)
             .fix(
                 "one restore is enough, and the other nodes join\n\
-            to restore another backup, first save the data of that cluster, and then delete it",
+            to restore another backup, save the data of that cluster, apply --no-create, and only then delete that data",
             ));
     }
 }

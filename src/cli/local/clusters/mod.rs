@@ -107,6 +107,12 @@ pub fn stop_and_start(
 
 /// Checks that this process could start these nodes again. Call this before you stop them.
 pub fn check_restart(nodes: &[LocalNode]) -> Result<(), Failure> {
+    let is_first_process = |node: &&LocalNode| process::running(&node.directory).is_some_and(|run| run.pid == 1);
+    if let Some(LocalNode { name, .. }) = nodes.iter().find(is_first_process) {
+        return Err(Failure::new("E0222", format!("{name} cannot be restarted from here"))
+            .cause("its container would end with it")
+            .fix("use `kubectl rollout restart`, or `docker compose restart`; to upgrade, apply another image"));
+    }
     start::check_restart(nodes).map_err(|error| match error {
         StartError::Obstacles(found) => obstacles(&found, "could not be started again, so nothing was stopped"),
         StartError::Service { node, service } => Failure::new("E0222", format!("{node} cannot be restarted from here"))
