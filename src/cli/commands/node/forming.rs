@@ -50,11 +50,12 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
         set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
         context.printer.warning(format_args!("the data of {} {why}, so it is set aside", group.name));
     }
+    answer_peers(context, &group, &idle)?;
+    let damaged = |failure| if is_in_container(&group) { stay_damaged(context, &group, failure) } else { failure };
     if !has_joined(&group.directory) {
         // Files of a damaged node must not count as emptiness.
-        refuse_used(&group.directory)?;
+        refuse_used(&group.directory).map_err(damaged)?;
     }
-    answer_peers(context, &group, &idle)?;
     if !is_member(&group.directory) && (group.set.is_some() || !layout::is_removed(&group.directory)) {
         forget_cluster(context, &group)?;
         get_data(context, &group, &idle, !arguments.no_create, speaks)?;
@@ -65,7 +66,7 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     {
         context.printer.warning(format_args!("{} is kept: it may have writes that the cluster lacks", kept.display()));
     }
-    restrict_keys(directory).map_err(|error| unusable(directory, &error))?;
+    restrict_keys(directory).map_err(|error| damaged(unusable(directory, &error)))?;
     remember_in(context, directory, group.file.as_ref(), Some(&group.name), &group.flags)?;
     save_other_hosts(directory, other_hosts)?;
     if let Err(failure) = record(context, &group) {
@@ -73,8 +74,9 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     }
     duties::begin(context, &group)?;
     match node_process::run(context, directory.clone(), Supervision::None, speaks) {
-        Err(failure) if failure.exit == Exit::Corrupt && is_in_container(&group) => {
-            stay_damaged(context, &group, failure)
+        // Those two are a damaged `node.yaml` and an unusable identity.
+        Err(failure) if failure.exit == Exit::Corrupt || ["E0601", "E0606"].contains(&failure.code) => {
+            Err(damaged(failure))
         }
         ended => ended,
     }
