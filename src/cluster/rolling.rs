@@ -207,6 +207,9 @@ pub fn wait_for_program<O: Operator>(
     if answers(&report) {
         return Ok(());
     }
+    if member(&report, node).is_none_or(|own| !own.reachable) {
+        return Err(WorkError::Behind { node: node.name.clone(), report: Box::new(report) });
+    }
     let because = program(&report).and_then(|program| program.down);
     Err(WorkError::ProgramNotReady { node: node.name.clone(), because })
 }
@@ -289,7 +292,7 @@ mod tests {
         for ready in [None, facts(|_| {}), facts(|program| program.open_call = Some(Index(8)))] {
             assert!(wait(ready.clone(), &[1, 2, 3]).is_ok(), "{ready:?}");
         }
-        assert!(wait(None, &[1, 3]).is_err(), "a node that does not answer may run a program");
+        assert!(matches!(wait(None, &[1, 3]), Err(WorkError::Behind { .. })), "it may run a program, or none");
         let ended = facts(|program| (program.is_starting, program.down) = (true, Some("it has ended".to_owned())));
         for (waits, why) in [
             (facts(|program| program.is_starting = true), None),

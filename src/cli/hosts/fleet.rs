@@ -175,7 +175,10 @@ impl Fleet {
         fleet.connect(context, spec.nodes.iter().filter_map(place).collect(), how, session)?;
         fleet.require_all().map_err(|failure| match failure.code {
             "E0240" => {
-                let fix = format!("{}\nif that host is gone for good, take it out of the file", failure.fix_text());
+                let fix = format!(
+                    "{}\nif that host is gone for good, take it out of the file, and apply that",
+                    failure.fix_text()
+                );
                 failure.fix(fix)
             }
             _ => failure,

@@ -388,6 +388,11 @@ fn an_old_context_finds_the_host_that_has_replaced_another() {
     machines.ok("member remove n2 --yes --cluster prod");
     wait_until("n2 knows of its removal", || machines.file(2, "lib/n/removed").exists());
     machines.ok("cluster up prod.yaml --yes");
+    // A purge names the renamed directory, although the host has no record any more.
+    let record = machines.file(2, "etc/raftctl/prod.json");
+    fs::rename(&record, machines.path("record")).unwrap();
+    fails(&machines, "cluster up prod.yaml --fresh", &["E0214", " and /var/lib/n."]);
+    fs::rename(machines.path("record"), &record).unwrap();
 
     let colleague = |line: &str| Ran::from(machines.command("bob", line).output().unwrap());
     assert_eq!(colleague("cluster up prod.yaml").exit, 0);
@@ -399,6 +404,10 @@ fn an_old_context_finds_the_host_that_has_replaced_another() {
 
     let said = colleague("cluster stop n2 --cluster prod").stderr;
     assert!(said.contains("n2 (h3): stopped") && said.contains("h2 has the data of a former n2"), "{said}");
+    fs::write(machines.path("one.yaml"), "cluster: prod\nnodes: [{name: n1, host: h1}]").unwrap();
+    fs::rename(machines.file(3, "etc/user_key.pub"), machines.path("away")).unwrap();
+    fails(&machines, "cluster upgrade one.yaml --rollback", &["E0246", "leaves out n2"]);
+    fs::rename(machines.path("away"), machines.file(3, "etc/user_key.pub")).unwrap();
 
     // The first host has no admin identity that could expire, or stay behind.
     let known = machines.file(1, "lib/raftctl/.home/.local/state/raftctl/prod");

@@ -185,6 +185,24 @@ fn before_upgrade(record: &HostRecord) -> Release {
     record.release.former.clone().map_or_else(|| record.release.clone(), Release::of)
 }
 
+/// Fails if a member is on none of the hosts that answer. Without a configuration, each absent host may have one.
+fn refuse_left_out(fleet: &Fleet, config: Option<&Config>) -> Result<(), Failure> {
+    let has = |id| fleet.machines.iter().any(|one| one.node().is_some_and(|(node, _)| node.file.id == id));
+    let names: Vec<&str> = match config {
+        Some(config) => config.members.iter().filter(|one| !has(one.id)).map(|one| one.name.as_str()).collect(),
+        None => fleet.absent.iter().map(|(place, _)| place.node.as_str()).collect(),
+    };
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::new("E0246", format!("the rollback leaves out {}, which may run the new binary", names.join(" ")))
+        .cause("no host that answers has that node")
+        .fix((
+            "once its host is in the file and answers, run the same command again; if it is gone or wiped: ",
+            raftctl("cluster up").with("FILE"),
+        )))
+}
+
 /// Why the upgrade cannot be rolled back. Without `config`, the entry version is not checked.
 fn why_final(fleet: &Fleet, config: Option<&Config>) -> Option<String> {
     let releases = || records(fleet).map(|(machine, record)| (machine, &record.release));
@@ -436,9 +454,10 @@ impl Upgrade<'_> {
                 refused("the upgrade cannot be rolled back", cause).fix(raftctl("cluster upgrade").with("--finish"))
             );
         }
-        let pending = starts(fleet, before_upgrade);
+        let (pending, left_out) = (starts(fleet, before_upgrade), refuse_left_out(fleet, config.as_ref()));
         // A node that only is stopped has nothing to roll back.
         if upgraded().next().is_none() && pending.iter().all(|start| !start.machine.is_running()) {
+            left_out?;
             return Err(refused("no upgrade is open", who_runs_what(fleet)).fix(
                 "if these are the binaries that you want, all is done; after --finish, only a backup leads back",
             ));
@@ -452,10 +471,12 @@ impl Upgrade<'_> {
             let step = |start: &Start<'_>| {
                 format!("restart {} with {}", start.machine.session.name, start.record.release.binary)
             };
-            return self.show(fleet, pending.iter().map(step).collect());
+            let left = left_out.err().map(|failure| failure.what);
+            return self.show(fleet, pending.iter().map(step).chain(left).collect());
         }
         config.map_or(Ok(()), |config| self.confirm_outage(fleet, &config))?;
         self.go_back(fleet)?;
+        left_out?;
         self.context.printer.note(format_args!("{}: rolled back; {}", fleet.cluster, who_runs_what(fleet)));
         Ok(("rolled-back", None))
     }

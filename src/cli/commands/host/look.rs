@@ -29,7 +29,7 @@ const ROOT_STATE: &str = "/root/.local/state/raftctl";
 pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, Failure> {
     let (saved, units) = (service::read_record(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), ..HostState::default() };
-    state.set_aside = saved.iter().flat_map(|record| set_aside(cluster, &record.data_dir)).collect();
+    saved.iter().for_each(|record| note_contents(&mut state, cluster, &record.data_dir));
     state.read_only = saved.iter().map(|one| one.data_dir.clone()).chain([UNITS.into()]).find(|one| is_read_only(one));
     let places = places(cluster, saved.as_ref(), &units, in_file);
     let former = former_members(cluster, &places);
@@ -43,7 +43,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         return Ok(HostState { is_saved: saved.is_some(), record: saved, ..state });
     };
     state.read_only = state.read_only.or_else(|| is_read_only(&directory).then(|| directory.clone()));
-    (state.linked, state.others) = (place::linked(&directory), place::files_of_others(&directory));
+    note_contents(&mut state, cluster, &directory);
     state.left = former.into_iter().filter(|place| !is_same(place, &directory)).collect();
     let (is_removed, run) = (layout::is_removed(&directory), process::running(&directory));
     let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
@@ -95,6 +95,12 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         process,
     });
     Ok(state)
+}
+
+/// Notes what a purge of this directory deletes besides the node, and what it leaves.
+fn note_contents(state: &mut HostState, cluster: &str, directory: &Path) {
+    state.set_aside = set_aside(cluster, directory);
+    (state.linked, state.others) = (place::linked(directory), place::files_of_others(directory));
 }
 
 fn former_members(cluster: &str, places: &[PathBuf]) -> BTreeSet<PathBuf> {

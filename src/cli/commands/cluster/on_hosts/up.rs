@@ -217,8 +217,11 @@ impl Up<'_> {
     /// The step that restores the backup. One of another cluster may be older than the user thinks.
     fn restoration(&self, fleet: &Fleet) -> Option<String> {
         let backup = self.request.backup.as_ref()?;
-        let is_other = fleet.cluster_id().is_ok_and(|id| id.is_some_and(|id| id != backup.cluster_id));
-        let origin = if is_other { ", which is not the cluster that is deleted" } else { "" };
+        let origin = match fleet.cluster_id() {
+            Ok(Some(id)) if id != backup.cluster_id => ", which is not the cluster that is deleted",
+            Ok(Some(_)) => ", and lose all later entries on these hosts, which were not checked for any",
+            _ => "",
+        };
         Some(format!("restore {}{origin}", describe_backup(backup)))
     }
 
