@@ -97,7 +97,7 @@ struct Report {
 /// The directory of a node that is not in the state directory, as on a server or in a container.
 fn linked_node(context: &Context) -> Option<PathBuf> {
     // The check of the cluster reports why none is selected.
-    let (cluster, _) = selection::local_cluster(context).ok()?;
+    let cluster = selection::target(context).ok()?.cluster?;
     let linked = selection::readable_nodes(&cluster).into_iter().filter(|node| node.directory.is_symlink());
     linked
         .filter_map(|node| node.directory.canonicalize().ok())
