@@ -131,10 +131,13 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
     Ok(())
 }
 
+/// What stands between a silent node and its address. Commands of other versions look for it in the report of a host.
+pub(super) const SILENT: &str = " does not answer at ";
+
 /// The finding for a node that does not answer. Stopped nodes on this machine have one already.
 fn silent(target: &Target, endpoint: &Endpoint) -> Option<Finding> {
     let here = target.cluster.iter().flat_map(selection::readable_nodes).find(|node| node.name == endpoint.name);
-    let found = format!("{} does not answer at {}", endpoint.name, endpoint.address);
+    let found = format!("{}{SILENT}{}", endpoint.name, endpoint.address);
     match here {
         None => Some(Finding::unknown("nodes", found, "start it, or allow UDP traffic to it: TCP is not enough")),
         Some(node) => selection::is_node_running(&node)

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use serde::{Deserialize, Serialize};
 
+use super::cluster::SILENT;
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::hosts::fleet::{Machine, at_once};
@@ -81,9 +82,11 @@ fn check(machine: &Machine, witness: Option<&WitnessAddress>) -> Result<Report, 
     report.findings.retain(|finding| finding.check != "version");
     // Seen from the whole cluster, a node that another one cannot reach is a fault, and not an open question.
     let own = format!("{} ", machine.place.node);
-    for silent in report.findings.iter_mut().filter(|one| {
-        one.check == "nodes" && !one.found.starts_with(&own) && one.found.contains(" does not answer at ")
-    }) {
+    for silent in report
+        .findings
+        .iter_mut()
+        .filter(|one| one.check == "nodes" && !one.found.starts_with(&own) && one.found.contains(SILENT))
+    {
         "wrong".clone_into(&mut silent.state);
     }
     let release = &machine.record()?.release;

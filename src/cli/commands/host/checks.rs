@@ -7,7 +7,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use super::owner::{SERVICE_USER, User};
-use super::service::{self, UNITS, resolved};
+use super::paths::resolved;
+use super::records;
+use super::systemd::{self, UNITS};
 use super::wire::{failed, failed_at};
 use crate::base::failure::Failure;
 use crate::cluster::place::{self, NODE_FILE};
@@ -68,9 +70,9 @@ fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) 
         let listen = NodeFile::read(&record.data_dir).ok().and_then(|file| file.listen.parse().ok());
         Some(&record.unit) != own_unit
             && listen.is_some_and(|listen| is_same_port(listen, address))
-            && service::is_enabled(&record.unit)
+            && systemd::is_enabled(&record.unit)
     };
-    let Some(other) = service::records()?.into_iter().find(has_it) else { return Ok(()) };
+    let Some(other) = records::all()?.into_iter().find(has_it) else { return Ok(()) };
     Err(Failure::new("E0241", format!("cannot use {address} (UDP)"))
         .cause(format!("it belongs to {} of the cluster {}, which starts at each boot", other.node, other.cluster))
         .fix(format!(
@@ -107,7 +109,7 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         return refused("it would contain the directories of other clusters".to_owned(), OTHER);
     }
     // The service would mount the disk over the new node.
-    if let Some(point) = real.ancestors().find(|path| service::is_unmounted(path)) {
+    if let Some(point) = real.ancestors().find(|path| systemd::is_unmounted(path)) {
         let fix = "mount it; if that disk is gone, remove it from /etc/fstab and run `systemctl daemon-reload`";
         return refused(format!("{} is not mounted", point.display()), fix);
     }

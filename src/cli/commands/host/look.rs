@@ -7,10 +7,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::owner::{SERVICE_HOME, SERVICE_USER, User};
-use super::service::{self, UNITS};
 use super::store::{self, Store};
+use super::systemd::{self, UNITS};
 use super::units::{self, Unit};
 use super::wire::failed_at;
+use super::{records, service};
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::cluster::make::CLIENT_DIRECTORY;
@@ -30,7 +31,7 @@ use crate::transport::identity::{CertificateFacts, read_certificates};
 const ROOT_STATE: &str = "/root/.local/state/raftctl";
 
 pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, Failure> {
-    let (saved, units) = (service::read_record(cluster)?, units::of_nodes());
+    let (saved, units) = (records::read(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), boot: boot(), ..HostState::default() };
     state.read_only = saved.iter().map(|one| one.data_dir.clone()).chain([UNITS.into()]).find(|one| is_read_only(one));
     let places = places(cluster, saved.as_ref(), &units, in_file);
@@ -284,15 +285,15 @@ fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
             .fix("set the node's `data_dir` in the cluster file, end that service with `systemctl --user disable --now`, and try again"));
     }
     // In a container, it may be a service of the machine around it.
-    if service::property(&unit, "LoadState")? != "loaded" {
+    if systemd::property(&unit, "LoadState")? != "loaded" {
         return Ok(None);
     }
-    units::refuse_unsuitable(&unit, |name| service::property(&unit, name))?;
+    units::refuse_unsuitable(&unit, |name| systemd::property(&unit, name))?;
     let program = process::arguments_of(run).into_iter().next().unwrap_or_default();
     // After a takeover, the process is older than the command of its service.
     let is_direct =
-        service::has_drop_in(&unit) || service::property(&unit, "ExecStart")?.contains(&format!("argv[]={program} "));
-    if is_direct && service::property(&unit, "MainPID")? == run.pid.to_string() {
+        service::has_drop_in(&unit) || systemd::property(&unit, "ExecStart")?.contains(&format!("argv[]={program} "));
+    if is_direct && systemd::property(&unit, "MainPID")? == run.pid.to_string() {
         return Ok(Some(unit));
     }
     if run.is_alive().is_ok_and(|is_alive| !is_alive) {

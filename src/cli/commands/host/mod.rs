@@ -7,10 +7,13 @@ mod checks;
 mod look;
 mod node;
 mod owner;
+mod paths;
 mod program;
+mod records;
 mod run;
 mod service;
 mod store;
+mod systemd;
 mod units;
 mod wire;
 

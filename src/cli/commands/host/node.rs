@@ -8,7 +8,7 @@ use std::process::Command;
 use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::wire::{Wire, failed, failed_at, output_of};
-use super::{look, service, units};
+use super::{look, records, service, units};
 use crate::base::failure::Failure;
 use crate::base::files::Temporary;
 use crate::cluster::spec::NodeConfig;
@@ -21,7 +21,7 @@ use crate::storage::layout::{self, NodeFile};
 pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, Failure> {
     let NewNode { mut record, config, origin } = new;
     let (user, directory) = (service_user()?, record.data_dir.clone());
-    service::write_record(&record)?;
+    records::write(&record)?;
     set_aside_removed(&directory)?;
     create_for(&user, &directory)?;
     user.work(store.agent(), &Job::Forget { cluster: record.cluster.clone(), id: None })?;
@@ -127,7 +127,7 @@ fn refuse_superseded(directory: &Path) -> Result<(), Failure> {
 }
 
 pub(super) fn save(store: &mut Store, record: &HostRecord) -> Result<(), Failure> {
-    service::refuse_other_command(record)?;
+    service::refuse_unusable(record)?;
     service::refuse_other_owner(record)?;
     refuse_superseded(&record.data_dir)?;
     for binary in record.release.former.iter().chain([&record.release.binary]) {
@@ -142,7 +142,7 @@ pub(super) fn save(store: &mut Store, record: &HostRecord) -> Result<(), Failure
         }
     }
     store.install_agent(is_command_shared()?)?;
-    service::write_record(record)?;
+    records::write(record)?;
     service::install(record)?;
     // A reinstalled host has lost the link by which the commands of the service user find the node.
     let owner = User::owning(&record.data_dir)?;
@@ -185,7 +185,7 @@ pub(super) fn start(
 pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Result<(), Failure> {
     let directory = record.data_dir.clone();
     let is_inside = |other: &HostRecord| other.cluster != record.cluster && other.data_dir.starts_with(&directory);
-    if let Some(other) = service::records()?.into_iter().find(|other| purge && is_inside(other)) {
+    if let Some(other) = records::all()?.into_iter().find(|other| purge && is_inside(other)) {
         return Err(Failure::new("E0242", format!("{} contains a node of {}", directory.display(), other.cluster))
             .fix("remove that node from this host first"));
     }
@@ -210,16 +210,16 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
         owner.work(store.agent(), &forget)?;
         record.is_deleting = true;
         // On a full disk the data is deleted all the same.
-        let _ = service::write_record(&record);
+        let _ = records::write(&record);
         place::remove_directory(&directory).map_err(failed_at("remove", &directory))?;
         // The node may have been inside the state directory.
         owner.work(store.agent(), &forget)?;
     }
-    service::remove_record(&record)
+    records::remove(&record)
 }
 
 pub(super) fn clean(store: &Store) -> Result<(), Failure> {
-    let records = service::records()?;
+    let records = records::all()?;
     if records.is_empty() && (store::was_command_installed() || units::is_used_by_others(Path::new(store::COMMAND))?) {
         store::detach_command()?;
     }

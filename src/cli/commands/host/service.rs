@@ -1,28 +1,25 @@
-//! The record and the systemd service of a node.
+//! The systemd service of a node.
 //!
 //! A drop-in file has the command of the service, so that an upgrade works in the same way for a unit that a user wrote.
 
 use std::fs;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use super::owner::User;
+use super::paths::{on_this_host, remove_file, resolved};
 use super::store;
+use super::systemd::{UNITS, commands_in, drop_ins, is_enabled, is_running, property, systemctl};
 use super::wire::{failed_at, output_of};
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::base::files::{write_file, write_open_file};
+use crate::base::files::write_open_file;
 use crate::cluster::process;
-use crate::cluster::spec::is_name;
-use crate::hosts::record::{FORMAT, HostRecord, unit_name};
+use crate::hosts::record::{HostRecord, unit_name};
 use crate::local::unit;
 use crate::storage::layout::{self, NodeFile};
-use crate::targets::joined::{HOST_RECORDS, managed_clusters};
 use crate::text::words::quoted_path;
-
-pub(super) const UNITS: &str = "/etc/systemd/system";
 
 /// First line of the files that are written again at each change.
 pub(super) const HEADER: &str =
@@ -31,108 +28,11 @@ pub(super) const HEADER: &str =
 /// Beginning of the second line of a unit, by which an edit is noticed.
 const CHECKSUM: &str = "# Once you edit this file, it is no longer written. Checksum: ";
 
-/// Maximum length of a chain of links, which may be a loop.
-pub(super) const LINKS_MAX: usize = 40;
-
 /// Number of lines of the journal in an error.
 const JOURNAL_LINES: usize = 3;
 
 /// Pause between two checks of a service that is starting.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-fn record_file(cluster: &str) -> Result<PathBuf, Failure> {
-    match is_name(cluster) {
-        true => Ok(Path::new(HOST_RECORDS).join(format!("{cluster}.json"))),
-        false => Err(Failure::new("E0112", format!("{cluster:?} is not a valid cluster name"))),
-    }
-}
-
-pub(super) fn read_record(cluster: &str) -> Result<Option<HostRecord>, Failure> {
-    let path = record_file(cluster)?;
-    let bytes = match fs::read(&path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        read => read.map_err(failed_at("read", &path))?,
-    };
-    let record: HostRecord = serde_json::from_slice(&bytes).map_err(|error| {
-        failed_at("read", &path)(error).fix(
-            "if the file is your own, move it to another directory\n\
-             if it is damaged, copy it from another host, and correct `node`, `unit` and `data_dir`\n\
-             without the file, the node is taken over again, but an open upgrade cannot be rolled back",
-        )
-    })?;
-    match record.format <= FORMAT {
-        true => Ok(Some(record)),
-        false => {
-            Err(Failure::new("E0241", format!("a newer raftctl has written {}", path.display())).fix("use that one"))
-        }
-    }
-}
-
-/// The records of all clusters on this host.
-pub(super) fn records() -> Result<Vec<HostRecord>, Failure> {
-    managed_clusters().iter().filter_map(|cluster| read_record(cluster).transpose()).collect()
-}
-
-pub(super) fn write_record(record: &HostRecord) -> Result<(), Failure> {
-    let path = record_file(&record.cluster)?;
-    fs::create_dir_all(HOST_RECORDS).map_err(failed_at("create", Path::new(HOST_RECORDS)))?;
-    write_file(&path, &serde_json::to_vec_pretty(record).map_err(failed_at("write", &path))?).map_err(on_this_host)
-}
-
-/// The usual advice is to choose another location, which is fixed here.
-fn on_this_host(failure: Failure) -> Failure {
-    failure.fix("free up space on that host, or repair its disk, and run the same command again")
-}
-
-pub(super) fn remove_record(record: &HostRecord) -> Result<(), Failure> {
-    remove_file(&record_file(&record.cluster)?)
-}
-
-/// Removes a file, and its directory if that is empty then.
-fn remove_file(path: &Path) -> Result<(), Failure> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed_at("remove", path)(error)),
-        _ => {}
-    }
-    let _ = path.parent().filter(|parent| *parent != Path::new(UNITS)).map(fs::remove_dir);
-    Ok(())
-}
-
-fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
-    output_of(Command::new("systemctl").args(arguments), &[])
-}
-
-/// A property of a unit, or of the mount at a path.
-pub(super) fn property(unit: &str, name: &str) -> Result<String, Failure> {
-    Ok(systemctl(&["show", "--value", "-p", name, "--", unit])?.trim().to_owned())
-}
-
-/// Whether systemd knows of a disk for this path that is not mounted.
-pub(super) fn is_unmounted(path: &Path) -> bool {
-    let is = |name, value| property(&path.to_string_lossy(), name).is_ok_and(|found| found == value);
-    // systemd remembers a mount that a user has made and removed by hand.
-    let is_former = || property(&path.to_string_lossy(), "SourcePath").is_ok_and(|path| path.ends_with("/mountinfo"));
-    is("LoadState", "loaded") && !is("ActiveState", "active") && !is_former()
-}
-
-/// The path without links. Its end, or the target of a link, may not exist yet.
-pub(super) fn resolved(path: &Path) -> PathBuf {
-    let without_link = |path: &PathBuf| {
-        let (link, target) = path.ancestors().find_map(|link| Some((link, fs::read_link(link).ok()?)))?;
-        Some(link.parent()?.join(target).join(path.strip_prefix(link).ok()?).components().collect())
-    };
-    let path = std::iter::successors(Some(path.to_path_buf()), without_link).take(LINKS_MAX).last().unwrap_or_default();
-    // This removes the `..` of relative links.
-    let real = |above: &Path| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?));
-    path.ancestors().find_map(real).as_ref().unwrap_or(&path).components().collect()
-}
-
-/// Whether the service starts when the host boots.
-pub(super) fn is_enabled(unit: &str) -> bool {
-    // The exit code is also 0 for `static` and `enabled-runtime`. A template with enabled instances is `indirect`.
-    let wanted = if unit.ends_with("@.service") { "indirect" } else { "enabled" };
-    systemctl(&["is-enabled", "--", unit]).is_ok_and(|state| state.trim() == wanted)
-}
 
 /// A unit also counts as enabled if only another service wants it, which may never start.
 fn starts_at_boot(record: &HostRecord) -> bool {
@@ -141,7 +41,7 @@ fn starts_at_boot(record: &HostRecord) -> bool {
 
 /// Whether the next boot starts the node with the binary in its record.
 pub(super) fn is_installed(record: &HostRecord) -> bool {
-    let has_command = has_drop_in(&record.unit) && refuse_other_command(record).is_ok();
+    let has_command = has_drop_in(&record.unit) && refuse_unusable(record).is_ok();
     has_command && starts_at_boot(record) && store::has(&record.release.binary.hash)
 }
 
@@ -200,37 +100,9 @@ pub(super) fn has_drop_in(unit: &str) -> bool {
     fs::read(drop_in(unit)).is_ok_and(|text| text.starts_with(HEADER.as_bytes()))
 }
 
-/// The values of `ExecStart=` in the text of a unit.
-pub(super) fn commands_in(text: &str) -> Vec<String> {
-    let command = |line: &str| {
-        line.split_once('=').filter(|(key, _)| key.trim() == "ExecStart").map(|(_, value)| value.trim().to_owned())
-    };
-    // systemd also skips a comment between the lines of one value.
-    let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with(['#', ';'])).collect();
-    lines.join("\n").replace("\\\n", " ").lines().filter_map(command).collect()
-}
-
-/// The names of the directories in which systemd looks for drop-in files of this unit, the most specific first.
-fn drop_in_directories(unit: &str) -> Vec<String> {
-    let prefixes = unit.rmatch_indices(['-', '@']).map(|(at, _)| format!("{}.service.d", &unit[..=at]));
-    [format!("{unit}.d")].into_iter().chain(prefixes).chain(["service.d".to_owned()]).collect()
-}
-
-/// The drop-in files of a unit, in the order in which systemd reads them. Of those with one name, only the first counts.
-pub(super) fn drop_ins(unit: &str) -> Vec<PathBuf> {
-    let roots = [UNITS, "/run/systemd/system", "/usr/local/lib/systemd/system", "/lib/systemd/system"];
-    let names = drop_in_directories(unit);
-    let directories = roots.iter().flat_map(|root| names.iter().map(move |name| Path::new(root).join(name)));
-    let files = directories.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
-    let mut files: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "conf")).collect();
-    files.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
-    files.dedup_by(|one, other| one.file_name() == other.file_name());
-    files
-}
-
-/// Refuses a service whose command is set by a file that systemd reads after ours. It could start a binary that raises
-/// the entry version, and so end the way back.
-pub(super) fn refuse_other_command(record: &HostRecord) -> Result<(), Failure> {
+/// Refuses a service that would not run our command. A file that systemd reads after ours could start a binary that
+/// raises the entry version, and so end the way back.
+pub(super) fn refuse_unusable(record: &HostRecord) -> Result<(), Failure> {
     if is_masked(record) {
         return Err(Failure::new("E0242", format!("{} is masked", record.unit))
             .fix(format!("on that host: systemctl unmask {}\nthen run the same command again", record.unit)));
@@ -241,7 +113,6 @@ pub(super) fn refuse_other_command(record: &HostRecord) -> Result<(), Failure> {
             .fix("rename it to override.conf, or another name that ends with .conf, and run the same command again"));
     }
     let is_later = |path: &PathBuf| path.file_name() > own.file_name();
-
     let sets_command = |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| !commands_in(&text).is_empty());
     match drop_ins(&record.unit).into_iter().filter(is_later).find(sets_command) {
         None => Ok(()),
@@ -292,7 +163,6 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
         let node = NodeFile::read(directory).map_err(failed_at("read", directory))?;
         let user = User::owning(directory)?;
         let witnesses: Vec<_> = record.files.witnesses().filter_map(|address| address.parse().ok()).collect();
-
         let text = unit::text(&node, &binary, directory, (user.uid, user.gid), program.as_ref(), &witnesses)?;
         // `systemctl revert` deletes the drop-in file.
         files.push((unit_file(record), with_checksum(&text.replace(&start, &format!("{start}{hold}")))));
@@ -367,10 +237,6 @@ pub(super) fn running_bound(record: &HostRecord) -> Vec<String> {
         }
     }
     found
-}
-
-fn is_running(unit: &str) -> bool {
-    property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ"))
 }
 
 /// Stops only this unit. A plain `stop` also stops the units that require it, and no `start` brings them back.
@@ -452,16 +318,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_are_followed_to_a_disk_that_is_not_there() {
-        let folder = tempfile::tempdir().unwrap();
-        let root = folder.path().canonicalize().unwrap();
-        fs::create_dir(root.join("srv")).unwrap();
-        std::os::unix::fs::symlink("../mnt/disk", root.join("srv/data")).unwrap();
-        assert_eq!(resolved(&root.join("srv/data/n1/")), root.join("mnt/disk/n1"));
-        assert_eq!(resolved(&root.join("srv/n1")), root.join("srv/n1"));
-    }
-
-    #[test]
     fn other_targets_of_a_unit_are_found() {
         let text = "#WantedBy=a.target\nWantedBy = b.service cloud-init.target\nWantedBy=multi-user.target\n";
         assert_eq!(other_targets(text).collect::<Vec<_>>(), ["cloud-init.target"]);
@@ -474,13 +330,5 @@ mod tests {
         for edited in [format!("{own}Nice=1\n"), format!("{HEADER}[Unit]\n[Service]\n"), own.replace(HEADER, "")] {
             assert!(!is_own(edited.as_bytes()), "{edited}");
         }
-    }
-
-    #[test]
-    fn commands_are_found_wherever_systemd_accepts_them() {
-        assert_eq!(commands_in("ExecStartPre=/a\n# ExecStart=/b\n ExecStart = /c \\\nd\nExecStart=\n"), ["/c  d", ""]);
-        assert_eq!(commands_in("ExecStart=/a \\\r\n# old \\\r\nnew"), ["/a  new"]);
-        let expected = ["a-b@1.service.d", "a-b@.service.d", "a-.service.d", "service.d"];
-        assert_eq!(drop_in_directories("a-b@1.service"), expected);
     }
 }

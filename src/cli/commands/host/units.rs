@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::service::{self, LINKS_MAX, UNITS};
+use super::paths::LINKS_MAX;
+use super::records;
+use super::systemd::{self, UNITS};
 use crate::base::failure::Failure;
 use crate::local::unit;
 use crate::system;
@@ -34,7 +36,7 @@ impl Unit {
 
     /// Whether systemd has another command for it than the one that was read here.
     pub(super) fn is_misread(&self) -> Result<bool, Failure> {
-        let command = service::property(&self.name, "ExecStart")?.replace("$$", "$");
+        let command = systemd::property(&self.name, "ExecStart")?.replace("$$", "$");
         Ok(command.contains("argv[]=") && !command.contains(&format!("{} ", self.data_dir.display())))
     }
 }
@@ -46,7 +48,7 @@ pub(super) fn is_used_by_others(binary: &Path) -> Result<bool, Failure> {
 
 /// As `is_used_by_others`, but only if that may run a node. Only a node's binary must not change behind its back.
 pub(super) fn runs_other_nodes(binary: &Path) -> Result<bool, Failure> {
-    let records = service::records()?;
+    let records = records::all()?;
     let is_other_node = |words: &[String]| {
         let is_it =
             words.first().is_some_and(|one| Path::new(one) == binary || Some(one.as_ref()) == binary.file_name());
@@ -72,7 +74,7 @@ fn may_run_node(command: &str) -> bool {
 }
 
 fn commands_of_others(binary: &Path) -> Result<Vec<String>, Failure> {
-    let (records, name) = (service::records()?, binary.to_string_lossy());
+    let (records, name) = (records::all()?, binary.to_string_lossy());
     let is_other = |path: &PathBuf| {
         records.iter().all(|record| !path.ends_with(&record.unit) && !path.ends_with(format!("{}.d", record.unit)))
     };
@@ -81,7 +83,7 @@ fn commands_of_others(binary: &Path) -> Result<Vec<String>, Failure> {
         false => vec![path],
     };
     let files = unit_files().filter(is_other).flat_map(files_of);
-    let commands = files.filter_map(|path| fs::read_to_string(path).ok()).flat_map(|text| service::commands_in(&text));
+    let commands = files.filter_map(|path| fs::read_to_string(path).ok()).flat_map(|text| systemd::commands_in(&text));
     let starts_it = |word: &str| {
         let path = path_in(word);
         // systemd, `env` and shells look for a bare name.
@@ -128,10 +130,10 @@ fn is_alias(path: &Path) -> bool {
 /// A unit without a record that runs a node in a directory that only systemd can tell, as with `%i` or a variable,
 /// or an enabled one that may run a node without naming its directory.
 pub(super) fn with_unknown_directory(units: &[Unit]) -> Result<Option<String>, Failure> {
-    let records = service::records()?;
+    let records = records::all()?;
     let is_unread = |(name, _, commands): &(String, String, Vec<String>)| {
         let may_hide = |command: &String| node_in(command).is_none() && mentions_node(&with_scripts(command));
-        commands.last().is_some_and(may_hide) && service::is_enabled(name)
+        commands.last().is_some_and(may_hide) && systemd::is_enabled(name)
     };
     let unread = services().filter(is_unread).map(|(name, ..)| name);
     let mut names = units.iter().filter(|unit| !unit.is_plain()).map(|unit| unit.name.clone()).chain(unread);
@@ -156,7 +158,7 @@ fn services() -> impl Iterator<Item = (String, String, Vec<String>)> {
     unit_files().filter(|path| !is_alias(path)).filter_map(|path| {
         let name = path.file_name()?.to_str().filter(|name| name.ends_with(".service"))?.to_owned();
         let text = fs::read_to_string(&path).ok()?;
-        let commands = service::commands_in(&with_drop_ins(&name, text.clone()));
+        let commands = systemd::commands_in(&with_drop_ins(&name, text.clone()));
         Some((name, text, commands))
     })
 }
@@ -172,7 +174,7 @@ pub(super) fn of_nodes() -> Vec<Unit> {
 }
 
 fn with_drop_ins(name: &str, text: String) -> String {
-    let drop_ins = service::drop_ins(name).into_iter().filter_map(|path| fs::read_to_string(path).ok());
+    let drop_ins = systemd::drop_ins(name).into_iter().filter_map(|path| fs::read_to_string(path).ok());
     drop_ins.fold(text, |all, one| all + "\n" + &one)
 }
 
@@ -186,7 +188,7 @@ pub(super) fn unchecked(name: &str) -> Vec<String> {
 /// # Errors
 /// It lifts the restrictions of the unit, under which the new command may fail.
 pub(super) fn former_command(name: &str) -> Result<String, Failure> {
-    let command = service::commands_in(&whole_text(name)).pop().unwrap_or_default();
+    let command = systemd::commands_in(&whole_text(name)).pop().unwrap_or_default();
     if command.trim_start_matches(['-', ':', '@']).starts_with(['+', '!']) {
         return Err(Failure::new(
             "E0242",

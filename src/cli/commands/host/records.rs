@@ -1,0 +1,56 @@
+//! Reads and writes the records of the nodes on this host.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use super::paths::{on_this_host, remove_file};
+use super::wire::failed_at;
+use crate::base::failure::Failure;
+use crate::base::files::write_file;
+use crate::cluster::spec::is_name;
+use crate::hosts::record::{FORMAT, HostRecord};
+use crate::targets::joined::{HOST_RECORDS, managed_clusters};
+
+fn record_file(cluster: &str) -> Result<PathBuf, Failure> {
+    match is_name(cluster) {
+        true => Ok(Path::new(HOST_RECORDS).join(format!("{cluster}.json"))),
+        false => Err(Failure::new("E0112", format!("{cluster:?} is not a valid cluster name"))),
+    }
+}
+
+pub(super) fn read(cluster: &str) -> Result<Option<HostRecord>, Failure> {
+    let path = record_file(cluster)?;
+    let bytes = match fs::read(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        read => read.map_err(failed_at("read", &path))?,
+    };
+    let record: HostRecord = serde_json::from_slice(&bytes).map_err(|error| {
+        failed_at("read", &path)(error).fix(
+            "if the file is your own, move it to another directory\n\
+             if it is damaged, copy it from another host, and correct `node`, `unit` and `data_dir`\n\
+             without the file, the node is taken over again, but an open upgrade cannot be rolled back",
+        )
+    })?;
+    match record.format <= FORMAT {
+        true => Ok(Some(record)),
+        false => {
+            Err(Failure::new("E0241", format!("a newer raftctl has written {}", path.display())).fix("use that one"))
+        }
+    }
+}
+
+/// The records of all clusters on this host.
+pub(super) fn all() -> Result<Vec<HostRecord>, Failure> {
+    managed_clusters().iter().filter_map(|cluster| read(cluster).transpose()).collect()
+}
+
+pub(super) fn write(record: &HostRecord) -> Result<(), Failure> {
+    let path = record_file(&record.cluster)?;
+    fs::create_dir_all(HOST_RECORDS).map_err(failed_at("create", Path::new(HOST_RECORDS)))?;
+    write_file(&path, &serde_json::to_vec_pretty(record).map_err(failed_at("write", &path))?).map_err(on_this_host)
+}
+
+pub(super) fn remove(record: &HostRecord) -> Result<(), Failure> {
+    remove_file(&record_file(&record.cluster)?)
+}

@@ -1,0 +1,79 @@
+//! Asks systemd about units, and reads their files as it does.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::wire::output_of;
+use crate::base::failure::Failure;
+
+pub(super) const UNITS: &str = "/etc/systemd/system";
+
+pub(super) fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
+    output_of(Command::new("systemctl").args(arguments), &[])
+}
+
+/// A property of a unit, or of the mount at a path.
+pub(super) fn property(unit: &str, name: &str) -> Result<String, Failure> {
+    Ok(systemctl(&["show", "--value", "-p", name, "--", unit])?.trim().to_owned())
+}
+
+/// Whether systemd knows of a disk for this path that is not mounted.
+pub(super) fn is_unmounted(path: &Path) -> bool {
+    let is = |name, value| property(&path.to_string_lossy(), name).is_ok_and(|found| found == value);
+    // systemd remembers a mount that a user has made and removed by hand.
+    let is_former = || property(&path.to_string_lossy(), "SourcePath").is_ok_and(|path| path.ends_with("/mountinfo"));
+    is("LoadState", "loaded") && !is("ActiveState", "active") && !is_former()
+}
+
+/// Whether the service starts when the host boots.
+pub(super) fn is_enabled(unit: &str) -> bool {
+    // The exit code is also 0 for `static` and `enabled-runtime`. A template with enabled instances is `indirect`.
+    let wanted = if unit.ends_with("@.service") { "indirect" } else { "enabled" };
+    systemctl(&["is-enabled", "--", unit]).is_ok_and(|state| state.trim() == wanted)
+}
+
+pub(super) fn is_running(unit: &str) -> bool {
+    property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ"))
+}
+
+/// The values of `ExecStart=` in the text of a unit.
+pub(super) fn commands_in(text: &str) -> Vec<String> {
+    let command = |line: &str| {
+        line.split_once('=').filter(|(key, _)| key.trim() == "ExecStart").map(|(_, value)| value.trim().to_owned())
+    };
+    // systemd also skips a comment between the lines of one value.
+    let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with(['#', ';'])).collect();
+    lines.join("\n").replace("\\\n", " ").lines().filter_map(command).collect()
+}
+
+/// The names of the directories in which systemd looks for drop-in files of this unit, the most specific first.
+fn drop_in_directories(unit: &str) -> Vec<String> {
+    let prefixes = unit.rmatch_indices(['-', '@']).map(|(at, _)| format!("{}.service.d", &unit[..=at]));
+    [format!("{unit}.d")].into_iter().chain(prefixes).chain(["service.d".to_owned()]).collect()
+}
+
+/// The drop-in files of a unit, in the order in which systemd reads them. Of those with one name, only the first counts.
+pub(super) fn drop_ins(unit: &str) -> Vec<PathBuf> {
+    let roots = [UNITS, "/run/systemd/system", "/usr/local/lib/systemd/system", "/lib/systemd/system"];
+    let names = drop_in_directories(unit);
+    let directories = roots.iter().flat_map(|root| names.iter().map(move |name| Path::new(root).join(name)));
+    let files = directories.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let mut files: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "conf")).collect();
+    files.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
+    files.dedup_by(|one, other| one.file_name() == other.file_name());
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_are_found_wherever_systemd_accepts_them() {
+        assert_eq!(commands_in("ExecStartPre=/a\n# ExecStart=/b\n ExecStart = /c \\\nd\nExecStart=\n"), ["/c  d", ""]);
+        assert_eq!(commands_in("ExecStart=/a \\\r\n# old \\\r\nnew"), ["/a  new"]);
+        let expected = ["a-b@1.service.d", "a-b@.service.d", "a-.service.d", "service.d"];
+        assert_eq!(drop_in_directories("a-b@1.service"), expected);
+    }
+}
