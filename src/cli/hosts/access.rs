@@ -18,6 +18,7 @@ use crate::connection::{status_report, tunnel};
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::selection::{self, About};
 use crate::transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
+use crate::transport::tunnel::is_set as has_tunnel;
 
 /// Remaining lifetime below which an identity is replaced.
 const LIFETIME_MIN: jiff::SignedDuration = jiff::SignedDuration::from_hours(14 * 24);
@@ -95,11 +96,11 @@ impl Access {
         }
         access.learn(addresses)?;
         selection::advise_about(context, About::Hosts(name.clone()));
-        tunnel::open(
-            context,
-            id,
-            hosts.into_iter().zip(fleet.machines.iter().map(|one| one.session.agent.clone())).collect(),
-        )?;
+        // A firewall may limit the rate of SSH connections.
+        if !has_tunnel(id) {
+            let agents = fleet.machines.iter().map(|one| one.session.agent.clone());
+            tunnel::open(context, id, hosts.into_iter().zip(agents).collect())?;
+        }
         Ok(access)
     }
 

@@ -15,7 +15,7 @@ use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::threads;
 use crate::cluster::spec::Spec;
-use crate::raft::{ClusterId, Config};
+use crate::raft::{ClusterId, Config, NodeId};
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::saved_hosts::SavedHost;
 use crate::terminal::progress::with_spinner;
@@ -332,6 +332,11 @@ impl Fleet {
             },
             |(_, failure)| failure.clone(),
         ))
+    }
+
+    /// Whether a host that answers has the node with this id.
+    pub fn has_member(&self, id: NodeId) -> bool {
+        self.machines.iter().any(|one| one.node().is_some_and(|(node, _)| node.file.id == id))
     }
 
     /// Asks all hosts again what they have.

@@ -7,6 +7,7 @@ use clap::ValueEnum as _;
 
 use super::binaries::Binaries;
 use super::fleet::{Fleet, Machine, Use};
+use super::members::warn_of_former;
 use super::protocol::{Invocation, Kind, Request};
 use super::session::{Agent, Sink};
 use crate::Context;
@@ -90,6 +91,7 @@ pub fn offline_command(context: &Context, sources: &[OsString], typed: &[OsStrin
     };
     let fleet = fleet_to_read(context, &saved)?;
     let machine = fleet.machine(&node.to_string_lossy())?;
+    warn_of_former(context, &fleet, &[machine]);
     context.printer.note(format_args!("{}: reading {}", machine.session.name, machine.record()?.data_dir.display()));
     let output = context.global.output.and_then(|format| Some(format.to_possible_value()?.get_name().to_owned()));
     let request = Request::Run(Box::new(Invocation { output, ..invocation(machine, typed.iter().skip(1).cloned())? }));

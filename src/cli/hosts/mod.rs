@@ -8,6 +8,7 @@ pub(crate) mod access;
 pub(crate) mod binaries;
 pub(crate) mod fleet;
 pub(crate) mod forward;
+pub(crate) mod members;
 pub(crate) mod protocol;
 pub(crate) mod record;
 pub(crate) mod restart;

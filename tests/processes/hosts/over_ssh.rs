@@ -332,11 +332,13 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     fs::write(machines.file(1, "lib/n1/notes.txt"), "mine").unwrap();
     let asked = ["/var/lib/n1, with your files notes.txt;", "not the cluster that is deleted"];
     fails(&machines, "cluster up prod.yaml --fresh --restore before.snap", &asked);
+    fs::write(machines.file(1, "etc/hold-stop"), "").unwrap();
     let mut fresh = machines.command("ann", "cluster up prod.yaml --fresh --restore before.snap --yes");
     let mut fresh = fresh.stderr(Stdio::piped()).spawn().unwrap();
     let mut said = BufReader::new(fresh.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(said.any(|line| line.ends_with("is ready")));
     kill_process(Pid::from_child(&fresh), Signal::INT).unwrap();
+    fs::remove_file(machines.file(1, "etc/hold-stop")).unwrap();
     let rest: Vec<String> = said.collect();
     assert!(!fresh.wait().unwrap().success() && rest.iter().any(|line| line.contains("E0513")), "{rest:?}");
     assert!(machines.file(1, "lib/n1/notes.txt").exists(), "Ctrl-C comes before the deletion");
@@ -690,4 +692,49 @@ fn a_cluster_that_a_colleague_has_moved_is_not_reported_as_stopped() {
     machines.ok("cluster down prod --purge --yes");
     let run = format!("! grep agent-1 {unit} && $(sed -n 's/^ExecStart=\\([^ ]*\\).*/\\1/p' {unit}) version");
     assert_eq!(machines.ssh(2, &run).exit, 0);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
+    let Some(machines) = Machines::new("p", 3) else { return };
+    let file = "cluster: prod\nnodes:\n- {name: n1, host: h1}\n- {name: n2, host: h2, role: learner}";
+    fs::write(machines.path("prod.yaml"), file).unwrap();
+    machines.ok("cluster up prod.yaml");
+    machines.ok("cluster stop n2 --cluster prod");
+    // Other checks may fail on a busy machine.
+    let report: Value = serde_json::from_str(&machines.run("doctor --cluster prod -o json").stdout).unwrap();
+    let is_wrong = |node: &str, check: &str| {
+        let is_it = |one: &Value| one["node"] == node && one["check"] == check && one["state"] == "wrong";
+        report["findings"].as_array().unwrap().iter().any(is_it)
+    };
+    assert!(is_wrong("n2", "service") && !is_wrong("n1", "nodes"), "{report}");
+    machines.ok("member remove n2 --yes --cluster prod");
+    let token = machines.ok("token create --name n2 --learner --cluster prod").stdout;
+    let join = format!(
+        "echo {} | raftctl join - --name n2 --listen 10.99.0.4:7101 --data-dir /var/lib/n --prepare",
+        token.trim()
+    );
+    install(Path::new(env!("CARGO_BIN_EXE_raftctl")), &machines.file(3, "local/bin/raftctl"));
+    let joined = machines.ssh(3, &join);
+    assert_eq!(joined.exit, 0, "{joined:?}");
+
+    let former = "n2 (h2) is no longer a member; the member n2 is at 10.99.0.4:7101";
+    fails(&machines, "cluster stop n2 --cluster prod", &[former]);
+    fails(&machines, "cluster restart n2 --cluster prod", &[former]);
+    let warns = |line: &str, part: &str| {
+        let ran = machines.run(&format!("{line} --cluster prod"));
+        assert!(ran.stderr.contains(part), "{line}: {ran:?}");
+    };
+    ["cluster logs n2", "inspect n2"].into_iter().for_each(|line| warns(line, former));
+    make_other_build(&machines);
+    warns("cluster up prod.yaml --fresh --binary next", "the new nodes get next");
+    for line in ["doctor", "cluster logs", "bundle all.tar", "cluster up prod.yaml --fresh", "cluster down"] {
+        warns(line, "the member n2 at 10.99.0.4:7101 was found on none of the hosts");
+    }
+    warns("cluster down --purge", "members on other hosts are unknown");
+    fails(&machines, "cluster start --cluster prod", &[former]);
+
+    fs::write(machines.path("prod.yaml"), file.replace("h2", "h3, data_dir: /var/lib/n")).unwrap();
+    assert!(machines.ok("cluster up prod.yaml").stderr.contains("take over n2 (h3)"));
 }

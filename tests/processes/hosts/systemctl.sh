@@ -1,11 +1,12 @@
 #!/bin/sh
 # Stands in for systemd on the hosts of `sshd.rs`: runs the command of a unit's last drop-in file as the unit's user.
 # The file UNIT.NAME beside a unit has its property NAME.
-# If /etc/only-command exists, any other command fails to start.
+# If /etc/only-command exists, any other command fails to start. While /etc/hold-stop exists, a stop waits.
 for unit; do :; done
 file=/etc/systemd/system/$unit pid_file=/run/$unit.pid
 is_active() { [ -e "$pid_file" ] && [ -e "/proc/$(cat "$pid_file")/exe" ]; }
 stop() {
+    while [ -e /etc/hold-stop ]; do sleep 0.05; done
     if is_active; then kill "$(cat "$pid_file")"; fi
     while is_active; do sleep 0.05; done
 }

@@ -10,6 +10,7 @@ use crate::base::failure::Failure;
 use crate::base::files::unwritable;
 use crate::hosts::fleet::{Machine, at_once};
 use crate::hosts::forward::{self, fleet_to_read, invocation, readable};
+use crate::hosts::members::warn_of_others;
 use crate::hosts::protocol::Invocation;
 use crate::inspect::bundle::{MANIFEST_FILE, Manifest};
 use crate::storage::archive::Archive;
@@ -46,6 +47,7 @@ pub(super) fn fetch(
     scratch_dir: &Path,
 ) -> Result<Fetched, Failure> {
     let fleet = fleet_to_read(context, saved)?;
+    warn_of_others(context, &fleet);
     let ((machines, mut failures), mut all) = (readable(&fleet, names)?, Fetched::default());
     let fetch =
         |(number, machine): (usize, &Machine)| fetch_one(machine, options, scratch_dir.join(number.to_string()));

@@ -26,7 +26,7 @@ use crate::hosts::record::{Binary, HostRecord, Release};
 use crate::hosts::restart::{self, Halted, Start};
 use crate::hosts::session::Agent;
 use crate::processes::interrupt::Interrupt;
-use crate::raft::{Config, Member};
+use crate::raft::Config;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
@@ -174,10 +174,6 @@ fn records(fleet: &Fleet) -> impl Iterator<Item = (&Machine, &HostRecord)> {
     fleet.machines.iter().filter_map(|one| Some((one, one.node()?.1)))
 }
 
-fn has_member(fleet: &Fleet, member: &Member) -> bool {
-    fleet.machines.iter().any(|one| one.node().is_some_and(|(node, _)| node.file.id == member.id))
-}
-
 fn is_open(fleet: &Fleet) -> bool {
     records(fleet).any(|(_, record)| record.release.former.is_some())
 }
@@ -221,7 +217,7 @@ fn before_upgrade(record: &HostRecord) -> Release {
 fn refuse_left_out(fleet: &Fleet, config: Option<&Config>) -> Result<(), Failure> {
     let names: Vec<&str> = match config {
         Some(config) => {
-            config.members.iter().filter(|one| !has_member(fleet, one)).map(|one| one.name.as_str()).collect()
+            config.members.iter().filter(|one| !fleet.has_member(one.id)).map(|one| one.name.as_str()).collect()
         }
         None => fleet.absent.iter().map(|(place, _)| place.node.as_str()).collect(),
     };
@@ -293,7 +289,7 @@ impl Upgrade<'_> {
         let missing = config
             .members
             .iter()
-            .find(|member| !has_member(fleet, member))
+            .find(|member| !fleet.has_member(member.id))
             .map(|member| format!("no host has the member {}", member.name));
         let former = records(fleet).find(|(one, _)| one.member_of(&config).is_none());
         match missing.or(former.map(|(one, _)| format!("{} has a node that is no member", one.session.name))) {

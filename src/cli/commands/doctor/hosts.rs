@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::cluster::SILENT;
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
-use crate::hosts::fleet::{Machine, at_once};
+use crate::hosts::fleet::{Fleet, Machine, at_once};
 use crate::hosts::forward::{self, fleet_to_read, invocation};
+use crate::hosts::members::warn_of_others;
 use crate::hosts::protocol::Invocation;
 use crate::targets::saved_contexts::SavedContext;
 use crate::terminal::output::{Cell, Table};
@@ -41,7 +42,9 @@ struct Finding {
 
 pub(super) fn run(context: &Context, saved: &SavedContext, witness: Option<&WitnessAddress>) -> Result<Exit, Failure> {
     let fleet = fleet_to_read(context, saved)?;
-    let reports = with_spinner(context, "checking the hosts", || at_once(&fleet.machines, |one| check(one, witness)))?;
+    warn_of_others(context, &fleet);
+    let reports =
+        with_spinner(context, "checking the hosts", || at_once(&fleet.machines, |one| check(&fleet, one, witness)))?;
     let reports = fleet.machines.iter().map(|one| &one.place).zip(reports);
     let own = Build::own();
     let mut all = Report { version: own.version.to_owned(), build: own.id.map(str::to_owned), ..Report::default() };
@@ -67,7 +70,7 @@ pub(super) fn run(context: &Context, saved: &SavedContext, witness: Option<&Witn
         .fix(fix.clone().unwrap_or_else(|| "correct that on the host, and run this command again".to_owned())))
 }
 
-fn check(machine: &Machine, witness: Option<&WitnessAddress>) -> Result<Report, Failure> {
+fn check(fleet: &Fleet, machine: &Machine, witness: Option<&WitnessAddress>) -> Result<Report, Failure> {
     let words = ["doctor".into(), "--data-dir".into(), OsString::from(&machine.record()?.data_dir)];
     let words = words.into_iter().chain(witness.map(|address| format!("--witness={address}").into()));
     let (command, mut json) =
@@ -81,13 +84,22 @@ fn check(machine: &Machine, witness: Option<&WitnessAddress>) -> Result<Report, 
     // These compare the nodes with the agent on the host, which is not the user's command.
     report.findings.retain(|finding| finding.check != "version");
     // Seen from the whole cluster, a node that another one cannot reach is a fault, and not an open question.
-    let own = format!("{} ", machine.place.node);
+    // One that is stopped is a fault of its own host.
+    let is_stopped = |name: &str| fleet.machine(name).is_ok_and(|one| one.node().is_some() && !one.is_running());
+    let is_cut_off = |(name, _): (&str, &str)| name != machine.place.node && !is_stopped(name);
     for silent in report
         .findings
         .iter_mut()
-        .filter(|one| one.check == "nodes" && !one.found.starts_with(&own) && one.found.contains(SILENT))
+        .filter(|one| one.check == "nodes" && one.found.split_once(SILENT).is_some_and(is_cut_off))
     {
         "wrong".clone_into(&mut silent.state);
+    }
+    if !machine.is_running() && fleet.machines.iter().any(Machine::is_running) {
+        let (check, state, found) = ("service".to_owned(), "wrong".to_owned(), "its node does not run".to_owned());
+        let (node, cluster) = (&machine.place.node, &fleet.cluster);
+        let fix =
+            Some(format!("`raftctl cluster start {node} --cluster {cluster}` from here starts it, or says why not"));
+        report.findings.push(Finding { node: String::new(), check, state, found, fix });
     }
     let release = &machine.record()?.release;
     let open = release.former.as_ref().map(|former| format!(", in an open upgrade from {former}")).unwrap_or_default();

@@ -195,7 +195,7 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
         Failure::new("E0243", "its node did not start")
             .cause(if lines.is_empty() { otherwise } else { lines.join("\n") })
             .fix((
-                "fix the cause on that host, and try again; if its files are damaged: ",
+                "fix the cause on that host, and try again; if its files are damaged or outdated: ",
                 raftctl("explain").with("E0243"),
             ))
     };

@@ -8,6 +8,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::base::threads;
 use crate::hosts::fleet::{Machine, at_once};
 use crate::hosts::forward::{self, fleet_to_read, invocation, readable};
+use crate::hosts::members::{warn_of_former, warn_of_others};
 use crate::observe::LogLine;
 use crate::targets::saved_contexts::SavedContext;
 
@@ -24,6 +25,10 @@ pub fn run(
 ) -> Result<Exit, Failure> {
     let fleet = fleet_to_read(context, saved)?;
     let (machines, mut failures) = readable(&fleet, names)?;
+    match names {
+        [] => warn_of_others(context, &fleet),
+        _ => warn_of_former(context, &fleet, &machines),
+    }
     let print =
         |position: usize, line: &str| print_line(context, &machines[position].place.node, node_style(position), line);
     if options.iter().any(|option| option == "--follow") {

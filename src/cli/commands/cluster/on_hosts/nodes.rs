@@ -1,6 +1,5 @@
 //! `cluster start`, `stop`, `restart` and `down` for nodes on hosts.
 
-use super::leader::{ask_leader, warn_of_other_members};
 use super::plan::takeovers;
 use super::purge::{deletions, purge};
 use crate::Context;
@@ -15,6 +14,7 @@ use crate::connection::status_report::{WaitFor, wait_for_state};
 use crate::hosts::access::Access;
 use crate::hosts::binaries::Binaries;
 use crate::hosts::fleet::{Fleet, Machine, Use, on_all};
+use crate::hosts::members;
 use crate::hosts::protocol::Request;
 use crate::hosts::restart::{self, Start};
 use crate::hosts::session::Agent;
@@ -89,23 +89,6 @@ fn note_takeovers(context: &Context, starts: &[Start<'_>]) {
     steps.for_each(|step| context.printer.note(format_args!("about to {step}")));
 }
 
-/// Fails if a node was removed while it was stopped. It starts like any other, and ends once it hears of that.
-fn refuse_former_members(context: &Context, fleet: &Fleet, starts: &[Start<'_>]) -> Result<(), Failure> {
-    let mut stopped = starts.iter().map(|start| start.machine).filter(|one| !one.is_running()).peekable();
-    if stopped.peek().is_none() || !fleet.machines.iter().any(Machine::is_running) {
-        return Ok(());
-    }
-    // A start needs no leader, and no identity.
-    let leader = Access::open(context, fleet, false).and_then(|access| ask_leader(&access, fleet)).ok().flatten();
-    let Some(former) = leader.and_then(|leader| stopped.find(|one| one.member_of(&leader.config).is_none())) else {
-        return Ok(());
-    };
-    Err(Failure::new("E0242", format!("{} is no longer a member, so its node stops again", former.session.name)).fix((
-        "to create a node there, or to give up the host once its line is deleted: ",
-        raftctl("cluster up").with("FILE"),
-    )))
-}
-
 pub fn start(
     context: &Context,
     saved: &SavedContext,
@@ -119,7 +102,7 @@ pub fn start(
     let starts = stopped.into_iter().map(Start::of).collect::<Result<Vec<_>, _>>()?;
     note_takeovers(context, &starts);
     restart::together(context, &starts, false)?.into_iter().collect::<Result<(), _>>()?;
-    refuse_former_members(context, &fleet, &starts)?;
+    members::refuse_former(context, &fleet, &machines)?;
     print(context, &fleet, &machines, |one| if one.is_running() { "running" } else { "started" })?;
     // The others may be a majority, so they were started first.
     if names.is_empty() {
@@ -179,6 +162,7 @@ fn warn_of_dependents(context: &Context, machine: &Machine, dependents: &[String
 pub fn stop(context: &Context, saved: &SavedContext, names: &[String]) -> Result<Exit, Failure> {
     let fleet = connect(context, saved)?;
     let machines = named(context, &fleet, names)?;
+    members::require_members(context, &fleet, &machines)?;
     with_permits(context, &fleet, &machines, |machine| {
         warn_of_dependents(context, machine, &stop_one(machine)?);
         context.printer.note(format_args!("{}: stopped", machine.session.name));
@@ -199,9 +183,10 @@ pub fn restart(
     let fleet = connect(context, saved)?;
     if names.is_empty() {
         require_all_nodes(&fleet)?;
-        warn_of_other_members(context, &fleet);
+        members::warn_of_others(context, &fleet);
     }
     let machines = named(context, &fleet, names)?;
+    members::require_members(context, &fleet, &machines)?;
     let starts = machines.iter().copied().map(Start::of).collect::<Result<Vec<_>, _>>()?;
     note_takeovers(context, &starts);
     let at_once =
@@ -215,7 +200,8 @@ pub fn restart(
     } else {
         with_permits(context, &fleet, &machines, |machine| at_once(&[Start::of(machine)?]))?;
     }
-    refuse_former_members(context, &fleet, &starts)?;
+    // There may have been no leader before.
+    members::refuse_former(context, &fleet, &machines)?;
     print(context, &fleet, &machines, |_| "restarted")?;
     wait(context, &fleet, state)
 }
@@ -267,7 +253,7 @@ pub fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool)
     let has_service = |one: &Machine| one.node().is_some() || one.state.node.is_none() && one.state.record.is_some();
     let machines: Vec<&Machine> = fleet.machines.iter().filter(|one| is_purged || has_service(one)).collect();
     refuse_moved(context, &fleet, is_purged)?;
-    warn_of_other_members(context, &fleet);
+    members::warn_of_others(context, &fleet);
 
     if is_purged {
         let parts = deletions(context, &fleet)?;

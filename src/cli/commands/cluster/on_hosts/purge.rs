@@ -67,9 +67,12 @@ pub(super) fn purged_on(machine: &Machine) -> Option<String> {
 /// What `purge` deletes, for a question. It warns of the units of users among that.
 pub(super) fn deletions(context: &Context, fleet: &Fleet) -> Result<Vec<String>, Failure> {
     fleet.machines.iter().for_each(|machine| warn_of_own_unit(context, machine));
-    let deletion =
-        |one: &Machine| Some(format!("delete the service and all data of {} in {}", one.session.name, purged_on(one)?));
-
+    let deletion = |one: &Machine| {
+        let former = one.state.node.as_ref().filter(|node| node.file.name != one.place.node);
+        let name = former.map(|node| format!("{} ({})", node.file.name, one.place.destination));
+        let name = name.as_ref().unwrap_or(&one.session.name);
+        Some(format!("delete the service and all data of {name} in {}", purged_on(one)?))
+    };
     let absent = fleet.absent.iter().map(|(one, _)| format!("leave {} as it is, which does not answer", one.name()));
     let saved = saved_contexts::find(&saved_contexts::home(&context.environment)?, &fleet.cluster)?;
     let saved = saved.map(|saved| match &saved.files_of_others()[..] {

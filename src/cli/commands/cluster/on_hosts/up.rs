@@ -13,9 +13,11 @@ use super::super::show;
 use super::addresses::{warn_of_moves, with_address};
 use super::change::{self, CHANGE, Change};
 use super::checks::{self, Future};
-use super::leader::{ask_leader, in_force, wait_until_heard, warn_of_other_members};
+use super::leader::{ask_leader, in_force, wait_until_heard};
 use super::plan::{self, InForce, data_dir, first_node, joining, service_steps};
-use super::warnings::{note_binaries, warn_of_joining, warn_of_lost_settings, warn_of_nodes_outside};
+use super::warnings::{
+    note_binaries, warn_of_joining, warn_of_lost_settings, warn_of_nodes_outside, warn_of_other_binary,
+};
 use super::{purge, releases};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -28,6 +30,7 @@ use crate::cluster::steps::{Description, Step, Steps};
 use crate::hosts::access::{Access, saved_context};
 use crate::hosts::binaries::Binaries;
 use crate::hosts::fleet::{Fleet, Machine, Use, on_all};
+use crate::hosts::members::warn_of_others;
 use crate::hosts::protocol::{NewNode, Origin, Request};
 use crate::hosts::record::{AppliedFiles, HostRecord, Release};
 use crate::hosts::restart::{self, HEALTHY_TIMEOUT, Start};
@@ -283,7 +286,8 @@ impl Up<'_> {
 
     /// Says what the new cluster of `--fresh` does not get from the old one.
     fn warn_of_losses(&self, fleet: &Fleet) -> Result<(), Failure> {
-        warn_of_other_members(self.context, fleet);
+        warn_of_others(self.context, fleet);
+        warn_of_other_binary(self.context, fleet, self.binaries)?;
         for node in &self.description.spec.nodes {
             warn_of_lost_settings(self.context, (&node.name, &node.own), fleet.machine(&node.name)?);
         }

@@ -9,6 +9,7 @@ use crate::cluster::spec::{NodeConfig, OF_NODE};
 use crate::cluster::steps::Steps;
 use crate::hosts::binaries::Binaries;
 use crate::hosts::fleet::{Fleet, Machine};
+use crate::hosts::record::HostRecord;
 
 /// Names the settings of a present node that a new one will lack, because the file does not have them.
 pub(super) fn warn_of_lost_settings(context: &Context, (name, new): (&str, &NodeConfig), model: &Machine) {
@@ -48,6 +49,26 @@ pub(super) fn warn_of_joining(context: &Context, fleet: &Fleet, steps: &Steps) {
     }
 }
 
+/// Says so if the cluster of `--fresh` gets another binary than the present one has.
+pub(super) fn warn_of_other_binary(context: &Context, fleet: &Fleet, binaries: &Binaries) -> Result<(), Failure> {
+    let Some((old, new)) = other_binary(fleet, binaries)? else { return Ok(()) };
+    context
+        .printer
+        .alert(format_args!("the new nodes get {new}, not {}; --binary chooses another", old.release.binary));
+    Ok(())
+}
+
+/// The record of a node whose binary is not the one that this command would install, and the name of that.
+fn other_binary<'a>(fleet: &'a Fleet, binaries: &Binaries) -> Result<Option<(&'a HostRecord, String)>, Failure> {
+    for (machine, (_, record)) in fleet.machines.iter().filter_map(|one| Some((one, one.node()?))) {
+        let Ok(local) = binaries.for_node("", &machine.session.platform) else { continue };
+        if local.hash()? != record.release.binary.hash {
+            return Ok(Some((record, local.shown.clone())));
+        }
+    }
+    Ok(None)
+}
+
 /// Says so if the nodes do not run the binary that the user may expect.
 pub(super) fn note_binaries(context: &Context, fleet: &Fleet, binaries: &Binaries) -> Result<(), Failure> {
     let (printer, upgrade) = (&context.printer, || raftctl("cluster upgrade"));
@@ -65,13 +86,9 @@ pub(super) fn note_binaries(context: &Context, fleet: &Fleet, binaries: &Binarie
         });
         return Ok(());
     }
-    for (machine, (_, record)) in nodes() {
-        let Ok(local) = binaries.for_node("", &machine.session.platform) else { continue };
-        if local.hash()? != record.release.binary.hash {
-            let text = format!("{} runs {}, not {}; to change that: ", record.node, record.release.binary, local.shown);
-            printer.next_step((text, upgrade().with(if binaries.are_given() { "--binary FILE" } else { "" })));
-            break;
-        }
+    if let Some((record, local)) = other_binary(fleet, binaries)? {
+        let text = format!("{} runs {}, not {local}; to change that: ", record.node, record.release.binary);
+        printer.next_step((text, upgrade().with(if binaries.are_given() { "--binary FILE" } else { "" })));
     }
     Ok(())
 }
