@@ -80,10 +80,11 @@ impl Access {
             }
             (_, new) => {
                 let directory = scratch.path().join("identity");
-                new.expect("without a context there is a new one")
-                    .save(&directory)
-                    .map_err(|error| unusable(&error))?;
-                if !keeps {
+                let new = new.expect("without a context there is a new one");
+                new.save(&directory).map_err(|error| unusable(&error))?;
+                if keeps {
+                    context.printer.note(format_args!("{name}: your identity is {}", new.subject()));
+                } else {
                     own.environment.home = Some(PathBuf::from(scratch.path()));
                 }
                 saved_contexts::save(&own.environment, name, &addresses, &directory)?
@@ -98,6 +99,11 @@ impl Access {
         selection::advise_about(context, About::Hosts(name.clone()));
         // A firewall may limit the rate of SSH connections.
         if !has_tunnel(id) {
+            if context.global.identity.is_some() {
+                context
+                    .printer
+                    .alert(format_args!("--identity is not used: this command has that of the context {name}"));
+            }
             let agents = fleet.machines.iter().map(|one| one.session.agent.clone());
             tunnel::open(context, id, hosts.into_iter().zip(agents).collect())?;
         }
@@ -128,6 +134,12 @@ fn unusable(error: &(dyn std::error::Error + 'static)) -> Failure {
     Failure::new("E0302", "cannot create an identity for this machine").because(error)
 }
 
+/// The name of a user's identity: `john-doe` for `John.Doe`.
+fn name_for(login: &str) -> String {
+    let name = login.to_ascii_lowercase().replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+    if is_client_name(&name) { name } else { NAME_DEFAULT.to_owned() }
+}
+
 /// A new identity; none if the context has one that will do.
 fn identity(fleet: &Fleet, saved: Option<&SavedContext>) -> Result<Option<Identity>, Failure> {
     let signers = fleet.machines.iter().filter_map(|one| Some((one.node()?.0.ca_made_s?, one)));
@@ -147,10 +159,19 @@ fn identity(fleet: &Fleet, saved: Option<&SavedContext>) -> Result<Option<Identi
             .cause("none of the hosts that answer has the CA key")
             .fix(("if you keep that key offline, issue an identity with it, then: ", add)));
     };
-    let name =
-        std::env::var("USER").ok().filter(|name| is_client_name(name)).unwrap_or_else(|| NAME_DEFAULT.to_owned());
+    let name = name_for(&std::env::var("USER").unwrap_or_default());
     let key = SigningRequest::create().map_err(|error| unusable(&error))?;
     let (request, data_dir) = (key.der().map_err(|error| unusable(&error))?, signer.record()?.data_dir.clone());
     let Signed { chain, authorities } = signer.session.ask(&Request::Sign { data_dir, name, request })?;
     key.complete(&chain, &authorities, None).map(Some).map_err(|error| unusable(&error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_identity_is_named_after_any_login() {
+        assert_eq!(["John.Doe", "ann@corp", ""].map(name_for), ["john-doe", "ann-corp", NAME_DEFAULT]);
+    }
 }

@@ -83,6 +83,11 @@ impl Machine {
         self.node().is_some_and(|(node, _)| node.process.is_some())
     }
 
+    /// Asks the host again whether its node runs.
+    pub fn runs_now(&self, cluster: &str) -> Result<bool, Failure> {
+        Ok(look(cluster, &self.place, &self.session)?.node.is_some_and(|node| node.process.is_some()))
+    }
+
     /// The record of its node.
     ///
     /// # Errors

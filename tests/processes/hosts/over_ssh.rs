@@ -160,8 +160,8 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
     assert!(finished.contains("no upgrade is open") && finished.contains("not running: n3"), "{finished}");
     machines.ok("cluster down prod");
     assert_eq!(machines.ssh(1, "systemctl disable raftctl-prod-n1.service").exit, 0);
-    let said = machines.run("cluster diff prod.yaml").stderr;
-    assert!(said.contains("enable the service of n1") && said.contains("would start n2"), "{said}");
+    let diff = machines.run("cluster diff prod.yaml");
+    assert!(diff.stdout.contains("enable the service of n1") && diff.stderr.contains("would start n2"), "{diff:?}");
     assert!(machines.run("doctor --cluster prod").stdout.contains("it is disabled"));
     machines.ok("cluster up prod.yaml");
     assert_eq!(machines.ssh(1, "systemctl is-enabled raftctl-prod-n1.service").exit, 0);
@@ -517,6 +517,10 @@ fn a_cluster_that_was_set_up_by_hand_is_changed_only_as_announced() {
             machines.ok("cluster stop n1 --cluster prod");
         }
     }
+    fs::write(machines.path("nat.yaml"), "cluster: prod\nnodes: [{name: n1, host: h1, advertise: '10.99.0.2:7999'}]")
+        .unwrap();
+    machines.ok("cluster up nat.yaml --yes");
+    machines.ok("cluster up prod.yaml --yes");
     assert_eq!(status(&machines)["members"][0]["address"], "10.99.0.2:7101");
 
     let etcd = "cluster: prod\netcd_name: [etcd.example]\nnodes: [{name: n1, host: h1, etcd: '10.99.0.2:2379'}]";
@@ -697,11 +701,18 @@ fn a_cluster_that_a_colleague_has_moved_is_not_reported_as_stopped() {
 #[test]
 #[ignore = "thorough"]
 fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
-    let Some(machines) = Machines::new("p", 3) else { return };
+    let Some(machines) = Machines::new("i", 3) else { return };
     let file = "cluster: prod\nnodes:\n- {name: n1, host: h1}\n- {name: n2, host: h2, role: learner}";
     fs::write(machines.path("prod.yaml"), file).unwrap();
     machines.ok("cluster up prod.yaml");
     machines.ok("cluster stop n2 --cluster prod");
+    assert_eq!(machines.ssh(2, "cp -a /var/lib/raftctl/prod /var/lib/copy").exit, 0);
+    for verb in ["start", "restart", "stop"] {
+        machines.ok(&format!("cluster {verb} n2 --cluster prod"));
+    }
+    assert_eq!(machines.ssh(2, "rm -r /var/lib/raftctl/prod; mv /var/lib/copy /var/lib/raftctl/prod").exit, 0);
+    fails(&machines, "cluster start n2 --cluster prod", &["E0243"]);
+    assert!(machines.ok("cluster logs n2 --cluster prod").stdout.contains("E0611"));
     // Other checks may fail on a busy machine.
     let report: Value = serde_json::from_str(&machines.run("doctor --cluster prod -o json").stdout).unwrap();
     let is_wrong = |node: &str, check: &str| {
@@ -736,5 +747,7 @@ fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
     fails(&machines, "cluster start --cluster prod", &[former]);
 
     fs::write(machines.path("prod.yaml"), file.replace("h2", "h3, data_dir: /var/lib/n")).unwrap();
-    assert!(machines.ok("cluster up prod.yaml").stderr.contains("take over n2 (h3)"));
+    let diff = machines.run("cluster diff prod.yaml -o json");
+    assert!(diff.exit == 5 && diff.stdout.contains("take over n2 (h3)"), "{diff:?}");
+    machines.ok("cluster up prod.yaml");
 }

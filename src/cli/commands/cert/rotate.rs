@@ -58,7 +58,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         None => remote::block_on_request("the renewal", renew(context, arguments))?,
         Some(directory) => {
             let target = selection::target(context)?;
-            let cluster = target.cluster.map_or_else(|| "the cluster".to_owned(), |cluster| cluster.name);
+            let cluster = target.name.as_deref().unwrap_or("the cluster");
             let what = if arguments.finish { "distrusting the old CA" } else { "replacing the CA" };
             confirm(context, arguments.yes, &format!("{what} of {cluster} ({})", target.how))?;
             let authority = directory.as_deref().map(load_authority).transpose()?;

@@ -74,5 +74,5 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let present = present_state(context, &cluster, &desired, StateSource::Disks)?;
     let steps = steps(&desired, &present);
     let refused = check(&cluster, &desired, (&present, &steps), None).err();
-    show_diff(context, &cluster, file.as_deref(), &steps, refused.as_ref())
+    show_diff(context, &cluster, file.as_deref(), (&steps, &[]), refused.as_ref())
 }

@@ -105,16 +105,17 @@ fn lagging_voters(context: &Context) -> Vec<String> {
     lagging.map(|voter| voter.name.clone()).collect()
 }
 
-/// Prints the output of `cluster diff`. The exit code is 5 if there is a difference.
+/// Prints the output of `cluster diff`. The exit code is 5 if there is a difference. `services`: the steps that only
+/// change the services on hosts.
 pub(super) fn show_diff(
     context: &Context,
     cluster: &LocalCluster,
     file: Option<&Path>,
-    steps: &Steps,
+    (steps, services): (&Steps, &[String]),
     refused: Option<&Failure>,
 ) -> Result<Exit, Failure> {
     let refused = refused.map(refusal);
-    let exit = if steps.differences.is_empty() { Exit::Done } else { Exit::Condition };
+    let exit = if steps.differences.is_empty() && services.is_empty() { Exit::Done } else { Exit::Condition };
     let shown = Shown::of(context, cluster, steps, false);
     let name = &cluster.name;
     if !context.printer.is_table() {
@@ -123,14 +124,17 @@ pub(super) fn show_diff(
             file: file.map(|file| file.display().to_string()),
             #[serde(flatten)]
             shown,
+            services,
             // Why the change would be refused.
             refused: refused.as_ref(),
         };
         context.printer.document("raftctl.cluster-diff/v1", &diff)?;
         return Ok(exit);
     }
+    services.iter().try_for_each(|step| context.printer.line(format_args!("`cluster up` would {step}")))?;
     if steps.differences.is_empty() {
-        context.printer.line(format_args!("{name}: no differences"))?;
+        let other = if services.is_empty() { "" } else { " other" };
+        context.printer.line(format_args!("{name}: no{other} differences"))?;
         return Ok(exit);
     }
     print(context, &shown)?;

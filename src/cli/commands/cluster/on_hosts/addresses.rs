@@ -26,9 +26,13 @@ pub(super) fn with_address(machine: &Machine, wanted: &NodeConfig) -> Result<Nod
                 "set `listen: ADDRESS:{PORT_DEFAULT}` for this node, with an address that the others can reach"
             ))
     })?;
-    let advertised = wanted.advertise.as_ref().and_then(|address| address.rsplit_once(':')?.1.parse().ok());
+    let advertised = wanted.advertise.as_deref().and_then(port_in);
     let port = wanted.listen.map(|listen| listen.port()).filter(|port| *port != 0).or(advertised);
     Ok(NodeConfig { listen: Some(SocketAddr::new(ip, port.unwrap_or(PORT_DEFAULT))), ..wanted.clone() })
+}
+
+fn port_in(address: &str) -> Option<u16> {
+    address.rsplit_once(':')?.1.parse().ok()
 }
 
 fn key_of(node: &NodeSpec) -> String {
@@ -39,13 +43,19 @@ fn present(fleet: &Fleet, node: &NodeSpec) -> Option<SocketAddr> {
     fleet.machine(&node.name).ok()?.node()?.0.config.listen
 }
 
-/// Gives the default address to each node from whose entry `listen` was deleted.
+/// Gives the default address to each node from whose entry `listen` was deleted, and the default port to one that had its
+/// port from a deleted `advertise`.
 pub(super) fn with_deleted(fleet: &Fleet, description: &Description) -> Result<Description, Failure> {
     let (mut description, files) = (description.clone(), fleet.files());
     for node in description.spec.nodes.iter_mut().filter(|node| node.own.listen.is_none()) {
         let has_it = |file: &FlatSettings| file.get(&key_of(node)).is_some_and(|listen| listen != ANY_PORT);
-        if files.unfinished.iter().chain([&files.applied]).any(has_it) {
+        let earlier = || files.unfinished.iter().chain([&files.applied]);
+        let advertised = |file: &FlatSettings| port_in(file.get(&format!("nodes.{}.advertise", node.name))?);
+        let is_derived = |listen: &SocketAddr| earlier().any(|file| advertised(file) == Some(listen.port()));
+        if earlier().any(has_it) {
             node.own = with_address(fleet.machine(&node.name)?, &node.own)?;
+        } else if let Some(listen) = present(fleet, node).filter(is_derived).filter(|_| node.own.advertise.is_none()) {
+            node.own.listen = Some(SocketAddr::new(listen.ip(), PORT_DEFAULT));
         }
     }
     Ok(description)

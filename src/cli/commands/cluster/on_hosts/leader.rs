@@ -1,5 +1,7 @@
 //! Asks the leader of a cluster on hosts for its members and its settings.
 
+use std::time::Duration;
+
 use super::plan::InForce;
 use crate::Context;
 use crate::base::failure::Failure;
@@ -10,6 +12,9 @@ use crate::hosts::access::Access;
 use crate::hosts::fleet::{Fleet, Machine};
 use crate::hosts::members::from_leader;
 use crate::processes::interrupt::Interrupt;
+
+/// Time for a node that has started to meet its peers.
+const CONTACT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Age up to which the last answer of a node shows that it runs.
 const CONTACT_AGE_MAX_MS: u64 = 500;
@@ -31,11 +36,23 @@ pub(super) fn in_force(context: &Context) -> Result<InForce, Failure> {
     })
 }
 
+fn are_heard(report: &ClusterReport, names: &[String]) -> bool {
+    let is_heard = |one: &MemberView| one.last_contact_ms.is_some_and(|age| age <= CONTACT_AGE_MAX_MS);
+    report.members.iter().filter(|one| names.contains(&one.name)).all(is_heard)
+}
+
 /// Gives the leader time to hear from nodes that have just started. Until then it refuses changes that need them.
 pub(super) fn wait_until_heard(access: &Access, names: &[String], interrupt: &Interrupt) -> Result<(), Failure> {
-    let is_heard = |one: &MemberView| one.last_contact_ms.is_some_and(|age| age <= CONTACT_AGE_MAX_MS);
-    let are_heard =
-        |report: &ClusterReport| report.members.iter().filter(|one| names.contains(&one.name)).all(is_heard);
     let timeout = access.context.timeout_or(remote::REQUEST_TIMEOUT);
-    access.watch(timeout, |report| interrupt.is_over() || are_heard(report)).map(drop)
+    access.watch(timeout, |report| interrupt.is_over() || are_heard(report, names)).map(drop)
+}
+
+/// Waits briefly until these nodes answer, and follow a leader.
+pub(super) fn wait_for_contact(access: &Access, names: &[String]) -> Result<(), Failure> {
+    let is_met = |report: &ClusterReport| {
+        let followers: Vec<String> =
+            names.iter().filter(|name| Some(*name) != report.leader.as_ref()).cloned().collect();
+        report.leader.is_some() && are_heard(report, &followers)
+    };
+    access.watch(CONTACT_TIMEOUT, is_met).map(drop)
 }

@@ -1,5 +1,6 @@
 //! `cluster start`, `stop`, `restart` and `down` for nodes on hosts.
 
+use super::leader::wait_for_contact;
 use super::plan::takeovers;
 use super::purge::{deletions, purge};
 use crate::Context;
@@ -89,6 +90,24 @@ fn note_takeovers(context: &Context, starts: &[Start<'_>]) {
     steps.for_each(|step| context.printer.note(format_args!("about to {step}")));
 }
 
+/// Fails unless these nodes, which were just started, are members and still run. A node with outdated data ends when it
+/// meets its peers.
+fn verify_started(context: &Context, fleet: &Fleet, machines: &[&Machine]) -> Result<(), Failure> {
+    let names: Vec<String> = machines.iter().map(|one| one.place.node.clone()).collect();
+    members::refuse_former(context, fleet, machines)?;
+    // A start needs no leader, and no identity.
+    let _ = Access::open(context, fleet, false).and_then(|access| wait_for_contact(&access, &names));
+    let is_ended = |one: &&Machine| one.runs_now(&fleet.cluster).map(|runs| !runs);
+    let ended = on_all(machines, is_ended)?;
+    let Some((name, _)) = names.iter().zip(ended).find(|(_, is_ended)| *is_ended) else { return Ok(()) };
+    let logs = raftctl("cluster logs").with(name);
+    Err(Failure::new("E0243", format!("{name} has started, and has ended again")).fix((
+        logs,
+        " shows why; if its files are damaged or outdated: ",
+        raftctl("explain").with("E0243"),
+    )))
+}
+
 pub fn start(
     context: &Context,
     saved: &SavedContext,
@@ -101,8 +120,11 @@ pub fn start(
     running.iter().for_each(|one| context.printer.note(format_args!("{}: already running", one.session.name)));
     let starts = stopped.into_iter().map(Start::of).collect::<Result<Vec<_>, _>>()?;
     note_takeovers(context, &starts);
-    restart::together(context, &starts, false)?.into_iter().collect::<Result<(), _>>()?;
-    members::refuse_former(context, &fleet, &machines)?;
+    if let Err(failure) = restart::together(context, &starts, false)?.into_iter().collect::<Result<(), _>>() {
+        // A former member may end so soon that its start fails.
+        return members::refuse_former(context, &fleet, &machines).and(Err(failure));
+    }
+    verify_started(context, &fleet, &machines)?;
     print(context, &fleet, &machines, |one| if one.is_running() { "running" } else { "started" })?;
     // The others may be a majority, so they were started first.
     if names.is_empty() {
@@ -200,8 +222,7 @@ pub fn restart(
     } else {
         with_permits(context, &fleet, &machines, |machine| at_once(&[Start::of(machine)?]))?;
     }
-    // There may have been no leader before.
-    members::refuse_former(context, &fleet, &machines)?;
+    verify_started(context, &fleet, &machines)?;
     print(context, &fleet, &machines, |_| "restarted")?;
     wait(context, &fleet, state)
 }

@@ -69,14 +69,8 @@ pub(in crate::commands::cluster) fn run(
     let files = fleet.files();
     let is_resumed =
         fleet.cluster_id().is_ok_and(|id| id.is_some()) && files.is_creating && files.restored == up.backup_digest();
-    if is_resumed && arguments.fresh {
-        context.printer.alert(format_args!(
-            "continuing the interrupted creation of {}; --fresh deletes nothing now",
-            fleet.cluster
-        ));
-        if binaries.are_given() {
-            context.printer.alert("the nodes get the binary of the first attempt, whatever --binary names");
-        }
+    if is_resumed {
+        up.warn_of_resumption();
     }
     let is_new = !is_resumed && (arguments.fresh || fleet.cluster_id()?.is_none());
     if !is_new && !is_resumed {
@@ -116,11 +110,9 @@ pub(in crate::commands::cluster) fn diff(context: &Context, described: &Descript
     let fleet =
         Fleet::of_file(context, &described.spec, Use { binaries: &binaries, agent: Agent::Installed, locks: false })?;
     let (access, steps, refused) = preview(context, &fleet, &for_hosts(described, &fleet), (&binaries, false))?;
-    let starts = steps.start.iter().map(|name| format!("start {name}"));
-    service_steps(&fleet)
-        .chain(starts)
-        .for_each(|step| context.printer.alert(format_args!("`cluster up` would {step}")));
-    show::show_diff(&access.context, &access.cluster, described.file.as_deref(), &steps, refused.as_ref())
+    steps.start.iter().for_each(|name| context.printer.alert(format_args!("`cluster up` would start {name}")));
+    let services: Vec<String> = service_steps(&fleet).collect();
+    show::show_diff(&access.context, &access.cluster, described.file.as_deref(), (&steps, &services), refused.as_ref())
 }
 
 /// A host does not have the directory of this command. So a program runs where the nodes run it already, or else in `/`.
@@ -225,6 +217,23 @@ impl Up<'_> {
         }
         self.confirmed.extend(questions);
         Ok(())
+    }
+
+    /// Says which options an interrupted creation does not carry out again. It may have been interrupted long ago.
+    fn warn_of_resumption(&self) {
+        let (printer, arguments) = (&self.context.printer, &self.request.arguments);
+        if !arguments.fresh && arguments.restore.is_none() {
+            return;
+        }
+        let name = &self.description.spec.cluster;
+        let backup = if arguments.restore.is_some() { ", and the backup is not restored again" } else { "" };
+        printer.alert(format_args!(
+            "continuing the interrupted creation of {name}: its data stays as it is{backup}; \
+             once this has succeeded, --fresh deletes the data"
+        ));
+        if self.binaries.are_given() {
+            printer.alert("the nodes get the binary of the first attempt, whatever --binary names");
+        }
     }
 
     fn backup_digest(&self) -> Option<String> {

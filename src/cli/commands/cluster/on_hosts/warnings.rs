@@ -49,8 +49,14 @@ pub(super) fn warn_of_joining(context: &Context, fleet: &Fleet, steps: &Steps) {
     }
 }
 
-/// Says so if the cluster of `--fresh` gets another binary than the present one has.
+/// Says so if the cluster of `--fresh` gets another binary than the present one has, or had before its upgrade.
 pub(super) fn warn_of_other_binary(context: &Context, fleet: &Fleet, binaries: &Binaries) -> Result<(), Failure> {
+    let mut records = fleet.machines.iter().filter_map(|one| Some(one.node()?.1));
+    if let Some(former) = records.find_map(|record| record.release.former.as_ref()) {
+        context
+            .printer
+            .alert(format_args!("this ends the open upgrade; to go back to {former}, name it with --binary"));
+    }
     let Some((old, new)) = other_binary(fleet, binaries)? else { return Ok(()) };
     context
         .printer
