@@ -2,10 +2,11 @@
 //!
 //! Root on a voter can read the CA key anyway. So the identity is signed there, and needs no running cluster.
 
+use std::cell::RefCell;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::fleet::{Fleet, refuse_other_cluster};
+use super::fleet::{Fleet, on_own_host, refuse_other_cluster};
 use super::protocol::{Request, Signed};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -14,8 +15,12 @@ use crate::base::failure::Failure;
 use crate::base::files::{TemporaryDirectory, unwritable};
 use crate::client::view::ClusterReport;
 use crate::cluster::local::LocalCluster;
-use crate::connection::{status_report, tunnel};
+use crate::cluster::spec::NodeConfig;
+use crate::connection::status_report;
+use crate::connection::tunnel::{self, Gateway};
+use crate::raft::ClusterId;
 use crate::targets::saved_contexts::{self, SavedContext};
+use crate::targets::saved_hosts::SavedHost;
 use crate::targets::selection::{self, About};
 use crate::transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
 use crate::transport::tunnel::is_set as has_tunnel;
@@ -32,6 +37,8 @@ pub struct Access {
     /// The name of the cluster, and the directory of its context.
     pub cluster: LocalCluster,
     saved: SavedContext,
+    id: ClusterId,
+    gateways: RefCell<Vec<Gateway>>,
     _scratch: TemporaryDirectory,
 }
 
@@ -91,7 +98,9 @@ impl Access {
             }
         };
         let cluster = LocalCluster { name: name.clone(), directory: saved.directory() };
-        let access = Access { context: own, cluster, saved, _scratch: scratch };
+        let agents = fleet.machines.iter().map(|one| one.session.agent.clone());
+        let gateways = RefCell::new(hosts.into_iter().zip(agents).collect());
+        let access = Access { context: own, cluster, saved, id, gateways, _scratch: scratch };
         if keeps && !access.saved.has_hosts() {
             access.remember(fleet)?;
         }
@@ -104,8 +113,7 @@ impl Access {
                     .printer
                     .alert(format_args!("--identity is not used: this command has that of the context {name}"));
             }
-            let agents = fleet.machines.iter().map(|one| one.session.agent.clone());
-            tunnel::open(context, id, hosts.into_iter().zip(agents).collect())?;
+            tunnel::open(context, id, access.gateways.borrow().clone())?;
         }
         Ok(access)
     }
@@ -122,6 +130,18 @@ impl Access {
         let known = self.saved.addresses();
         addresses.retain(|address| !known.contains(address));
         if addresses.is_empty() { Ok(()) } else { self.saved.learn(&[addresses, known].concat()) }
+    }
+
+    /// Lets requests reach a node with these new settings.
+    pub fn follow(&self, config: &NodeConfig) -> Result<(), Failure> {
+        self.learn(config.advertised().into_iter().collect())?;
+        // The tunnel for an address leads to where its node has listened.
+        let local = config.listen.filter(|listen| listen.port() != 0).map(on_own_host);
+        let is_stale = |host: &SavedHost| host.address == config.advertised() && host.local != local;
+        let mut gateways = self.gateways.borrow_mut();
+        let Some((host, _)) = gateways.iter_mut().find(|(host, _)| is_stale(host)) else { return Ok(()) };
+        host.local = local;
+        tunnel::open(&self.context, self.id, gateways.clone()).map(drop)
     }
 
     /// Asks the nodes until `done` returns true or the time is over. Returns the last report.

@@ -399,18 +399,20 @@ impl Fleet {
             node: one.node().map_or(&one.place.node, |(node, _)| &node.file.name).clone(),
             destination: one.place.destination.clone(),
             address: one.node().map(|(node, _)| node.file.advertise.clone()),
-            local: one.node().and_then(|(node, _)| node.config.listen).map(|listen| on_own_host(listen).to_string()),
+            local: one.node().and_then(|(node, _)| node.config.listen).map(on_own_host),
         };
         self.machines.iter().map(saved).collect()
     }
 }
 
-fn on_own_host(listen: SocketAddr) -> SocketAddr {
-    match listen.ip() {
+/// The address at which a host reaches its own node.
+pub(super) fn on_own_host(listen: SocketAddr) -> String {
+    let address: SocketAddr = match listen.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, listen.port()).into(),
         IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, listen.port()).into(),
         _ => listen,
-    }
+    };
+    address.to_string()
 }
 
 /// Refuses a context that belongs to another cluster than the one on the hosts.

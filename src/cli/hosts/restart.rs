@@ -86,8 +86,9 @@ pub fn one_by_one(
         let name = &start.machine.session.name;
         let started = with_spinner(context, &format!("restarting {name}"), || start.run(true));
         last.replace(started.as_ref().err().map(|failure| failure.code));
-        let address = start.config.iter().filter_map(NodeConfig::advertised).collect();
-        started.and_then(|()| access.learn(address)).map_err(WorkError::RequestFailed)?;
+        started
+            .and_then(|()| start.config.iter().try_for_each(|config| access.follow(config)))
+            .map_err(WorkError::RequestFailed)?;
         context.printer.note(format_args!("{name}: restarted"));
         Ok(())
     };

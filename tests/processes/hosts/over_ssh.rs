@@ -519,7 +519,11 @@ fn a_cluster_that_was_set_up_by_hand_is_changed_only_as_announced() {
     }
     fs::write(machines.path("nat.yaml"), "cluster: prod\nnodes: [{name: n1, host: h1, advertise: '10.99.0.2:7999'}]")
         .unwrap();
-    machines.ok("cluster up nat.yaml --yes");
+    let nat = fs::read_to_string(machines.path("nat.yaml")).unwrap();
+    fs::write(machines.path("any.yaml"), nat.replace("h1,", "h1, listen: '0.0.0.0:7999',")).unwrap();
+    for file in ["any", "nat"] {
+        machines.ok(&format!("cluster up {file}.yaml --yes"));
+    }
     machines.ok("cluster up prod.yaml --yes");
     assert_eq!(status(&machines)["members"][0]["address"], "10.99.0.2:7101");
 

@@ -415,7 +415,7 @@ impl Up<'_> {
         interrupt.check(CHANGE)?;
 
         fleet.set_files(&fleet.files().begun(&facts).with_witness(&leader.settings))?;
-        start_stopped(context, fleet, &steps, false)?;
+        start_stopped(&access, fleet, &steps, false)?;
         if !steps.start.is_empty() && !steps.changes.is_empty() {
             wait_until_heard(&access, &steps.start, &interrupt)?;
         }
@@ -447,7 +447,7 @@ impl Up<'_> {
             self.ask(only_settings.questions(false))?;
             fleet.set_files(&fleet.files().begun(&self.description.spec.facts()))?;
         }
-        let failure = start_stopped(self.context, fleet, &steps, true).err();
+        let failure = start_stopped(access, fleet, &steps, true).err();
         fleet.refresh()?;
         access.learn(fleet.saved_hosts().into_iter().filter_map(|host| host.address).collect())?;
         let running = fleet.machines.iter().filter(|one| one.is_running()).count();
@@ -468,7 +468,7 @@ impl Up<'_> {
 
 /// Starts the stopped members, with their new settings. `with_leaving`: also those that the file no longer lists, which
 /// the cluster may need for a majority.
-fn start_stopped(context: &Context, fleet: &Fleet, steps: &Steps, with_leaving: bool) -> Result<(), Failure> {
+fn start_stopped(access: &Access, fleet: &Fleet, steps: &Steps, with_leaving: bool) -> Result<(), Failure> {
     let is_wanted = |one: &&Machine| match one.place.is_listed {
         true => steps.start.contains(&one.place.node),
         false => with_leaving && one.node().is_some() && !one.is_running(),
@@ -480,7 +480,8 @@ fn start_stopped(context: &Context, fleet: &Fleet, steps: &Steps, with_leaving: 
         Ok(Start { config: update.map(|one| one.config.clone()), ..start })
     };
     let starts = fleet.machines.iter().filter(is_wanted).map(start).collect::<Result<Vec<_>, Failure>>()?;
-    let results = restart::together(context, &starts, false)?;
+    let results = restart::together(&access.context, &starts, false)?;
+    starts.iter().flat_map(|start| &start.config).try_for_each(|config| access.follow(config))?;
     starts.iter().zip(results).filter(|(start, _)| start.machine.place.is_listed).try_for_each(|(_, result)| result)
 }
 
