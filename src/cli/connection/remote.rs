@@ -640,7 +640,10 @@ fn new_identity() -> Advice {
 }
 
 fn not_accepted(error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new("E0303", "the cluster does not accept this client").because(error)
+    Failure::new("E0303", "the cluster does not accept this client").because(error).fix((
+        "after a revocation or a rotation of the CA, it needs a new identity; see ",
+        raftctl("explain").with("E0303"),
+    ))
 }
 
 /// The failure for a request without an answer.

@@ -16,6 +16,7 @@ use crate::client::view::{BackTo, ClusterReport, ClusterView, Evidence, LocalPro
 use crate::client::{Client, Endpoint};
 use crate::cluster::process;
 use crate::connection::remote;
+use crate::raft::ENTRY_VERSION_NEWEST;
 use crate::raft::NodeId;
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
@@ -410,7 +411,16 @@ fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
         }
     }
     lines.extend(builds(report, Build::own(), has_details));
+    lines.extend(held(report, Build::own()));
     lines
+}
+
+/// The line for members that offer an older entry version than their binary has, as during an open upgrade.
+fn held(report: &ClusterReport, own: Build<'_>) -> Option<String> {
+    let members = report.members.iter().filter(|member| member.version.as_deref() == Some(own.version));
+    let held = members.filter(|member| member.speaks.is_some_and(|speaks| speaks < ENTRY_VERSION_NEWEST));
+    let names = held.map(|member| member.name.clone()).reduce(|all, one| format!("{all} {one}"))?;
+    Some(format!("log format: held back on {names}, by an open upgrade or by --speaks"))
 }
 
 /// One line for each build, with the members that run it. Without `has_details`, there are none if all members that

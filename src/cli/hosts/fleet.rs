@@ -378,19 +378,24 @@ impl Fleet {
     /// # Errors
     /// They have different clusters of this name.
     pub fn cluster_id(&self) -> Result<Option<ClusterId>, Failure> {
-        let ids = self.machines.iter().filter_map(|one| Some((&one.session.name, one.node()?.0.file.cluster_id)));
-        let first = ids.clone().next().map(|(_, id)| id);
-        if ids.clone().all(|(_, id)| Some(id) == first) {
+        let nodes = self.machines.iter().filter_map(|one| Some((&one.session.name, one.node()?.0)));
+        let first = nodes.clone().next().map(|(_, node)| node.file.cluster_id);
+        if nodes.clone().all(|(_, node)| Some(node.file.cluster_id) == first) {
             return Ok(first);
         }
-        let all: Vec<String> = ids.map(|(name, id)| format!("{name} has the one with ID {id}")).collect();
+        let describe = |(name, node): (&String, &NodeState)| {
+            let made = node.ca_made_s.and_then(|made_s| jiff::Timestamp::from_second(made_s).ok());
+            let made = made.map(|time| format!(", whose CA is valid from {time}")).unwrap_or_default();
+            format!("{name} has the one with ID {}{made}", node.file.cluster_id)
+        };
+        let all: Vec<String> = nodes.map(describe).collect();
         Err(Failure::new("E0242", format!("the hosts have two clusters called {}", self.cluster))
             .cause(format!("{}\neach accepts writes while a majority of its nodes runs", all.join("\n")))
-            .fix((
-                "list only the hosts of one of them; or stop the obsolete nodes with `systemctl stop` on their hosts, \
-                 and rename their data directories\nto see the ID of the one that you use: ",
-                raftctl("status").with("-o json"),
-            )))
+            .fix(
+                "find out which one the clients use: a restore makes a new ID and CA, and your context may be older\n\
+                 then list only its hosts; or stop the obsolete nodes with `systemctl stop` on their hosts, and rename \
+                 their data directories",
+            ))
     }
 
     /// The hosts for a context.

@@ -274,6 +274,7 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     machines.ok("context use --none");
     machines.ok("cluster down local --purge --yes");
     assert_eq!(status(&machines)["members"][0]["speaks"], 12);
+    assert!(machines.ok("status --cluster prod").stdout.contains("log format: held back on n1"));
     let drop_in = machines.file(1, "etc/systemd/system/raftctl-prod-n1.service.d/raftctl.conf");
     fs::remove_file(&drop_in).unwrap();
     machines.ok("cluster upgrade prod.yaml --binary next");
@@ -706,9 +707,12 @@ fn a_cluster_that_a_colleague_has_moved_is_not_reported_as_stopped() {
 #[ignore = "thorough"]
 fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
     let Some(machines) = Machines::new("i", 3) else { return };
-    let file = "cluster: prod\nnodes:\n- {name: n1, host: h1}\n- {name: n2, host: h2, role: learner}";
+    let file =
+        "cluster: prod\nnodes:\n- {name: n1, host: h1, etcd: '127.0.0.1:2379'}\n- {name: n2, host: h2, role: learner}";
     fs::write(machines.path("prod.yaml"), file).unwrap();
     machines.ok("cluster up prod.yaml");
+    let said = machines.run("doctor --cluster prod").stdout;
+    assert!(said.contains("n1 serves the etcd API") && !said.contains("cannot reach"), "only h1 can check it: {said}");
     machines.ok("cluster stop n2 --cluster prod");
     assert_eq!(machines.ssh(2, "cp -a /var/lib/raftctl/prod /var/lib/copy").exit, 0);
     for verb in ["start", "restart", "stop"] {

@@ -62,7 +62,7 @@ pub(super) fn unknown_name_warning(environment: &Environment, cluster: ClusterId
     if name == OWN_ADMIN || names.iter().any(|known| known == name) {
         return None;
     }
-    let warning = format!("no certificate was issued for {name} from this machine");
+    let warning = format!("`cert issue` has made no certificate for {name} on this machine");
     Some(match hints::did_you_mean(name, names.iter().map(String::as_str)) {
         _ if names.is_empty() => warning,
         Some(similar) => format!("{warning}; did you mean {similar}?"),

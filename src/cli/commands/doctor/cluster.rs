@@ -110,7 +110,7 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
             result.witness = Some(witness.address.clone());
         }
         // An address that only serves its own machine cannot be checked from another one.
-        let is_reachable = |served: &&String| target.cluster.is_some() || !is_on_loopback(served);
+        let is_reachable = |served: &&String| node_here(target, endpoint).is_some() || !is_on_loopback(served);
         if let Some(served) = facts.etcd.as_ref().filter(is_reachable) {
             result.findings.push(etcd_port(&status.name, served, identity).await);
         }
@@ -136,13 +136,17 @@ pub(super) const SILENT: &str = " does not answer at ";
 
 /// The finding for a node that does not answer. Stopped nodes on this machine have one already.
 fn silent(target: &Target, endpoint: &Endpoint) -> Option<Finding> {
-    let here = target.cluster.iter().flat_map(selection::readable_nodes).find(|node| node.name == endpoint.name);
     let found = format!("{}{SILENT}{}", endpoint.name, endpoint.address);
-    match here {
+    match node_here(target, endpoint) {
         None => Some(Finding::unknown("nodes", found, "start it, or allow UDP traffic to it: TCP is not enough")),
         Some(node) => selection::is_node_running(&node)
             .then(|| Finding::unknown("nodes", format!("{found}, so its version was not checked"), raftctl("status"))),
     }
+}
+
+/// The node at this endpoint, if it is on this machine.
+fn node_here(target: &Target, endpoint: &Endpoint) -> Option<LocalNode> {
+    target.cluster.iter().flat_map(selection::readable_nodes).find(|node| node.name == endpoint.name)
 }
 
 fn is_on_loopback(served: &str) -> bool {

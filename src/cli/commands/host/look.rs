@@ -290,9 +290,10 @@ fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
     }
     units::refuse_unsuitable(&unit, |name| systemd::property(&unit, name))?;
     let program = process::arguments_of(run).into_iter().next().unwrap_or_default();
-    // After a takeover, the process is older than the command of its service.
-    let is_direct =
-        service::has_drop_in(&unit) || systemd::property(&unit, "ExecStart")?.contains(&format!("argv[]={program} "));
+    // After a takeover or `systemctl revert`, the process is older than the command of its service.
+    let is_direct = service::has_drop_in(&unit)
+        || store::hash_in(Path::new(&program)).is_some()
+        || systemd::property(&unit, "ExecStart")?.contains(&format!("argv[]={program} "));
     if is_direct && systemd::property(&unit, "MainPID")? == run.pid.to_string() {
         return Ok(Some(unit));
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::owner::User;
 use super::paths::{on_this_host, remove_file, resolved};
 use super::store;
-use super::systemd::{UNITS, commands_in, drop_ins, is_enabled, is_running, property, systemctl};
+use super::systemd::{UNITS, commands_in, drop_ins, is_enabled, is_reached_at_boot, is_running, property, systemctl};
 use super::wire::{failed_at, output_of};
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
@@ -34,9 +34,9 @@ const JOURNAL_LINES: usize = 3;
 /// Pause between two checks of a service that is starting.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A unit also counts as enabled if only another service wants it, which may never start.
+/// A unit also counts as enabled if nothing starts the units that want it.
 fn starts_at_boot(record: &HostRecord) -> bool {
-    is_enabled(&record.unit) && property(&record.unit, "WantedBy").is_ok_and(|units| units.contains(".target"))
+    is_enabled(&record.unit) && is_reached_at_boot(&record.unit)
 }
 
 /// Whether the next boot starts the node with the binary in its record.
@@ -122,11 +122,11 @@ pub(super) fn refuse_unusable(record: &HostRecord) -> Result<(), Failure> {
     }
 }
 
-/// Whether the unit names another target that this boot has reached. It may be ordered after multi-user.target, as with
+/// Whether the unit names another target that each boot reaches. It may be ordered after multi-user.target, as with
 /// cloud-init, and systemd would break that cycle by not starting it.
 fn has_other_boot_target(unit: &str) -> bool {
     let text = systemctl(&["cat", "--", unit]).unwrap_or_default();
-    other_targets(&text).any(is_running)
+    other_targets(&text).any(is_reached_at_boot)
 }
 
 fn other_targets(text: &str) -> impl Iterator<Item = &str> {

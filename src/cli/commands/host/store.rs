@@ -56,7 +56,7 @@ pub(super) fn known_hash(binary: &Path) -> Option<String> {
 }
 
 /// The hash in the path of a binary in the store.
-fn hash_in(binary: &Path) -> Option<String> {
+pub(super) fn hash_in(binary: &Path) -> Option<String> {
     let hash = binary.strip_prefix(home()).ok()?.parent()?.to_str()?;
     is_hash(hash).then(|| hash.to_owned())
 }

@@ -33,6 +33,29 @@ pub(super) fn is_enabled(unit: &str) -> bool {
     systemctl(&["is-enabled", "--", unit]).is_ok_and(|state| state.trim() == wanted)
 }
 
+/// Whether each boot reaches this unit through targets alone. A service that wants it may never start.
+pub(super) fn is_reached_at_boot(unit: &str) -> bool {
+    leads_to_boot_target(unit, |unit, name| property(unit, name).unwrap_or_default())
+}
+
+fn leads_to_boot_target(unit: &str, property: impl Fn(&str, &str) -> String) -> bool {
+    let default = property("default.target", "Id");
+    let (mut found, mut next) = (vec![unit.to_owned()], 0);
+    while let Some(unit) = found.get(next).cloned() {
+        if ["multi-user.target", "default.target", &default].contains(&&*unit) {
+            return true;
+        }
+        let above = ["WantedBy", "RequiredBy"].map(|name| property(&unit, name)).join(" ");
+        for target in above.split_whitespace().filter(|name| name.ends_with(".target")) {
+            if found.iter().all(|known| known != target) {
+                found.push(target.to_owned());
+            }
+        }
+        next += 1;
+    }
+    false
+}
+
 pub(super) fn is_running(unit: &str) -> bool {
     property(unit, "ActiveState").is_ok_and(|state| state.starts_with("activ"))
 }
@@ -68,6 +91,24 @@ pub(super) fn drop_ins(unit: &str) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_target_counts_only_if_a_boot_reaches_it() {
+        let property = |unit: &str, name: &str| {
+            match (unit, name) {
+                ("default.target", "Id") => "graphical.target",
+                ("cloud-init.target", "WantedBy") => "multi-user.target",
+                ("desktop.target", "RequiredBy") => "graphical.target",
+                ("apps.target", "WantedBy") => "apps.target app.service",
+                ("app.service", "WantedBy") => "multi-user.target",
+                _ => "",
+            }
+            .to_owned()
+        };
+        let reached =
+            ["cloud-init.target", "desktop.target", "apps.target"].map(|one| leads_to_boot_target(one, property));
+        assert_eq!(reached, [true, true, false]);
+    }
 
     #[test]
     fn commands_are_found_wherever_systemd_accepts_them() {

@@ -41,6 +41,7 @@ use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
 use crate::terminal::plan::{Plan, show as show_plan};
 use crate::text::setting::settings_of;
+use crate::text::words::quoted_path;
 
 /// One run of `cluster up`.
 struct Up<'a> {
@@ -506,6 +507,18 @@ fn refuse_lost_cluster(context: &Context, fleet: &Fleet) -> Result<(), Failure> 
     let refused =
         |cause: String| Failure::new("E0242", format!("no host has a node of {name}, but it has existed")).cause(cause);
     let fix = "to give it up and create a new one, add --fresh, and --restore BACKUP if you have one";
+    let former =
+        fleet.machines.iter().find_map(|one| Some((one, one.state.node.as_ref().and(one.state.record.as_ref())?)));
+    let fix = former.map_or_else(
+        || fix.to_owned(),
+        |(machine, record)| {
+            let (host, directory) = (&machine.place.destination, quoted_path(&record.data_dir));
+            format!(
+                "{fix}\n--fresh also deletes the data of former members, which is that of their removal; to save it, \
+                 copy raftctl to {host}, and run there as root: raftctl snapshot save FILE --from {directory}"
+            )
+        },
+    );
     if let Some(machine) = fleet.machines.iter().find(|one| one.state.node.is_some() || one.state.missing.is_some()) {
         let cause = format!("{}: {}", machine.session.name, machine.why_empty());
         return Err(refused(cause).fix(format!("check the hosts in the file, and their disks; {fix}")));
