@@ -112,6 +112,15 @@ fn a_cluster_that_is_made_anew_has_the_same_nodes_and_settings() {
     let address = members[0]["address"].as_str().expect("it has one");
     let stale = home.run(&["status", "--endpoint", address, "--identity", &identity]);
     assert!(stale.exit == 1 && stale.stderr.contains("another cluster answers"), "{stale:?}");
+    let other = Home::new();
+    other.ok(&["cluster", "up", "-d", "--nodes", "1"]);
+    other.ok(&["cert", "issue", "--role", "reader", "--name", "old", "--out", &format!("{identity}2")]);
+    let both = format!("{address},{}", other.json(&["status"])["members"][0]["address"].as_str().expect("it has one"));
+    // A slow answer of the other cluster is not waited for.
+    wait_until("the other cluster is named", || {
+        let read = other.run(&["get", "k", "--endpoint", &both, "--identity", &format!("{identity}2")]);
+        read.stderr.contains(&format!("another cluster answers at {address};"))
+    });
     home.ok(&["cluster", "up", "-d", "--cluster", "shop", "--fresh", "--yes", "--nodes", "2"]);
     assert_eq!(home.json(&["status"])["members"].as_array().map(Vec::len), Some(2));
 }

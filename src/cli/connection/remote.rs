@@ -487,7 +487,7 @@ async fn endpoints(context: &Context, target: &Target, identity: &Identity) -> R
     };
     let members = match saved.as_ref().filter(|saved| saved.has_hosts()) {
         Some(saved) => identify_on_hosts(context, saved, target, identity).await?,
-        None => identify_all(target, identity).await?,
+        None => identify_all(context, target, identity).await?,
     };
 
     // An identity of another cluster may have been given for this command.
@@ -507,7 +507,7 @@ async fn identify_on_hosts(
     identity: &Identity,
 ) -> Result<Vec<Endpoint>, Failure> {
     if !crate::transport::tunnel::is_set(identity.cluster()) {
-        if let Ok(Ok(answering)) = tokio::time::timeout(DIRECT_TIMEOUT, identify_all(target, identity)).await {
+        if let Ok(Ok(answering)) = tokio::time::timeout(DIRECT_TIMEOUT, identify_all(context, target, identity)).await {
             return Ok(answering);
         }
         let gateways = saved.hosts()?.into_iter().map(|host| (host, tunnel::AGENT.to_owned())).collect();
@@ -517,7 +517,7 @@ async fn identify_on_hosts(
                 .alert(format_args!("cannot run raftctl on {destination} over SSH, so {node} may only seem down"));
         }
     }
-    identify_all(target, identity).await.map_err(|failure| match failure.code {
+    identify_all(context, target, identity).await.map_err(|failure| match failure.code {
         "E0502" => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
         "E0303" if target.identity == saved.identity => failure.fix((
             "for a new identity: ",
@@ -530,16 +530,19 @@ async fn identify_on_hosts(
 }
 
 /// All members, as the nodes at these addresses report them. Silent addresses do not delay the others for long.
-async fn identify_all(target: &Target, identity: &Identity) -> Result<Vec<Endpoint>, Failure> {
+async fn identify_all(context: &Context, target: &Target, identity: &Identity) -> Result<Vec<Endpoint>, Failure> {
     let mut requests = tokio::task::JoinSet::new();
     for one in &target.endpoints {
         let (identity, address) = (identity.clone(), one.address.clone());
-        requests.spawn(async move { client::identify_with_members(identity, &address, IDENTIFY_TIMEOUT).await });
+        requests
+            .spawn(async move { (client::identify_with_members(identity, &address, IDENTIFY_TIMEOUT).await, address) });
     }
-    let (mut known, mut members, mut last) = (Vec::new(), None, None);
+    let (mut known, mut members, mut last, mut foreign) = (Vec::new(), None, None, Vec::new());
     let mut deadline = tokio::time::Instant::now() + IDENTIFY_TIMEOUT * 2;
     while let Ok(Some(answer)) = tokio::time::timeout_at(deadline, requests.join_next()).await {
-        match answer.expect("asking for a name does not panic") {
+        let (answer, address) = answer.expect("asking for a name does not panic");
+        foreign.extend(answer.as_ref().is_err_and(IdentifyError::is_other_cluster).then_some(address));
+        match answer {
             Ok((endpoint, reported)) => {
                 known.push(endpoint);
                 members = members.or(reported);
@@ -553,7 +556,13 @@ async fn identify_all(target: &Target, identity: &Identity) -> Result<Vec<Endpoi
         }
     }
     match last {
-        _ if !known.is_empty() => Ok(with_addresses_of(known, members)),
+        _ if !known.is_empty() => {
+            let members = with_addresses_of(known, members);
+            // A context may remember the address of a former member, which another cluster is free to use.
+            foreign.retain(|address| target.name.is_none() || members.iter().any(|one| one.address == *address));
+            warn_of_other_cluster(context, foreign);
+            Ok(members)
+        }
         Some(error) if error.is_about_time() => Err(clocks_differ(&error)),
         Some(error) if error.is_other_cluster() => Err(other_cluster(&error, target)),
         Some(error) if error.is_denied() => Err(not_accepted(&error)),
@@ -565,6 +574,17 @@ async fn identify_all(target: &Target, identity: &Identity) -> Result<Vec<Endpoi
         None => Err(Failure::new("E0502", "no endpoint is reachable")
             .cause("this machine knows no address of a member")
             .fix(endpoint_flags(target))),
+    }
+}
+
+/// Names the addresses at which another cluster answers. Only obsolete nodes may accept an identity from before a restore.
+fn warn_of_other_cluster(context: &Context, mut addresses: Vec<String>) {
+    addresses.sort();
+    if !addresses.is_empty() {
+        context.printer.alert(format_args!(
+            "another cluster answers at {}; if yours was restored, this identity reaches only obsolete nodes (E0303)",
+            addresses.join(" ")
+        ));
     }
 }
 

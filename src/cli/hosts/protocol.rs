@@ -160,7 +160,7 @@ pub struct HostState {
     /// The options of a node that is to be taken over that are not saved with it, and that its new command lacks.
     #[serde(default)]
     pub dropped: Vec<String>,
-    /// The services that need the node's unit, or are started with it, if a user has written that unit.
+    /// The units that need the node's unit, or are started with it.
     #[serde(default)]
     pub dependents: Vec<String>,
     /// The directories of former members in other places. A purge does not delete them.

@@ -324,17 +324,18 @@ pub fn local_cluster_to_change(context: &Context) -> Result<(LocalCluster, How),
     Ok((cluster, how))
 }
 
+fn runs_on_hosts(code: &'static str, name: &str) -> Failure {
+    Failure::new(code, format!("`{name}` is not a local cluster"))
+        .cause("its nodes run on hosts, and this command works only with nodes on this machine")
+        .fix(("to change its members or settings, edit its file and run ", raftctl("cluster up").with("FILE")))
+}
+
 fn choose_local(naming: Naming<'_>) -> Result<(LocalCluster, How), Failure> {
     let home = home(naming.environment)?;
     if let Some((name, how)) = cluster_given(naming) {
         let saved = saved_contexts::find(&saved_contexts::home(naming.environment)?, name)?;
         if saved.as_ref().is_some_and(SavedContext::has_hosts) {
-            return Err(Failure::new("E0201", format!("`{name}` is not a local cluster"))
-                .cause("its nodes run on hosts, and this command works only with nodes on this machine")
-                .fix((
-                    "to change its members or settings, edit its file and run ",
-                    raftctl("cluster up").with("FILE"),
-                )));
+            return Err(runs_on_hosts("E0201", name));
         }
         if saved.is_some() {
             return Err(Failure::new("E0201", format!("`{name}` is not a local cluster"))
@@ -353,6 +354,7 @@ fn choose_local(naming: Naming<'_>) -> Result<(LocalCluster, How), Failure> {
         ([one], _) => Ok(((*one).clone(), How::OnlyRunning)),
         ([], [one]) => Ok((one.clone(), How::OnlyOne)),
         ([], []) => Err(match used(naming.environment)? {
+            Some(Used::Remote(saved)) if saved.has_hosts() => runs_on_hosts("E0203", &saved.name),
             Some(Used::Remote(saved)) => Failure::new("E0203", format!("no node of {} is on this machine", saved.name))
                 .cause("`cluster` commands need the processes or files of nodes, and `context use` chose a context")
                 .fix((raftctl("status"), " shows it from here; run this command on the nodes' own machines")),

@@ -713,6 +713,11 @@ fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
     machines.ok("cluster up prod.yaml");
     let said = machines.run("doctor --cluster prod").stdout;
     assert!(said.contains("n1 serves the etcd API") && !said.contains("cannot reach"), "only h1 can check it: {said}");
+    let stale = "sed -i 's|/lib/raftctl/[0-9a-f]*/raftctl|/gone|' /etc/systemd/system/*.d/raftctl.conf
+        echo web.service >/etc/systemd/system/raftctl-prod-n2.service.RequiredBy";
+    assert_eq!(machines.ssh(2, stale).exit, 0);
+    assert!(machines.ok("cluster up prod.yaml").stderr.contains("install and enable the service of n2"));
+    fails(&machines, "cluster down prod --purge", &["check web.service then"]);
     machines.ok("cluster stop n2 --cluster prod");
     assert_eq!(machines.ssh(2, "cp -a /var/lib/raftctl/prod /var/lib/copy").exit, 0);
     for verb in ["start", "restart", "stop"] {

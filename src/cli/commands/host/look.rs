@@ -98,13 +98,12 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     Ok(state)
 }
 
-/// Notes whether the unit is the user's by now, and which services need it then. A successor of the node may get another.
+/// Notes whether the unit is the user's by now, and which units need it. A successor of the node may get another.
 pub(super) fn with_users_unit(mut state: HostState) -> HostState {
     if let Some(record) = &mut state.record {
         record.is_foreign_unit |= service::is_edited(record);
     }
-    let own = state.record.as_ref().filter(|record| record.is_foreign_unit);
-    HostState { dependents: own.map(service::dependents).unwrap_or_default(), ..state }
+    HostState { dependents: state.record.as_ref().map(service::dependents).unwrap_or_default(), ..state }
 }
 
 /// Notes what a takeover keeps, and what it changes.

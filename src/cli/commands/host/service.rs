@@ -41,7 +41,9 @@ fn starts_at_boot(record: &HostRecord) -> bool {
 
 /// Whether the next boot starts the node with the binary in its record.
 pub(super) fn is_installed(record: &HostRecord) -> bool {
-    let has_command = has_drop_in(&record.unit) && refuse_unusable(record).is_ok();
+    // The file may have come back from a backup.
+    let found = fs::read_to_string(drop_in(&record.unit)).ok().and_then(|text| commands_in(&text).pop());
+    let has_command = found.is_some() && found == command(record).ok() && refuse_unusable(record).is_ok();
     has_command && starts_at_boot(record) && store::has(&record.release.binary.hash)
 }
 
@@ -135,13 +137,17 @@ fn other_targets(text: &str) -> impl Iterator<Item = &str> {
     names.filter(|name| name.ends_with(".target") && *name != "multi-user.target")
 }
 
+/// The value of `ExecStart=`.
+fn command(record: &HostRecord) -> Result<String, Failure> {
+    let hold = record.release.hold.map(|version| format!(" --speaks {version}")).unwrap_or_default();
+    Ok(unit::command(&store::path(&record.release.binary.hash)?, &record.data_dir)? + &hold)
+}
+
 /// Writes the files of the service. The next start uses them, also one after a reboot.
 pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
     let (directory, binary) = (&record.data_dir, store::path(&record.release.binary.hash)?);
-    let hold = record.release.hold.map(|version| format!(" --speaks {version}")).unwrap_or_default();
-    let start = format!("ExecStart={}", unit::command(&binary, directory)?);
-    let mut command =
-        format!("{HEADER}# Changes to this file are overwritten.\n[Service]\nExecStart=\n{start}{hold}\n");
+    let start = format!("ExecStart={}", command(record)?);
+    let mut command = format!("{HEADER}# Changes to this file are overwritten.\n[Service]\nExecStart=\n{start}\n");
     let program = layout::program(directory).map_err(failed_at("read", directory))?;
     if record.is_foreign_unit {
         if program.is_some() {
@@ -165,7 +171,8 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
         let witnesses: Vec<_> = record.files.witnesses().filter_map(|address| address.parse().ok()).collect();
         let text = unit::text(&node, &binary, directory, (user.uid, user.gid), program.as_ref(), &witnesses)?;
         // `systemctl revert` deletes the drop-in file.
-        files.push((unit_file(record), with_checksum(&text.replace(&start, &format!("{start}{hold}")))));
+        let without_hold = format!("ExecStart={}", unit::command(&binary, directory)?);
+        files.push((unit_file(record), with_checksum(&text.replace(&without_hold, &start))));
     }
     files.retain(|(path, text)| fs::read_to_string(path).ok().as_ref() != Some(text));
     for (path, text) in &files {
@@ -232,7 +239,7 @@ pub(super) fn running_bound(record: &HostRecord) -> Vec<String> {
         for other in all.iter().flat_map(|units| units.split_whitespace()).map(str::to_owned) {
             if other != record.unit && !found.contains(&other) && is_running(&other) {
                 found.push(other.clone());
-                open.push((other, &["BoundBy", "RequiredBy", "ConsistsOf"]));
+                open.push((other, &["BoundBy", "RequiredBy", "ConsistsOf", "RequisiteOf", "PropagatesStopTo"]));
             }
         }
     }
@@ -247,16 +254,20 @@ fn stop_unit(record: &HostRecord) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The services that depend on this one.
+/// The units that depend on this one, except the target that starts it at boot.
 pub(super) fn dependents(record: &HostRecord) -> Vec<String> {
-    let all =
-        ["RequiredBy", "WantedBy", "BoundBy"].map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
-    all.split_whitespace().filter(|unit| unit.ends_with(".service")).map(str::to_owned).collect()
+    let names = ["RequiredBy", "WantedBy", "BoundBy"];
+    let all = names.map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
+    all.split_whitespace()
+        .filter(|unit| unit.contains('.') && *unit != "multi-user.target")
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The active units that may start this one again: services that depend on it, and their timers and sockets.
 pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
     let mut units = dependents(record);
+    units.retain(|unit| unit.ends_with(".service"));
     units.extend(property(&record.unit, "UpheldBy").unwrap_or_default().split_whitespace().map(str::to_owned));
     let started = units.iter().chain([&record.unit]);
     let triggers: Vec<String> = started.filter_map(|unit| property(unit, "TriggeredBy").ok()).collect();

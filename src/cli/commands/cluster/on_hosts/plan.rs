@@ -145,7 +145,9 @@ pub fn refuse_misplaced(machine: &Machine) -> Result<(), Failure> {
             format!("{name} has its data in {}, not in its `data_dir`", record.data_dir.display()),
         )
         .cause("the directory of a node is not moved")
-        .fix(format!("correct the file; or apply it without {name}, and then with it")));
+        .fix(format!(
+            "correct the file; or apply it without {name}, and then with it; another node must have the data meanwhile"
+        )));
     }
     Ok(())
 }

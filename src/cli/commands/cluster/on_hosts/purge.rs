@@ -33,15 +33,21 @@ pub(super) fn warn_of_data_left(context: &Context, machine: &Machine) {
     }
 }
 
-/// Says what ends with the unit of this node, if a user has written it.
-pub(super) fn warn_of_own_unit(context: &Context, machine: &Machine) {
-    let Some(unit) = machine.state.record.as_ref().filter(|one| one.is_foreign_unit).map(|one| &one.unit) else {
+/// Says what ends with the unit of this node: the user's settings in it, and the dependencies of other units.
+pub(super) fn warn_of_unit(context: &Context, machine: &Machine) {
+    let Some(record) = &machine.state.record else { return };
+    let (unit, others) = (&record.unit, machine.state.dependents.join(" "));
+    if !record.is_foreign_unit {
+        if !others.is_empty() {
+            context.printer.alert(format_args!(
+                "{}: {unit} is removed with this node, and so are the links to it; check {others} then, which may \
+                 stop, or lose that dependency",
+                machine.session.name
+            ));
+        }
         return;
-    };
-    let others = match machine.state.dependents.join(" ") {
-        names if names.is_empty() => "units that name it".to_owned(),
-        names => names,
-    };
+    }
+    let others = if others.is_empty() { "units that name it" } else { &others };
     context.printer.alert(format_args!(
         "{}: your unit {unit} is removed or masked with this node, and a new node gets a unit raftctl-CLUSTER-NODE \
          without its settings; check {others} then, which may no longer start",
@@ -66,7 +72,7 @@ pub(super) fn purged_on(machine: &Machine) -> Option<String> {
 
 /// What `purge` deletes, for a question. It warns of the units of users among that.
 pub(super) fn deletions(context: &Context, fleet: &Fleet) -> Result<Vec<String>, Failure> {
-    fleet.machines.iter().for_each(|machine| warn_of_own_unit(context, machine));
+    fleet.machines.iter().for_each(|machine| warn_of_unit(context, machine));
     let deletion = |one: &Machine| {
         let former = one.state.node.as_ref().filter(|node| node.file.name != one.place.node);
         let name = former.map(|node| format!("{} ({})", node.file.name, one.place.destination));

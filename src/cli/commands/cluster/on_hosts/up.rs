@@ -365,6 +365,7 @@ impl Up<'_> {
             }
             self.try_programs(fleet)?;
             purge::purge(context, fleet, &interrupt)?;
+            releases::clean(context, &fleet.machines.iter().filter(|one| !one.place.is_listed).collect::<Vec<_>>());
             context.printer.note(format_args!("{}: the old cluster is deleted on the hosts that answer", spec.cluster));
         }
         interrupt.check(CHANGE)?;

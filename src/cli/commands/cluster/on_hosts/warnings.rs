@@ -1,7 +1,7 @@
 //! What `cluster up` leaves as it is on the hosts, although the user may expect otherwise.
 
 use super::plan::joining;
-use super::purge::warn_of_own_unit;
+use super::purge::warn_of_unit;
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
@@ -40,7 +40,7 @@ pub(super) fn warn_of_nodes_outside(context: &Context, fleet: &Fleet) {
 /// with any other.
 pub(super) fn warn_of_joining(context: &Context, fleet: &Fleet, steps: &Steps) {
     let is_renewed = |one: &&Machine| !one.place.is_listed || joining(steps).any(|node| node.name == one.place.node);
-    fleet.machines.iter().filter(is_renewed).for_each(|machine| warn_of_own_unit(context, machine));
+    fleet.machines.iter().filter(is_renewed).for_each(|machine| warn_of_unit(context, machine));
     for node in joining(steps) {
         let is_other = |one: &&Machine| one.record().ok().map(|old| &old.node) != node.replaces.as_ref();
         if let Some(model) = fleet.machines.iter().filter(|one| one.node().is_some()).min_by_key(is_other) {
