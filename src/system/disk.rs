@@ -47,6 +47,11 @@ pub fn is_local(directory: &Path) -> bool {
     rustix::fs::statfs(directory).is_ok_and(|facts| linux::is_local(&facts))
 }
 
+/// Whether the files of a directory are known to be lost at each boot.
+pub fn is_in_memory(directory: &Path) -> bool {
+    rustix::fs::statfs(directory).is_ok_and(|facts| linux::is_in_memory(&facts))
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs::{self, OpenOptions};

@@ -31,6 +31,13 @@ pub(crate) fn is_local(facts: &rustix::fs::StatFs) -> bool {
     LOCAL_FILE_SYSTEMS.contains(&i128::from(facts.f_type))
 }
 
+/// Numbers of the file systems without a disk: tmpfs, ramfs.
+const MEMORY_FILE_SYSTEMS: &[i128] = &[0x0102_1994, 0x8584_58f6];
+
+pub(crate) fn is_in_memory(facts: &rustix::fs::StatFs) -> bool {
+    MEMORY_FILE_SYSTEMS.contains(&i128::from(facts.f_type))
+}
+
 pub(crate) fn open_process(pid: Pid) -> io::Result<OwnedFd> {
     Ok(pidfd_open(pid, PidfdFlags::empty())?)
 }

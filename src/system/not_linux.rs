@@ -22,6 +22,10 @@ pub(crate) fn is_local(facts: &rustix::fs::StatFs) -> bool {
     facts.f_flags & libc::MNT_LOCAL.unsigned_abs() != 0
 }
 
+pub(crate) fn is_in_memory(_: &rustix::fs::StatFs) -> bool {
+    false
+}
+
 pub(crate) fn open_process(_: Pid) -> io::Result<OwnedFd> {
     Err(io::ErrorKind::Unsupported.into())
 }

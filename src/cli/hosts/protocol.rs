@@ -24,8 +24,8 @@ pub const DISK_FIX: &str =
     "repair the disk of that host, and try again; or take the host out of the cluster file, and apply that";
 
 /// The remedy for a node whose file cannot be read.
-pub const DAMAGE_FIX: &str =
-    "correct that file; if you cannot, stop its service, rename its directory, and replace the node with `cluster up`";
+pub const DAMAGE_FIX: &str = "correct that file; if you cannot, stop its service, rename its directory (of a mount point, move the files \
+     elsewhere), and replace the node with `cluster up`";
 
 /// Time without a frame after which an agent ends, so that a lost connection does not keep its host locked.
 pub const SILENCE_MAX: Duration = Duration::from_secs(30);
@@ -138,6 +138,12 @@ pub struct HostState {
     /// What the node has outside of its directory, through links. A purge does not follow them.
     #[serde(default)]
     pub linked: Vec<PathBuf>,
+    /// The target of the node's directory, if that is a link. A purge deletes it.
+    #[serde(default)]
+    pub target: Option<PathBuf>,
+    /// Whether the node's directory is on a file system in memory.
+    #[serde(default)]
+    pub is_in_memory: bool,
     /// The names in the node's directory that raftctl has not created.
     #[serde(default)]
     pub others: Vec<String>,
@@ -157,7 +163,7 @@ pub struct HostState {
     /// The settings of a unit that is to be taken over, beyond those of a generated one.
     #[serde(default)]
     pub unchecked: Vec<String>,
-    /// The options of a node that is to be taken over that are not saved with it, and that its new command lacks.
+    /// The options of a node that is to be taken over that its new command lacks.
     #[serde(default)]
     pub dropped: Vec<String>,
     /// The units that need the node's unit, or are started with it.

@@ -25,7 +25,9 @@ const COMMAND: &str = concat!(
     r#"'umask 022; cd /; PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH; "#,
     r#"d=/usr/local/lib/raftctl; a=$d/agent-1; i=no; s=no; [ -x $a ] && i=yes; [ -d /run/systemd/system ] && s=yes; "#,
     r#"echo "raftctl-host $i $s $(uname -sm)"; read -r n || exit; [ "$n" = 0 ] && exec $a host agent; "#,
-    r#"mkdir -p $d && a=$(mktemp $d/.new.XXXXXX) || exit; trap "rm -f $a; rmdir $d 2>/dev/null" EXIT; "#,
+    // A session that is ending may remove the empty directory between these two commands.
+    r#"t() { mkdir -p $d && a=$(mktemp $d/.new.XXXXXX); }; t 2>/dev/null || t || exit; "#,
+    r#"trap "rm -f $a; rmdir $d 2>/dev/null" EXIT; "#,
     r#"head -c "$n" >$a && [ $(wc -c <$a) = "$n" ] && chmod 755 $a && $a host agent'"#,
 );
 

@@ -382,11 +382,16 @@ fn is_unusable(cluster: &LocalCluster) -> bool {
 /// The cause and the advice for a state directory without clusters.
 fn with_running_node(failure: Failure, home: &Path) -> Failure {
     let empty = format!("{} contains no clusters", home.display());
-    match joined::running_node().and_then(|node| Some((node.status_command()?, node.directory))) {
-        None => failure.cause(empty).fix(raftctl("cluster up")),
-        Some((way, running)) => failure
-            .cause(format!("{empty}; the node in {} is running, but is not recorded there", running.display()))
-            .fix((format!("{way}; for a new cluster, "), raftctl("cluster up"))),
+    let Some((way, running)) = joined::running_node().and_then(|node| Some((node.status_command()?, node.directory)))
+    else {
+        return failure.cause(empty).fix(raftctl("cluster up"));
+    };
+    let failure =
+        failure.cause(format!("{empty}; the node in {} is running, but is not recorded there", running.display()));
+    // On a host, the command can only be meant for the cluster there.
+    match joined::as_owner(&running).filter(|_| !joined::managed_clusters().is_empty()) {
+        Some(as_owner) => failure.fix(as_owner),
+        None => failure.fix((format!("{way}; for a new cluster, "), raftctl("cluster up"))),
     }
 }
 

@@ -126,6 +126,11 @@ fn a_cluster_on_hosts_is_created_repaired_upgraded_and_removed_over_ssh() {
         killed_at_each(&machines, "cluster upgrade prod.yaml --binary next --backup b.snap", &[": restarted"]),
         3
     );
+    machines.ok("cluster stop n3 --cluster prod");
+    fs::write(machines.file(3, "etc/only-command"), "none").unwrap();
+    fails(&machines, "cluster upgrade prod.yaml --binary next", &["E0243", "the upgrade stays open"]);
+    fs::remove_file(machines.file(3, "etc/only-command")).unwrap();
+    machines.ok("cluster start n3 --cluster prod");
     // The upgrade has not reached a node whose binary is unlike the former ones of the others.
     let path = machines.file(3, "etc/raftctl/prod.json");
     let upgraded = fs::read(&path).unwrap();
@@ -285,6 +290,9 @@ fn an_older_cluster_is_taken_over_and_keeps_its_log_format_until_the_upgrade_is_
     (record["release"]["former"], record["release"]["hold"]) = (Value::Null, Value::Null);
     fs::write(path, record.to_string()).unwrap();
     fails(&machines, "cluster upgrade prod.yaml --rollback --yes", &["--finish has begun"]);
+    for line in ["cluster diff prod.yaml", "cluster upgrade prod.yaml --binary next"] {
+        assert!(machines.run(line).stderr.contains("still held back on n1"), "{line}");
+    }
     machines.ok("cluster upgrade prod.yaml --finish --yes");
     wait_until("the cluster uses the new format", || status(&machines)["config"]["entry_version"].as_u64() > Some(12));
     fails(&machines, "cluster upgrade prod.yaml --rollback", &["E0244"]);
@@ -627,7 +635,7 @@ fn a_cluster_that_a_colleague_has_moved_is_not_reported_as_stopped() {
         assert_eq!(ran.exit, 0, "{ran:?}");
     }
     fails(&machines, "cluster down prod", &["has no member on h1", "cluster up"]);
-    assert!(machines.run("cluster down prod --purge").stderr.contains("if the cluster has moved"));
+    fails(&machines, "cluster down prod --purge", &["if the cluster has moved"]);
     machines.ok("cluster up prod.yaml");
 
     // The login that the host was known by is gone.
@@ -763,4 +771,13 @@ fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
     let diff = machines.run("cluster diff prod.yaml -o json");
     assert!(diff.exit == 5 && diff.stdout.contains("take over n2 (h3)"), "{diff:?}");
     machines.ok("cluster up prod.yaml");
+
+    assert_eq!(machines.ssh(3, "systemctl stop raftctl-prod-n2.service; mv /var/lib/n /var/lib/away").exit, 0);
+    fails(&machines, "cluster down prod --purge", &["delete the service of n2 (h3), whose data was not found"]);
+    assert_eq!(machines.ssh(3, "ln -s away /var/lib/n").exit, 0);
+    fails(&machines, "cluster down prod --purge", &["/var/lib/n (a link to /var/lib/away)"]);
+    let in_memory = "cd /var/lib; rm n; mkdir n; mount -t tmpfs none n; cp -a away/. n";
+    assert_eq!(machines.ssh(3, in_memory).exit, 0);
+    warns("cluster diff prod.yaml", "n2 (h3): /var/lib/n is in memory");
+    assert!(machines.run("doctor --cluster prod").stdout.contains("/var/lib/n is in memory"));
 }

@@ -120,10 +120,11 @@ async fn renew(context: &Context, arguments: &Args) -> Result<Rotated, Failure> 
                 return Err(failure.fix(fix));
             }
             Err(failure) if failure.code == "E0304" && arguments.client => {
-                let issue = raftctl("cert issue").with("--renewable --role ROLE --name NAME --out DIR");
+                // As a command of the advice, it would get the identity of this one.
+                let issue = "raftctl cert issue --renewable --role ROLE --name NAME --out DIR";
                 return Err(failure
                     .cause("this certificate is not renewable")
-                    .fix(("an admin can replace it, with their own identity: ", issue)));
+                    .fix(format!("an admin can replace it, with their own identity: {issue}")));
             }
             Err(failure) => fail(&name, failure),
         }

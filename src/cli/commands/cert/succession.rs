@@ -201,7 +201,9 @@ pub(super) async fn finish(context: &Context, external: Option<ExternalAuthority
         context.printer.alert(format_args!("{}: {}", failure.what, failure.cause.unwrap_or_default()));
     }
     if authorities.names.len() > 1 {
-        context.printer.note("other clients still trust the old CA until their identities are issued or renewed again");
+        context.printer.note(
+            "identities from the old CA are refused now; others also trust the old CA until they are renewed again",
+        );
     }
     Ok(Rotated { also_trusted: Vec::new(), ..authorities.rotated(renewed) })
 }

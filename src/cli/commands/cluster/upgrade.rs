@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::on_hosts::plan::{refuse_misplaced, takeovers};
 use super::on_hosts::releases;
+use super::on_hosts::warnings::note_unfinished;
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::facts;
@@ -345,6 +346,8 @@ impl Upgrade<'_> {
         }
         if !steps.is_empty() {
             self.refuse_unhealthy(fleet)?;
+        } else {
+            note_unfinished(self.context, fleet);
         }
         let taken: Vec<String> = takeovers(&fleet.machines).filter(|_| !steps.is_empty() || is_open(fleet)).collect();
         if self.arguments.dry_run {
@@ -431,9 +434,16 @@ impl Upgrade<'_> {
         let ahead = records(fleet).map(|(machine, record)| (machine, record, record.with_release(next(record))));
         let ahead = ahead.filter(|(machine, present, next)| runs(machine, &next.release) && *present != next);
         on_all(ahead, |(machine, _, next)| machine.session.ask::<()>(&Request::Save(next)))?;
-        let restarted = restart::one_by_one(&self.access, &starts(fleet, next), &self.interrupt, (UPGRADE, true));
+        let starts = starts(fleet, next);
+        // If all nodes have had the binary for a while, a stopped one may fail for any reason.
+        let is_repeated = starts
+            .iter()
+            .all(|start| !start.machine.is_running() && start.machine.record().ok() == Some(&start.record));
+        let restarted = restart::one_by_one(&self.access, &starts, &self.interrupt, (UPGRADE, true));
         match restarted.map_err(|halted| *halted) {
             Ok(()) => self.verify(fleet).map(|()| path),
+            Err(Halted { failure, has_node_failed: true }) if is_repeated => Err(failure
+                .also("it was stopped before; all nodes have the new binary, and the upgrade stays open until --finish or --rollback")),
             Err(Halted { failure, has_node_failed: true }) => Err(self.undo(fleet, &failure)),
             Err(Halted { failure, .. }) => {
                 let first = if failure.code == "E1009" { failure.fix_text() } else { "fix the cause".to_owned() };
@@ -537,7 +547,10 @@ impl Upgrade<'_> {
             return self.show(fleet, pending.iter().map(step).chain(left).collect());
         }
         config.map_or(Ok(()), |config| self.confirm_outage(fleet, &config))?;
-        self.go_back(fleet)?;
+        self.go_back(fleet).map_err(|failure| match fleet.refresh() {
+            Ok(()) => failure.also(&format!("the services now have these binaries: {}", who_runs_what(fleet))),
+            Err(_) => failure,
+        })?;
         left_out.map_err(|failure| failure.also(&format!("the others are rolled back; {}", who_runs_what(fleet))))?;
         self.context.printer.note(format_args!("{}: rolled back; {}", fleet.cluster, who_runs_what(fleet)));
         for empty in fleet.machines.iter().filter(|one| one.place.is_listed && one.node().is_none()) {

@@ -125,6 +125,15 @@ fn time_writes(path: &Path) -> io::Result<Vec<Duration>> {
     Ok(times)
 }
 
+/// A file system in memory will do for experiments, so it is no failure.
+pub(super) fn disk(times: &SyncTimes) -> Finding {
+    if !crate::system::disk::is_in_memory(&times.directory) {
+        return Finding::good("disk", times.to_string());
+    }
+    let found = format!("{} is in memory, so each boot deletes its files; {times}", times.directory.display());
+    Finding::unknown("disk", found, "keep data that matters in a directory on a disk")
+}
+
 /// Checks the free space where the writes were timed: with too little, a node takes no new entries (E0713).
 pub(super) fn disk_space(times: &SyncTimes) -> Finding {
     let directory = times.directory.display();

@@ -114,7 +114,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let sync = machine::measure_disk(context, data_dir.as_deref())?;
     let cluster = cluster::check(context)?;
     let least = election_timeout_min(sync.p99, cluster.round_trip.unwrap_or_default());
-    let mut findings = vec![Finding::good("disk", sync.to_string()), machine::disk_space(&sync)];
+    let mut findings = vec![machine::disk(&sync), machine::disk_space(&sync)];
     findings.extend(machine::inodes(&sync));
     findings.push(judge_timeout(least, cluster.election_timeout));
     findings.extend(machine::findings(&cluster.addresses));

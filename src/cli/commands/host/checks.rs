@@ -122,7 +122,7 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         return refused(cause, "check `cluster` in the file, or set another `data_dir`");
     }
     if !files.is_empty() && !has_former_node {
-        let fix = "set another `data_dir`; if these are the files of a damaged node, rename the directory";
+        let fix = "set another `data_dir`, such as one inside it; if these are files of a damaged node, move them away";
         return refused(format!("it contains {}", place::listed(&files)), fix);
     }
     let user = User::find(SERVICE_USER);

@@ -116,7 +116,7 @@ fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -
     } else if !is_removed {
         state.owner = Some(User::owning(directory)?.name().ok_or_else(|| without_owner(directory))?);
     }
-    state.dropped = units::unsaved_options(&command);
+    state.dropped = units::dropped_options(&command);
     let command = Path::new(store::COMMAND);
     let is_its_binary = !command.is_symlink() && hash_of(command).is_ok_and(|hash| hash == record.release.binary.hash);
     state.replaced_command = is_its_binary.then(|| command.to_path_buf());
@@ -126,6 +126,8 @@ fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -
 /// Notes what a purge of this directory deletes besides the node, and what it leaves.
 fn note_contents(state: &mut HostState, cluster: &str, directory: &Path) {
     state.set_aside = set_aside(cluster, directory);
+    state.target = directory.canonicalize().ok().filter(|_| directory.components().as_path().is_symlink());
+    state.is_in_memory = system::disk::is_in_memory(directory);
     (state.linked, state.others) = (place::linked(directory), place::files_of_others(directory));
     let place = User::owning(directory).ok().map(|user| user.place_of(cluster));
     state.admin = place.as_ref().map(|place| place.join(CLIENT_DIRECTORY)).filter(|admin| admin.exists());

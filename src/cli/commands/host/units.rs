@@ -199,12 +199,12 @@ pub(super) fn former_command(name: &str) -> Result<String, Failure> {
     Ok(command)
 }
 
-/// The options in the command of a node that its directory does not remember.
-pub(super) fn unsaved_options(command: &str) -> Vec<String> {
-    let has = |option: &&str| {
-        command.split(|one: char| one.is_whitespace() || "=\"'".contains(one)).any(|word| word == *option)
-    };
-    ["--config", "--secret", "--speaks"].into_iter().filter(has).map(str::to_owned).collect()
+/// The options in the command of a node that the command after a takeover lacks.
+pub(super) fn dropped_options(command: &str) -> Vec<String> {
+    let words = command.split(|one: char| one.is_whitespace() || "=\"'".contains(one));
+    let options: BTreeSet<&str> =
+        words.filter(|word| word.starts_with("--") && !["--", "--data-dir"].contains(word)).collect();
+    options.into_iter().map(str::to_owned).collect()
 }
 
 /// The text of a unit or of its template, with its drop-in files.
@@ -278,6 +278,14 @@ mod tests {
         assert_eq!(unusual_keys(unit::TEMPLATE), [""; 0]);
         let text = "[Unit]\n# Nice=1\nPartOf = a\n[Service]\nUser=b\nExecStop=/c \\\n--d=e\nExecStop=/f\n";
         assert_eq!(unusual_keys(text), ["ExecStop=", "PartOf="]);
+    }
+
+    #[test]
+    fn each_option_that_a_takeover_drops_is_named() {
+        assert_eq!(
+            dropped_options("raftctl node --data-dir=/a --http off '--etcd=off' --http :1"),
+            ["--etcd", "--http"]
+        );
     }
 
     #[test]

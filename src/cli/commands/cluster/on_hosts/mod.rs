@@ -13,4 +13,4 @@ pub(super) mod plan;
 mod purge;
 pub(super) mod releases;
 pub(super) mod up;
-mod warnings;
+pub(super) mod warnings;

@@ -199,7 +199,14 @@ pub fn takeovers<'a>(machines: impl IntoIterator<Item = &'a Machine>) -> impl It
         if let Some(path) = one.state.replaced_command.as_deref().map(Path::display) {
             step.push_str(&format!("; {path} becomes a link to this raftctl, unless another node needs it"));
         }
-        for option in &one.state.dropped {
+        let is_saved = |option: &&String| !["--config", "--secret", "--speaks"].contains(&option.as_str());
+        let (saved, others): (Vec<&String>, Vec<&String>) = one.state.dropped.iter().partition(is_saved);
+        if let Some(options) = saved.into_iter().cloned().reduce(|all, one| format!("{all} {one}")) {
+            step.push_str(&format!(
+                "; its command loses {options}, so it keeps only the settings saved at its last start"
+            ));
+        }
+        for option in others {
             let result = match option.as_str() {
                 "--secret" => ", so only `cluster up` replaces it after a loss of its data",
                 "--config" => ", so it keeps its present settings and no longer reads that file",

@@ -57,16 +57,25 @@ pub(super) fn warn_of_unit(context: &Context, machine: &Machine) {
 
 /// The directories that a purge deletes on a host.
 pub(super) fn directories(machine: &Machine) -> impl Iterator<Item = &PathBuf> {
-    machine.state.record.iter().map(|record| &record.data_dir).chain(&machine.state.set_aside)
+    let has_node = machine.state.node.is_some() || machine.state.damage.is_some() || machine.is_deleting();
+    machine.state.record.iter().filter(move |_| has_node).map(|record| &record.data_dir).chain(&machine.state.set_aside)
 }
 
 /// `directories`, in words.
 pub(super) fn purged_on(machine: &Machine) -> Option<String> {
     let admin = machine.state.admin.iter().map(|path| format!("the admin identity in {}", path.display()));
-    let all =
-        directories(machine).map(|path| path.display().to_string()).reduce(|all, one| format!("{all} and {one}"))?;
-    let others = &machine.state.others;
-    let all = if others.is_empty() { all } else { format!("{all}, with your files {}", place::listed(others)) };
+    let state = &machine.state;
+    let describe = |path: &PathBuf| {
+        let mut text = path.display().to_string();
+        if !state.set_aside.contains(path) {
+            text.extend(state.target.iter().map(|target| format!(" (a link to {})", target.display())));
+            text.extend(
+                (!state.others.is_empty()).then(|| format!(", with your files {}", place::listed(&state.others))),
+            );
+        }
+        text
+    };
+    let all = directories(machine).map(describe).reduce(|all, one| format!("{all} and {one}"))?;
     Some(admin.fold(all, |all, admin| format!("{all}, and {admin}")))
 }
 
@@ -77,7 +86,8 @@ pub(super) fn deletions(context: &Context, fleet: &Fleet) -> Result<Vec<String>,
         let former = one.state.node.as_ref().filter(|node| node.file.name != one.place.node);
         let name = former.map(|node| format!("{} ({})", node.file.name, one.place.destination));
         let name = name.as_ref().unwrap_or(&one.session.name);
-        Some(format!("delete the service and all data of {name} in {}", purged_on(one)?))
+        let all = purged_on(one).map(|paths| format!("delete the service and all data of {name} in {paths}"));
+        all.or(one.state.record.as_ref().map(|_| format!("delete the service of {name}, whose data was not found")))
     };
     let absent = fleet.absent.iter().map(|(one, _)| format!("leave {} as it is, which does not answer", one.name()));
     let saved = saved_contexts::find(&saved_contexts::home(&context.environment)?, &fleet.cluster)?;

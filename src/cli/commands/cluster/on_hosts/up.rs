@@ -16,7 +16,7 @@ use super::checks::{self, Future};
 use super::leader::{ask_leader, in_force, wait_until_heard};
 use super::plan::{self, InForce, data_dir, first_node, joining, service_steps};
 use super::warnings::{
-    note_binaries, warn_of_joining, warn_of_lost_settings, warn_of_nodes_outside, warn_of_other_binary,
+    note_binaries, warn_of_fragile_nodes, warn_of_joining, warn_of_lost_settings, warn_of_other_binary, warn_of_upgrade,
 };
 use super::{purge, releases};
 use crate::Context;
@@ -112,6 +112,7 @@ pub(in crate::commands::cluster) fn diff(context: &Context, described: &Descript
         Fleet::of_file(context, &described.spec, Use { binaries: &binaries, agent: Agent::Installed, locks: false })?;
     let (access, steps, refused) = preview(context, &fleet, &for_hosts(described, &fleet), (&binaries, false))?;
     steps.start.iter().for_each(|name| context.printer.alert(format_args!("`cluster up` would start {name}")));
+    warn_of_upgrade(context, &fleet);
     let services: Vec<String> = service_steps(&fleet).collect();
     show::show_diff(&access.context, &access.cluster, described.file.as_deref(), (&steps, &services), refused.as_ref())
 }
@@ -158,7 +159,7 @@ fn preview(
     }
     let steps = plan::plan(fleet, description, leader.as_ref(), purge)?;
     warn_of_joining(context, fleet, &steps);
-    warn_of_nodes_outside(context, fleet);
+    warn_of_fragile_nodes(context, fleet);
     let refused = check(fleet, &description.spec, &steps, leader.as_ref().map(|leader| &leader.config), binaries).err();
     Ok((access, steps, refused))
 }
@@ -429,7 +430,7 @@ impl Up<'_> {
         refuse_overridden(&plan::plan(fleet, &self.description, Some(&leader), purge)?)?;
         fleet.set_files(&fleet.files().finished(&facts).with_witness(&leader.settings))?;
         note_binaries(context, fleet, self.binaries)?;
-        warn_of_nodes_outside(context, fleet);
+        warn_of_fragile_nodes(context, fleet);
         restart::wait_until_healthy(&access, &interrupt)
     }
 

@@ -23,8 +23,13 @@ pub(super) fn warn_of_lost_settings(context: &Context, (name, new): (&str, &Node
     }
 }
 
-/// Names the nodes that end with their terminal, and that nothing restarts after a crash.
-pub(super) fn warn_of_nodes_outside(context: &Context, fleet: &Fleet) {
+/// Names the nodes whose data ends with a reboot, and those that end with their terminal.
+pub(super) fn warn_of_fragile_nodes(context: &Context, fleet: &Fleet) {
+    for machine in fleet.machines.iter().filter(|one| one.state.is_in_memory) {
+        let Some((_, record)) = machine.node() else { continue };
+        let (name, directory) = (&machine.session.name, record.data_dir.display());
+        context.printer.alert(format_args!("{name}: {directory} is in memory, so a reboot deletes the node's data"));
+    }
     let outside = fleet.machines.iter().filter(|one| one.is_running() && one.state.is_outside_service);
     let names: Vec<&str> = outside.map(|one| &*one.place.node).collect();
     if !names.is_empty() {
@@ -58,9 +63,8 @@ pub(super) fn warn_of_other_binary(context: &Context, fleet: &Fleet, binaries: &
             .alert(format_args!("this ends the open upgrade; to go back to {former}, name it with --binary"));
     }
     let Some((old, new)) = other_binary(fleet, binaries)? else { return Ok(()) };
-    context
-        .printer
-        .alert(format_args!("the new nodes get {new}, not {}; --binary chooses another", old.release.binary));
+    let way = if binaries.are_given() { "" } else { "; --binary chooses another" };
+    context.printer.alert(format_args!("the new nodes get {new}, not {}{way}", old.release.binary));
     Ok(())
 }
 
@@ -73,6 +77,33 @@ fn other_binary<'a>(fleet: &'a Fleet, binaries: &Binaries) -> Result<Option<(&'a
         }
     }
     Ok(None)
+}
+
+/// Says so if nodes hold back their log format although they have no former binary, as after an interrupted `--finish`.
+pub(in crate::commands::cluster) fn note_unfinished(context: &Context, fleet: &Fleet) {
+    let is_held = |one: &&Machine| {
+        one.node().is_some_and(|(node, HostRecord { release, .. })| {
+            let hold = release.hold.or(node.process.as_ref().and_then(|process| process.hold));
+            one.state.is_saved && release.former.is_none() && hold.is_some()
+        })
+    };
+    let names: Vec<&str> = fleet.machines.iter().filter(is_held).map(|one| &*one.place.node).collect();
+    if !names.is_empty() {
+        context.printer.alert(format_args!(
+            "the log format is still held back on {}; to end that: raftctl cluster upgrade --cluster {} --finish",
+            names.join(" "),
+            fleet.cluster
+        ));
+    }
+}
+
+/// Says so if an upgrade has not ended, which a comparison with the file does not show.
+pub(super) fn warn_of_upgrade(context: &Context, fleet: &Fleet) {
+    if fleet.machines.iter().filter_map(Machine::node).any(|(_, record)| record.release.former.is_some()) {
+        context.printer.alert("an upgrade is open, and the binaries were not compared");
+    } else {
+        note_unfinished(context, fleet);
+    }
 }
 
 /// Says so if the nodes do not run the binary that the user may expect.
@@ -92,6 +123,7 @@ pub(super) fn note_binaries(context: &Context, fleet: &Fleet, binaries: &Binarie
         });
         return Ok(());
     }
+    note_unfinished(context, fleet);
     if let Some((record, local)) = other_binary(fleet, binaries)? {
         let text = format!("{} runs {}, not {local}; to change that: ", record.node, record.release.binary);
         printer.next_step((text, upgrade().with(if binaries.are_given() { "--binary FILE" } else { "" })));
