@@ -547,10 +547,16 @@ impl Upgrade<'_> {
             return self.show(fleet, pending.iter().map(step).chain(left).collect());
         }
         config.map_or(Ok(()), |config| self.confirm_outage(fleet, &config))?;
-        self.go_back(fleet).map_err(|failure| match fleet.refresh() {
-            Ok(()) => failure.also(&format!("the services now have these binaries: {}", who_runs_what(fleet))),
-            Err(_) => failure,
-        })?;
+        if let Err(mut failure) = self.go_back(fleet) {
+            // A member on no host is the likely reason why no majority would remain.
+            if let Some(left_out) = left_out.err().filter(|_| failure.code == "E1001") {
+                failure.fix = left_out.fix;
+            }
+            return Err(match fleet.refresh() {
+                Ok(()) => failure.also(&format!("the services now have these binaries: {}", who_runs_what(fleet))),
+                Err(_) => failure,
+            });
+        }
         left_out.map_err(|failure| failure.also(&format!("the others are rolled back; {}", who_runs_what(fleet))))?;
         self.context.printer.note(format_args!("{}: rolled back; {}", fleet.cluster, who_runs_what(fleet)));
         for empty in fleet.machines.iter().filter(|one| one.place.is_listed && one.node().is_none()) {
