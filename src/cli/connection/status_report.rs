@@ -16,8 +16,7 @@ use crate::client::view::{BackTo, ClusterReport, ClusterView, Evidence, LocalPro
 use crate::client::{Client, Endpoint};
 use crate::cluster::process;
 use crate::connection::remote;
-use crate::raft::ENTRY_VERSION_NEWEST;
-use crate::raft::NodeId;
+use crate::raft::{ENTRY_VERSION_NEWEST, NodeId};
 use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalNode, Target};

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::on_hosts::plan::{refuse_misplaced, takeovers};
 use super::on_hosts::releases;
-use super::on_hosts::warnings::note_unfinished;
+use super::on_hosts::warnings::warn_of_held_format;
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::facts;
@@ -347,7 +347,7 @@ impl Upgrade<'_> {
         if !steps.is_empty() {
             self.refuse_unhealthy(fleet)?;
         } else {
-            note_unfinished(self.context, fleet);
+            warn_of_held_format(self.context, fleet);
         }
         let taken: Vec<String> = takeovers(&fleet.machines).filter(|_| !steps.is_empty() || is_open(fleet)).collect();
         if self.arguments.dry_run {
@@ -442,8 +442,9 @@ impl Upgrade<'_> {
         let restarted = restart::one_by_one(&self.access, &starts, &self.interrupt, (UPGRADE, true));
         match restarted.map_err(|halted| *halted) {
             Ok(()) => self.verify(fleet).map(|()| path),
-            Err(Halted { failure, has_node_failed: true }) if is_repeated => Err(failure
-                .also("it was stopped before; all nodes have the new binary, and the upgrade stays open until --finish or --rollback")),
+            Err(Halted { failure, has_node_failed: true }) if is_repeated => {
+                Err(failure.also("it was stopped before; all nodes have the new binary, and the upgrade stays open"))
+            }
             Err(Halted { failure, has_node_failed: true }) => Err(self.undo(fleet, &failure)),
             Err(Halted { failure, .. }) => {
                 let first = if failure.code == "E1009" { failure.fix_text() } else { "fix the cause".to_owned() };

@@ -131,7 +131,7 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
     Ok(())
 }
 
-/// The words between a silent node and its address. Commands of other versions look for it in the report of a host.
+/// The words between a silent node and its address. Commands of other versions look for them in the report of a host.
 pub(super) const SILENT: &str = " does not answer at ";
 
 /// The finding for a node that does not answer. Stopped nodes on this machine have one already.

@@ -516,7 +516,7 @@ fn refuse_lost_cluster(context: &Context, fleet: &Fleet) -> Result<(), Failure> 
         |(machine, record)| {
             let (host, directory) = (&machine.place.destination, quoted_path(&record.data_dir));
             format!(
-                "{fix}\n--fresh also deletes the data of former members, which is that of their removal; to save it, \
+                "{fix}\n--fresh also deletes the data of former members, as it was at their removal; to save it, \
                  copy raftctl to {host}, and run there as root: raftctl snapshot save FILE --from {directory}"
             )
         },

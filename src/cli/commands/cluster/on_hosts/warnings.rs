@@ -80,7 +80,7 @@ fn other_binary<'a>(fleet: &'a Fleet, binaries: &Binaries) -> Result<Option<(&'a
 }
 
 /// Says so if nodes hold back their log format although they have no former binary, as after an interrupted `--finish`.
-pub(in crate::commands::cluster) fn note_unfinished(context: &Context, fleet: &Fleet) {
+pub(in crate::commands::cluster) fn warn_of_held_format(context: &Context, fleet: &Fleet) {
     let is_held = |one: &&Machine| {
         one.node().is_some_and(|(node, HostRecord { release, .. })| {
             let hold = release.hold.or(node.process.as_ref().and_then(|process| process.hold));
@@ -102,7 +102,7 @@ pub(super) fn warn_of_upgrade(context: &Context, fleet: &Fleet) {
     if fleet.machines.iter().filter_map(Machine::node).any(|(_, record)| record.release.former.is_some()) {
         context.printer.alert("an upgrade is open, and the binaries were not compared");
     } else {
-        note_unfinished(context, fleet);
+        warn_of_held_format(context, fleet);
     }
 }
 
@@ -123,7 +123,7 @@ pub(super) fn note_binaries(context: &Context, fleet: &Fleet, binaries: &Binarie
         });
         return Ok(());
     }
-    note_unfinished(context, fleet);
+    warn_of_held_format(context, fleet);
     if let Some((record, local)) = other_binary(fleet, binaries)? {
         let text = format!("{} runs {}, not {local}; to change that: ", record.node, record.release.binary);
         printer.next_step((text, upgrade().with(if binaries.are_given() { "--binary FILE" } else { "" })));
