@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::binaries::Binaries;
 use super::protocol::{DAMAGE_FIX, DISK_FIX, HostState, Locked, NodeState, Request, SILENCE_MAX};
-use super::record::{AppliedFiles, HostRecord};
+use super::record::{AppliedFiles, Binary, HostRecord};
 use super::session::{Agent, Session};
 use crate::Context;
 use crate::api::advice::raftctl;
@@ -339,9 +339,23 @@ impl Fleet {
         ))
     }
 
+    /// The machines that have a node, each with that and its record.
+    pub fn nodes(&self) -> impl Iterator<Item = (&Machine, &NodeState, &HostRecord)> + Clone {
+        self.machines.iter().filter_map(|one| one.node().map(|(node, record)| (one, node, record)))
+    }
+
+    pub fn is_any_running(&self) -> bool {
+        self.machines.iter().any(Machine::is_running)
+    }
+
+    /// A binary from before the open upgrade; none if no upgrade is open.
+    pub fn former_binary(&self) -> Option<&Binary> {
+        self.nodes().find_map(|(.., record)| record.release.former.as_ref())
+    }
+
     /// Whether a host that answers has the node with this id.
     pub fn has_member(&self, id: NodeId) -> bool {
-        self.machines.iter().any(|one| one.node().is_some_and(|(node, _)| node.file.id == id))
+        self.nodes().any(|(_, node, _)| node.file.id == id)
     }
 
     /// Asks all hosts again what they have.
@@ -378,7 +392,7 @@ impl Fleet {
     /// # Errors
     /// They have different clusters of this name.
     pub fn cluster_id(&self) -> Result<Option<ClusterId>, Failure> {
-        let nodes = self.machines.iter().filter_map(|one| Some((&one.session.name, one.node()?.0)));
+        let nodes = self.nodes().map(|(one, node, _)| (&one.session.name, node));
         let first = nodes.clone().next().map(|(_, node)| node.file.cluster_id);
         if nodes.clone().all(|(_, node)| Some(node.file.cluster_id) == first) {
             return Ok(first);

@@ -50,7 +50,7 @@ pub fn refuse_former(context: &Context, fleet: &Fleet, machines: &[&Machine]) ->
 
 /// As `refuse_former`, for a command that has not started any node.
 pub fn require_members(context: &Context, fleet: &Fleet, machines: &[&Machine]) -> Result<(), Failure> {
-    if fleet.machines.iter().any(Machine::is_running) { refuse_former(context, fleet, machines) } else { Ok(()) }
+    if fleet.is_any_running() { refuse_former(context, fleet, machines) } else { Ok(()) }
 }
 
 /// As `require_members`, for a command that only reads.
@@ -63,11 +63,10 @@ pub fn warn_of_former(context: &Context, fleet: &Fleet, machines: &[&Machine]) {
 /// Names the members that a command for all nodes leaves out, such as one that has joined by hand.
 pub fn warn_of_others(context: &Context, fleet: &Fleet) {
     let unknown = |cause: &str| context.printer.alert(format_args!("members on other hosts are unknown: {cause}"));
-    let mut nodes = fleet.machines.iter().filter(|one| one.node().is_some()).peekable();
-    if nodes.peek().is_none() {
+    if fleet.nodes().next().is_none() {
         return;
     }
-    let config = match nodes.clone().any(Machine::is_running).then(|| config(context, fleet)) {
+    let config = match fleet.is_any_running().then(|| config(context, fleet)) {
         Some(Ok(Some(config))) => config,
         Some(Ok(None)) => return unknown("there is no leader"),
         Some(Err(failure)) => return unknown(&failure.what),
@@ -79,5 +78,7 @@ pub fn warn_of_others(context: &Context, fleet: &Fleet) {
             .printer
             .alert(format_args!("the member {name} at {address} was found on none of the hosts, and is left out"));
     }
-    nodes.filter(|one| one.member_of(&config).is_none()).for_each(|one| context.printer.alert(former(one, &config)));
+    for (machine, ..) in fleet.nodes().filter(|(_, node, _)| !config.is_member(node.file.id)) {
+        context.printer.alert(former(machine, &config));
+    }
 }

@@ -324,9 +324,14 @@ pub fn is_same_port(one: SocketAddr, other: SocketAddr) -> bool {
     one.port() == other.port() && (one.ip() == other.ip() || is_everywhere)
 }
 
+/// The port of a `host:port`.
+pub fn port_in(address: &str) -> Option<u16> {
+    address.rsplit_once(':')?.1.parse().ok()
+}
+
 /// Returns `listen`. If it has port 0, it gets the port in `advertise`, to which others connect.
 pub(crate) fn with_advertised_port(listen: SocketAddr, advertise: Option<&str>) -> SocketAddr {
-    let advertised = || advertise?.rsplit_once(':')?.1.parse().ok();
+    let advertised = || port_in(advertise?);
     if listen.port() == 0 { SocketAddr::new(listen.ip(), advertised().unwrap_or(0)) } else { listen }
 }
 

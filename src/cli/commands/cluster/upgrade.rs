@@ -172,11 +172,11 @@ fn connect(context: &Context, arguments: &Args, how: Use<'_>) -> Result<(Fleet, 
 }
 
 fn records(fleet: &Fleet) -> impl Iterator<Item = (&Machine, &HostRecord)> {
-    fleet.machines.iter().filter_map(|one| Some((one, one.node()?.1)))
+    fleet.nodes().map(|(machine, _, record)| (machine, record))
 }
 
 fn is_open(fleet: &Fleet) -> bool {
-    records(fleet).any(|(_, record)| record.release.former.is_some())
+    fleet.former_binary().is_some()
 }
 
 /// Whether an open upgrade has yet to give this node its binary. Across platforms, only versions can be compared.

@@ -40,6 +40,13 @@ struct Finding {
     fix: Option<String>,
 }
 
+impl Finding {
+    /// A finding of this command, which gets its node later.
+    fn new(check: &str, state: &str, found: impl Into<String>, fix: Option<String>) -> Finding {
+        Finding { node: String::new(), check: check.to_owned(), state: state.to_owned(), found: found.into(), fix }
+    }
+}
+
 pub(super) fn run(context: &Context, saved: &SavedContext, witness: Option<&WitnessAddress>) -> Result<Exit, Failure> {
     let fleet = fleet_to_read(context, saved)?;
     warn_of_others(context, &fleet);
@@ -94,23 +101,18 @@ fn check(fleet: &Fleet, machine: &Machine, witness: Option<&WitnessAddress>) -> 
     {
         "wrong".clone_into(&mut silent.state);
     }
-    if !machine.is_running() && fleet.machines.iter().any(Machine::is_running) {
-        let (check, state, found) = ("service".to_owned(), "wrong".to_owned(), "its node does not run".to_owned());
+    if !machine.is_running() && fleet.is_any_running() {
         let (node, cluster) = (&machine.place.node, &fleet.cluster);
-        let fix =
-            Some(format!("`raftctl cluster start {node} --cluster {cluster}` from here starts it, or says why not"));
-        report.findings.push(Finding { node: String::new(), check, state, found, fix });
+        let fix = format!("`raftctl cluster start {node} --cluster {cluster}` from here starts it, or says why not");
+        report.findings.push(Finding::new("service", "wrong", "its node does not run", Some(fix)));
     }
     let release = &machine.record()?.release;
     let open = release.former.as_ref().map(|former| format!(", in an open upgrade from {former}")).unwrap_or_default();
-    let (check, state, found) =
-        ("version".to_owned(), "good".to_owned(), format!("its service has {}{open}", release.binary));
-    report.findings.push(Finding { node: String::new(), check, state, found, fix: None });
+    report.findings.push(Finding::new("version", "good", format!("its service has {}{open}", release.binary), None));
     if machine.state.is_saved && machine.node().is_some_and(|(node, _)| !node.is_installed) {
-        let (check, state) = ("service".to_owned(), "wrong".to_owned());
-        let found = "it is disabled, or its command or binary was changed, so the next start may fail or raise the entry version".to_owned();
-        let fix = Some("`raftctl cluster up FILE` from here repairs it, or says how".to_owned());
-        report.findings.push(Finding { node: String::new(), check, state, found, fix });
+        let found = "it is disabled, or its command or binary was changed, so the next start may fail or raise the entry version";
+        let fix = "`raftctl cluster up FILE` from here repairs it, or says how".to_owned();
+        report.findings.push(Finding::new("service", "wrong", found, Some(fix)));
     }
     Ok(report)
 }
@@ -119,8 +121,7 @@ fn unchecked(context: &Context, Failure { what, cause, fix, .. }: Failure) -> Re
     let found = cause.map_or_else(|| what.clone(), |cause| format!("{what}: {cause}"));
     let fix = if found.contains("No space left") { Some("free up space on that host".into()) } else { fix };
     let fix = fix.map(|fix| context.printer.lines().wording().of(fix));
-    let finding = Finding { node: String::new(), check: "host".to_owned(), state: "wrong".to_owned(), found, fix };
-    Report { findings: vec![finding], ..Report::default() }
+    Report { findings: vec![Finding::new("host", "wrong", found, fix)], ..Report::default() }
 }
 
 fn print(context: &Context, report: &Report) -> Result<(), Failure> {

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use super::owner::User;
 use super::paths::{on_this_host, remove_file, resolved};
 use super::store;
-use super::systemd::{UNITS, commands_in, drop_ins, is_enabled, is_reached_at_boot, is_running, property, systemctl};
+use super::systemd::{
+    UNITS, commands_in, drop_ins, is_enabled, is_reached_at_boot, is_running, property, related, systemctl,
+};
 use super::wire::{failed_at, output_of};
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
@@ -235,8 +237,7 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
 pub(super) fn running_bound(record: &HostRecord) -> Vec<String> {
     let (mut found, mut open) = (Vec::new(), vec![(record.unit.clone(), &["BoundBy"][..])]);
     while let Some((unit, names)) = open.pop() {
-        let all: Vec<String> = names.iter().filter_map(|name| property(&unit, name).ok()).collect();
-        for other in all.iter().flat_map(|units| units.split_whitespace()).map(str::to_owned) {
+        for other in related(&unit, names) {
             if other != record.unit && !found.contains(&other) && is_running(&other) {
                 found.push(other.clone());
                 open.push((other, &["BoundBy", "RequiredBy", "ConsistsOf", "RequisiteOf", "PropagatesStopTo"]));
@@ -256,22 +257,19 @@ fn stop_unit(record: &HostRecord) -> Result<(), Failure> {
 
 /// The units that depend on this one, except the target that starts it at boot.
 pub(super) fn dependents(record: &HostRecord) -> Vec<String> {
-    let names = ["RequiredBy", "WantedBy", "BoundBy"];
-    let all = names.map(|name| property(&record.unit, name).unwrap_or_default()).join(" ");
-    all.split_whitespace()
-        .filter(|unit| unit.contains('.') && *unit != "multi-user.target")
-        .map(str::to_owned)
-        .collect()
+    let mut units = related(&record.unit, &["RequiredBy", "WantedBy", "BoundBy"]);
+    units.retain(|unit| unit.contains('.') && unit != "multi-user.target");
+    units
 }
 
 /// The active units that may start this one again: services that depend on it, and their timers and sockets.
 pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
     let mut units = dependents(record);
     units.retain(|unit| unit.ends_with(".service"));
-    units.extend(property(&record.unit, "UpheldBy").unwrap_or_default().split_whitespace().map(str::to_owned));
+    units.extend(related(&record.unit, &["UpheldBy"]));
     let started = units.iter().chain([&record.unit]);
-    let triggers: Vec<String> = started.filter_map(|unit| property(unit, "TriggeredBy").ok()).collect();
-    units.extend(triggers.iter().flat_map(|names| names.split_whitespace()).map(str::to_owned));
+    let triggers: Vec<String> = started.flat_map(|unit| related(unit, &["TriggeredBy"])).collect();
+    units.extend(triggers);
     units.sort();
     units.dedup();
     units.retain(|unit| is_running(unit));

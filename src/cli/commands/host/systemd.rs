@@ -18,6 +18,12 @@ pub(super) fn property(unit: &str, name: &str) -> Result<String, Failure> {
     Ok(systemctl(&["show", "--value", "-p", name, "--", unit])?.trim().to_owned())
 }
 
+/// The units in these properties of a unit, such as `WantedBy`. A property that cannot be read has none.
+pub(super) fn related(unit: &str, names: &[&str]) -> Vec<String> {
+    let values: Vec<String> = names.iter().filter_map(|name| property(unit, name).ok()).collect();
+    values.iter().flat_map(|units| units.split_whitespace()).map(str::to_owned).collect()
+}
+
 /// Whether systemd knows of a disk for this path that is not mounted.
 pub(super) fn is_unmounted(path: &Path) -> bool {
     let is = |name, value| property(&path.to_string_lossy(), name).is_ok_and(|found| found == value);

@@ -6,7 +6,7 @@ use crate::Context;
 use crate::base::failure::Failure;
 use crate::cluster::differences::{Cost, Difference};
 use crate::cluster::record::FlatSettings;
-use crate::cluster::spec::{ANY_PORT, NodeConfig, NodeSpec, Spec};
+use crate::cluster::spec::{ANY_PORT, NodeConfig, NodeSpec, Spec, port_in};
 use crate::cluster::steps::Description;
 use crate::hosts::fleet::{Fleet, Machine};
 
@@ -29,10 +29,6 @@ pub(super) fn with_address(machine: &Machine, wanted: &NodeConfig) -> Result<Nod
     let advertised = wanted.advertise.as_deref().and_then(port_in);
     let port = wanted.listen.map(|listen| listen.port()).filter(|port| *port != 0).or(advertised);
     Ok(NodeConfig { listen: Some(SocketAddr::new(ip, port.unwrap_or(PORT_DEFAULT))), ..wanted.clone() })
-}
-
-fn port_in(address: &str) -> Option<u16> {
-    address.rsplit_once(':')?.1.parse().ok()
 }
 
 fn key_of(node: &NodeSpec) -> String {

@@ -9,7 +9,7 @@ use crate::client::view::{ClusterReport, MemberView};
 use crate::connection::shared_settings::Shared;
 use crate::connection::{members, remote};
 use crate::hosts::access::Access;
-use crate::hosts::fleet::{Fleet, Machine};
+use crate::hosts::fleet::Fleet;
 use crate::hosts::members::from_leader;
 use crate::processes::interrupt::Interrupt;
 
@@ -21,7 +21,7 @@ const CONTACT_AGE_MAX_MS: u64 = 500;
 
 /// What the leader reports; none if there is no leader now.
 pub(super) fn ask_leader(access: &Access, fleet: &Fleet) -> Result<Option<InForce>, Failure> {
-    if !fleet.machines.iter().any(Machine::is_running) {
+    if !fleet.is_any_running() {
         return Ok(None);
     }
     from_leader(access, in_force)

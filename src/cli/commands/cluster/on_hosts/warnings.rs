@@ -25,8 +25,7 @@ pub(super) fn warn_of_lost_settings(context: &Context, (name, new): (&str, &Node
 
 /// Names the nodes whose data ends with a reboot, and those that end with their terminal.
 pub(super) fn warn_of_fragile_nodes(context: &Context, fleet: &Fleet) {
-    for machine in fleet.machines.iter().filter(|one| one.state.is_in_memory) {
-        let Some((_, record)) = machine.node() else { continue };
+    for (machine, _, record) in fleet.nodes().filter(|(one, ..)| one.state.is_in_memory) {
         let (name, directory) = (&machine.session.name, record.data_dir.display());
         context.printer.alert(format_args!("{name}: {directory} is in memory, so a reboot deletes the node's data"));
     }
@@ -41,7 +40,7 @@ pub(super) fn warn_of_fragile_nodes(context: &Context, fleet: &Fleet) {
     }
 }
 
-/// Names the units of users that these steps remove. Compares each joining node with the one that it replaces, or else
+/// Names the units that these steps remove. Compares each joining node with the one that it replaces, or else
 /// with any other.
 pub(super) fn warn_of_joining(context: &Context, fleet: &Fleet, steps: &Steps) {
     let is_renewed = |one: &&Machine| !one.place.is_listed || joining(steps).any(|node| node.name == one.place.node);
@@ -56,8 +55,7 @@ pub(super) fn warn_of_joining(context: &Context, fleet: &Fleet, steps: &Steps) {
 
 /// Says so if the cluster of `--fresh` gets another binary than the present one has, or had before its upgrade.
 pub(super) fn warn_of_other_binary(context: &Context, fleet: &Fleet, binaries: &Binaries) -> Result<(), Failure> {
-    let mut records = fleet.machines.iter().filter_map(|one| Some(one.node()?.1));
-    if let Some(former) = records.find_map(|record| record.release.former.as_ref()) {
+    if let Some(former) = fleet.former_binary() {
         context
             .printer
             .alert(format_args!("this ends the open upgrade; to go back to {former}, name it with --binary"));
@@ -70,7 +68,7 @@ pub(super) fn warn_of_other_binary(context: &Context, fleet: &Fleet, binaries: &
 
 /// The record of a node whose binary is not the one that this command would install, and the name of that.
 fn other_binary<'a>(fleet: &'a Fleet, binaries: &Binaries) -> Result<Option<(&'a HostRecord, String)>, Failure> {
-    for (machine, (_, record)) in fleet.machines.iter().filter_map(|one| Some((one, one.node()?))) {
+    for (machine, _, record) in fleet.nodes() {
         let Ok(local) = binaries.for_node("", &machine.session.platform) else { continue };
         if local.hash()? != record.release.binary.hash {
             return Ok(Some((record, local.shown.clone())));
@@ -81,13 +79,11 @@ fn other_binary<'a>(fleet: &'a Fleet, binaries: &Binaries) -> Result<Option<(&'a
 
 /// Says so if nodes hold back their log format although they have no former binary, as after an interrupted `--finish`.
 pub(in crate::commands::cluster) fn warn_of_held_format(context: &Context, fleet: &Fleet) {
-    let is_held = |one: &&Machine| {
-        one.node().is_some_and(|(node, HostRecord { release, .. })| {
-            let hold = release.hold.or(node.process.as_ref().and_then(|process| process.hold));
-            one.state.is_saved && release.former.is_none() && hold.is_some()
-        })
-    };
-    let names: Vec<&str> = fleet.machines.iter().filter(is_held).map(|one| &*one.place.node).collect();
+    let held = fleet.nodes().filter(|(machine, node, HostRecord { release, .. })| {
+        let hold = release.hold.or(node.process.as_ref().and_then(|process| process.hold));
+        machine.state.is_saved && release.former.is_none() && hold.is_some()
+    });
+    let names: Vec<&str> = held.map(|(one, ..)| &*one.place.node).collect();
     if !names.is_empty() {
         context.printer.alert(format_args!(
             "the log format is still held back on {}; to end that: raftctl cluster upgrade --cluster {} --finish",
@@ -99,7 +95,7 @@ pub(in crate::commands::cluster) fn warn_of_held_format(context: &Context, fleet
 
 /// Says so if an upgrade has not ended, which a comparison with the file does not show.
 pub(super) fn warn_of_upgrade(context: &Context, fleet: &Fleet) {
-    if fleet.machines.iter().filter_map(Machine::node).any(|(_, record)| record.release.former.is_some()) {
+    if fleet.former_binary().is_some() {
         context.printer.alert("an upgrade is open, and the binaries were not compared");
     } else {
         warn_of_held_format(context, fleet);
@@ -109,15 +105,13 @@ pub(super) fn warn_of_upgrade(context: &Context, fleet: &Fleet) {
 /// Says so if the nodes do not run the binary that the user may expect.
 pub(super) fn note_binaries(context: &Context, fleet: &Fleet, binaries: &Binaries) -> Result<(), Failure> {
     let (printer, upgrade) = (&context.printer, || raftctl("cluster upgrade"));
-    let nodes = || fleet.machines.iter().filter_map(|one| Some((one, one.node()?)));
-    for (machine, (node, record)) in nodes() {
+    for (machine, node, record) in fleet.nodes() {
         if node.process.as_ref().is_some_and(|process| process.hash != record.release.binary.hash) {
             printer.alert(format_args!("{} runs another binary than its service has", machine.session.name));
         }
     }
-    let formers: Vec<bool> = nodes().map(|(_, (_, record))| record.release.former.is_some()).collect();
-    if formers.contains(&true) {
-        printer.next_step(match formers.contains(&false) {
+    if fleet.former_binary().is_some() {
+        printer.next_step(match fleet.nodes().any(|(.., record)| record.release.former.is_none()) {
             true => ("an upgrade is incomplete: ", upgrade(), " with its binary, or --rollback"),
             false => ("an upgrade is open: ", upgrade().with("--finish"), ", or --rollback"),
         });
