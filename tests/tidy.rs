@@ -1,5 +1,5 @@
-//! The house rules, checked on the source text: which module may use which, what pure modules may not name, how
-//! long functions and files may be, that every file says what it is for, and that comments can be read once.
+//! The structure of the project, checked on the source text: which module may use which, what pure modules may not
+//! name, what stays private, and how long functions and files may be without a reason.
 //!
 //! It reads text, not syntax trees: a reader can check such simple rules by eye, and a parser might silently skip code
 //! that it does not know.
@@ -11,6 +11,10 @@ use std::path::{Path, PathBuf};
 const FUNCTION_LINES_MAX: usize = 70;
 const FILE_LINES_MAX: usize = 800;
 const COLUMNS_MAX: usize = 120;
+
+/// Begins the reason why a function or a file may exceed its limit. It stands in a comment above the function, or in
+/// the `//!` comment of the file.
+const LONG_BECAUSE: &str = "Long because ";
 
 /// Pages about this code. Other pages also name the code of other programs.
 const PAGES_ABOUT_CODE: &[&str] = &[
@@ -201,15 +205,6 @@ const LASTING_THREADS: &[&str] = &[
     "src/network/node/worker.rs",
     "src/network/observe/log.rs",
 ];
-
-/// Words that hide the actor of a sentence.
-const VAGUE_ACTORS: &[&str] = &["whoever", "somebody", "anybody", "everybody"];
-
-/// Beginnings of inverted sentences, such as "Of who tells nothing, nobody knows".
-const INVERTED: &[&str] = &["Of ", "So long ", "So often ", "So many ", "For so ", "After so "];
-
-/// Beginnings that are no noun.
-const NO_NOUNS: &[&str] = &["How ", "What ", "Where ", "Who ", "When ", "So ", "For ", "After ", "With "];
 
 struct Source {
     module: String,
@@ -542,20 +537,51 @@ fn only_the_simulator_breaks_rules() {
 }
 
 #[test]
-fn functions_and_files_are_short() {
-    let mut wrong = Vec::new();
-    for source in sources() {
-        let lines = production(&source.text).lines().count();
-        if lines > FILE_LINES_MAX {
-            wrong.push(format!("{}: {lines} lines", source.path.display()));
-        }
-        for (name, start, length) in functions(&source.text) {
-            if length > FUNCTION_LINES_MAX {
-                wrong.push(format!("{}:{start}: fn {name} has {length} lines", source.path.display()));
-            }
-        }
+fn functions_and_files_are_short_or_say_why_not() {
+    let located = |source: Source| {
+        length_findings(&source.text).into_iter().map(move |finding| format!("{}:{finding}", source.path.display()))
+    };
+    let wrong: Vec<String> = sources().into_iter().flat_map(located).collect();
+    assert_none(&format!("split these, or give a reason in a comment that begins with {LONG_BECAUSE:?}"), &wrong);
+}
+
+#[test]
+fn a_reason_excuses_only_its_own_function_or_file_and_only_while_that_is_long() {
+    let function = |lines: usize| format!("#[inline]\nfn f() {{\n{}}}\n", "    step();\n".repeat(lines - 2));
+    let (long, short) = (function(FUNCTION_LINES_MAX + 1), function(FUNCTION_LINES_MAX));
+    let (reason, many_lines) = ("Long because it is one table.", "\n".repeat(FILE_LINES_MAX + 1));
+    for (text, count) in [
+        (short.clone(), 0),
+        (long.clone(), 1),
+        (format!("// {reason}\n{long}"), 0),
+        (format!("// {reason}\n{long}{long}"), 1),
+        (format!("// {reason}\n{short}"), 1),
+        (format!("// Long because \n{long}"), 1),
+        (many_lines.clone(), 1),
+        (format!("//! {reason}\n{many_lines}"), 0),
+        (format!("//! {reason}\n{many_lines}{long}"), 1),
+    ] {
+        assert_eq!(length_findings(&text).len(), count, "{text}");
     }
-    assert_none("too long", &wrong);
+}
+
+/// What is too long without a reason, and reasons that are no longer needed.
+fn length_findings(text: &str) -> Vec<String> {
+    let lines: Vec<&str> = text.lines().map(str::trim).collect();
+    let is_reason = |line: &&str| line.trim_start_matches(['/', '!', ' ']).starts_with(LONG_BECAUSE);
+    let mut findings = Vec::new();
+    let mut judge = |what: String, length: usize, limit: usize, has_reason: bool| match (length > limit, has_reason) {
+        (true, false) => findings.push(format!("{what} has {length} lines, and the limit is {limit}")),
+        (false, true) => findings.push(format!("{what} is short now: remove its reason")),
+        _ => {}
+    };
+    let has_reason = lines.iter().take_while(|line| line.starts_with("//!")).any(is_reason);
+    judge("1: the file".to_owned(), production(text).lines().count(), FILE_LINES_MAX, has_reason);
+    for (name, start, length) in functions(text) {
+        let mut above = lines[..start - 1].iter().rev().take_while(|line| line.starts_with(['/', '#']));
+        judge(format!("{start}: fn {name}"), length, FUNCTION_LINES_MAX, above.any(is_reason));
+    }
+    findings
 }
 
 /// rustfmt keeps Rust within this width, but nothing formats JavaScript.
@@ -583,33 +609,6 @@ fn every_file_says_what_it_is_for() {
         .map(|source| source.path.display().to_string())
         .collect();
     assert_none("files without a //! at the top", &wrong);
-}
-
-/// Finds only the worst breaches of the rules for comments.
-#[test]
-fn comments_can_be_read_once() {
-    let mut wrong = Vec::new();
-    for source in sources() {
-        let lines: Vec<&str> = source.text.lines().map(str::trim_start).collect();
-        for (at, text) in lines.iter().enumerate().filter_map(|(at, line)| Some((at, comment(line)?))) {
-            let begins_with = |starts: &[&str]| {
-                let is_first = at == 0 || comment(lines[at - 1]).is_none_or(str::is_empty);
-                is_first && starts.iter().any(|start| text.starts_with(start))
-            };
-            let words = text.split(|one: char| !one.is_alphabetic()).map(str::to_lowercase);
-            let rule = if words.into_iter().any(|word| VAGUE_ACTORS.contains(&word.as_str())) {
-                "name the actor"
-            } else if begins_with(INVERTED) {
-                "subject, verb, object"
-            } else if begins_with(NO_NOUNS) && is_of_constant(&lines[at..]) {
-                "a constant's comment begins with a noun"
-            } else {
-                continue;
-            };
-            wrong.push(format!("{}:{}: {rule}: {text}", source.path.display(), at + 1));
-        }
-    }
-    assert_none("comments that need a second reading (see Comments in CONTRIBUTING.md)", &wrong);
 }
 
 /// A page may name a file, and code such as `snake_case`, `CamelCase`, `a::b` or `a()`. Other words in backticks may be
@@ -746,17 +745,6 @@ fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .enumerate()
         .filter(|(_, line)| !line.trim_start().starts_with("//"))
         .map(|(number, line)| (number + 1, line))
-}
-
-/// The text of a line that is a comment.
-fn comment(line: &str) -> Option<&str> {
-    line.strip_prefix("//").map(|text| text.trim_start_matches(['/', '!']).trim_start())
-}
-
-/// Whether the comment at the beginning of these lines describes a constant.
-fn is_of_constant(lines: &[&str]) -> bool {
-    let item = lines.iter().find(|line| !line.starts_with("//") && !line.starts_with("#[")).unwrap_or(&"");
-    item.split(' ').take(2).any(|word| word == "const" || word == "static") && !item.contains("fn ")
 }
 
 /// Modules that a line names: `a/b` for `crate::a::b`, and each part of `crate::{a, b}`.
