@@ -28,6 +28,7 @@ const VERSIONS: &[(&str, [u32; FORMATS.len()])] = &[
     // The last of four builds with this number.
     ("0.1.0", [12, 1, 1, 1, 1, 1, 1, 1, 1, 1]),
     ("0.2.0", [13, 2, 1, 1, 1, 1, 1, 1, 1, 1]),
+    ("0.3.0", [13, 2, 1, 1, 1, 1, 1, 1, 1, 1]),
 ];
 
 #[test]
