@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # raftctl beside its peers on this machine, in the same minutes: three members each, 256-byte values, synced to disk, all
-# requests to the leader. The systems take turns; medians are printed as the tables of docs/performance.md.
+# requests to the leader. The systems take turns; medians are printed as the tables of docs/reference/performance.md.
 #
 #   benches/compare.sh [-r RUNS] [-s SECONDS] [-k KILLS] [-m KEYS] [-w WHAT] [-p PEER]... [SHAPE]...
 #

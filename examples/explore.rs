@@ -2,7 +2,7 @@
 //! `cargo run --release --example explore -- terms=2 crashes=1 break=R53-ack`.
 //!
 //! Prints how many states there are, how many steps lead to the farthest one, and the shortest story that breaks an
-//! invariant, if one does. `all` explores the cases that docs/testing.md reports. That takes less than an hour,
+//! invariant, if one does. `all` explores the cases that docs/internals/testing.md reports. That takes less than an hour,
 //! and at most eight gigabytes, to which `examples/explore.sh` limits it. `Bounds` explains each word.
 
 use std::error::Error;

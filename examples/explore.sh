@@ -1,5 +1,5 @@
 #!/bin/sh
-# Explores every course of the small worlds that docs/testing.md reports, or of the one that the arguments describe,
+# Explores every course of the small worlds that docs/internals/testing.md reports, or of the one that the arguments describe,
 # within eight gigabytes: examples/explore.sh [campaigns=2 crashes=1 break=R53-ack …]
 set -eu
 cd "$(dirname "$0")/.."

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the laboratory: one HTML file with simulated nodes to break, which opens in any browser (docs/seeing.md).
+# Makes the laboratory: one HTML file with simulated nodes to break, which opens in any browser (docs/learn/view.md).
 #
 #   packaging/laboratory.sh FILE.html       makes that file
 #   packaging/laboratory.sh                 makes only the WebAssembly module, and prints its path

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes the packages of raftctl: an archive, a Python wheel and a Debian package, with their checksums in SHA256SUMS.
 
-Needs what benches/guided-build.sh needs with --glibc, and dpkg-deb. docs/installing.md says what a package contains.
+Needs what benches/guided-build.sh needs with --glibc, and dpkg-deb. docs/start/install.md says what a package contains.
 """
 
 import argparse

@@ -20,10 +20,10 @@ const LONG_BECAUSE: &str = "Long because ";
 const PAGES_ABOUT_CODE: &[&str] = &[
     "CONTRIBUTING.md",
     "docs/architecture.md",
-    "docs/decisions/README.md",
-    "docs/formats.md",
-    "docs/testing.md",
-    "docs/wire.md",
+    "docs/internals/decisions.md",
+    "docs/internals/formats.md",
+    "docs/internals/testing.md",
+    "docs/internals/wire.md",
     "src/raft/rules.md",
 ];
 
@@ -652,8 +652,9 @@ fn the_readme_lists_the_pages_of_the_manual() {
     let mut pages = Vec::new();
     files_ending_in("md", &root().join("docs"), &mut pages);
     let names = pages.iter().map(|path| path.strip_prefix(root()).expect("it is below the root").display().to_string());
-    let names: Vec<String> =
-        names.filter(|name| !PAGES_ABOUT_CODE.contains(&name.as_str()) && name != "docs/glossary.md").collect();
+    let names: Vec<String> = names
+        .filter(|name| !PAGES_ABOUT_CODE.contains(&name.as_str()) && name != "docs/reference/glossary.md")
+        .collect();
     let readme = read("README.md");
     let unlisted: Vec<String> = names.iter().filter(|name| !readme.contains(&format!("]({name})"))).cloned().collect();
     assert_none("pages that the README does not link", &unlisted);

@@ -2,7 +2,7 @@
 //
 //     raftctl judge --up-to 10 -- node raft.js
 //
-// Sections (§) are those of the Raft paper. docs/judge.md describes the lines that come in and go out.
+// Sections (§) are those of the Raft paper. docs/learn/judge.md describes the lines that come in and go out.
 "use strict";
 
 const HEARTBEAT = 50; // ms between two messages of a leader to each follower

@@ -2,7 +2,7 @@
 
     raftctl judge -- python3 raft.py
 
-One line of JSON comes in, and the lines that answer it go out; docs/judge.md has them all. There are no threads and no
+One line of JSON comes in, and the lines that answer it go out; docs/learn/judge.md has them all. There are no threads and no
 clock: the judge says what time it is, and wakes the node when it wants to be woken.
 """
 

@@ -2,7 +2,7 @@
 
     raftctl judge -- python3 raft.py
 
-It gives one line of JSON at a time, and takes the lines that answer it; docs/judge.md has them all. You need no threads, no clock
+It gives one line of JSON at a time, and takes the lines that answer it; docs/learn/judge.md has them all. You need no threads, no clock
 and no files: the judge says what time it is, wakes the node, and keeps what the node stores.
 """
 

@@ -120,7 +120,7 @@ impl LinkedProgram {
     }
 }
 
-/// One of the lines that `docs/programs.md` describes.
+/// One of the lines that `docs/develop/programs.md` describes.
 #[derive(Deserialize)]
 struct Line<'a> {
     #[serde(borrow)]

@@ -1,5 +1,5 @@
 //! Checks every possible course of events in small simulated clusters, called worlds, in which members change, logs are
-//! repaired, or leaders hold leases. These are the worlds of docs/testing.md that take seconds;
+//! repaired, or leaders hold leases. These are the worlds of docs/internals/testing.md that take seconds;
 //! `examples/explore.sh` explores all of them.
 //!
 //! `tests/consensus/rules.rs` shows that broken rules are found in such worlds.

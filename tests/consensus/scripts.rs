@@ -45,7 +45,7 @@ fn every_script_comes_out_as_written() {
 /// Those who write stories may have no sources at hand.
 #[test]
 fn the_manual_has_a_story_that_runs_and_every_command() {
-    let page = fs::read_to_string(root().join("docs/scripts.md")).expect("the page is there");
+    let page = fs::read_to_string(root().join("docs/learn/scripts.md")).expect("the page is there");
     let story = page.split("```\n").nth(1).expect("it has an example");
     run(story, Rules::sound()).unwrap_or_else(|fault| panic!("{fault}"));
     let is_listed = |name: &str| page.contains(&format!("`{name} ")) || page.contains(&format!("`{name}`"));
@@ -61,7 +61,7 @@ fn the_manual_has_a_story_that_runs_and_every_command() {
             }
         }
     }
-    assert!(missing.is_empty(), "docs/scripts.md does not list {missing:?}");
+    assert!(missing.is_empty(), "docs/learn/scripts.md does not list {missing:?}");
 }
 
 #[test]

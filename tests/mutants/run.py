@@ -9,7 +9,7 @@ between its body and changed copies of it, by the number in MUTANT:
     run.py weave -f src/engine/storage -- -p raftctl-engine --lib   writes and compiles the copy
     run.py run storage:: [TEST…]                                            runs the mutants against these tests
 
-Further tests can be given to later calls of `run`: it only runs what has survived so far. docs/testing.md, "Mutants".
+Further tests can be given to later calls of `run`: it only runs what has survived so far. docs/internals/testing.md, "Mutants".
 """
 
 import argparse

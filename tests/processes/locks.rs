@@ -60,7 +60,7 @@ fn ranges_are_counted_sorted_deleted_and_still_seen_as_they_were() {
 #[ignore = "thorough"]
 fn a_job_that_three_machines_start_runs_once_with_the_line_of_the_manual() {
     let home = Home::alone(&[]);
-    let manual = include_str!("../../docs/locks.md");
+    let manual = include_str!("../../docs/develop/locks.md");
     let line = manual.lines().find(|line| line.contains("--absent")).expect("the manual has such a line");
     let line = line.replace("./nightly.sh", "echo ran");
     // The machines run the line one after the other. So a mere lock would be free each time, and the job would run

@@ -153,27 +153,27 @@ fn a_new_user_gets_what_the_first_page_shows() {
 #[test]
 #[ignore = "thorough"]
 fn clusters_on_this_machine_change_as_their_page_shows() {
-    follow("docs/local-clusters.md", &["# Clusters on this machine"]);
-    follow("docs/local-clusters.md", &["## Change a cluster through its file"]);
+    follow("docs/start/local-clusters.md", &["# Clusters on this machine"]);
+    follow("docs/start/local-clusters.md", &["## Change a cluster through its file"]);
 }
 
 #[test]
 #[ignore = "thorough"]
 fn writes_and_reads_print_what_their_page_shows() {
-    follow("docs/clients.md", &["# Read and write", "## Leases"]);
+    follow("docs/develop/read-and-write.md", &["# Read and write", "## Leases"]);
 }
 
 #[test]
 #[ignore = "thorough"]
 fn the_tutorial_about_a_write_without_an_answer_works_as_typed() {
-    follow_after_readme("docs/reading.md", &["## What became of a write without an answer?"]);
+    follow_after_readme("docs/operate/inspect-logs.md", &["## What became of a write without an answer?"]);
 }
 
 #[test]
 #[ignore = "thorough"]
 fn requests_over_http_work_as_typed() {
     if has_program("curl") {
-        follow("docs/http.md", &["# Keys over HTTP", "## Conditions"]);
+        follow("docs/develop/http.md", &["# Keys over HTTP", "## Conditions"]);
     }
 }
 
@@ -181,7 +181,7 @@ fn requests_over_http_work_as_typed() {
 #[ignore = "thorough"]
 fn a_program_runs_on_all_nodes_as_its_page_shows() {
     if has_program("python3") {
-        follow("docs/programs.md", &["# Your own program, replicated"]);
+        follow("docs/develop/programs.md", &["# Your own program, replicated"]);
     }
 }
 

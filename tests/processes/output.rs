@@ -144,5 +144,5 @@ fn status_says_once_that_a_node_is_down_and_a_start_says_what_it_did() {
 #[test]
 fn a_word_is_explained_without_markdown() {
     let text = Home::new().ok(&["explain", "revision"]).stdout;
-    assert!(text.contains("a lower number (docs/etcd.md)"), "{text}");
+    assert!(text.contains("a lower number (docs/develop/etcd-api.md)"), "{text}");
 }

@@ -1,5 +1,5 @@
 //! The packages that `packaging/make.py` builds, installed as users install them, here with the binary of these tests.
-//! `docs/installing.md` describes them.
+//! `docs/start/install.md` describes them.
 
 use std::fs;
 use std::path::Path;

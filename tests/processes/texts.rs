@@ -233,7 +233,8 @@ fn the_story_in_the_manual_can_be_played_and_what_another_one_lacks_is_named() {
     let home = Home::new();
     let file = home.0.path().join("own.story");
     let path = file.to_str().expect("a path of ASCII");
-    let manual = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/formats.md")).expect("it is there");
+    let manual =
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/internals/formats.md")).expect("it is there");
     let story = manual.split("```\n").find(|block| block.starts_with("{\"schema\"")).expect("it has an example");
     fs::write(&file, story).expect("a file can be written");
     assert_eq!(home.ok(&["view", path, "--save", "-"]).stdout.lines().count(), story.lines().count());

@@ -147,7 +147,7 @@ fn a_watch_that_nobody_answers_does_not_end_as_if_nothing_had_happened() {
 
 #[test]
 fn the_page_about_pipe_shows_what_pipe_answers() {
-    let page = include_str!("../../docs/pipe.md");
+    let page = include_str!("../../docs/develop/pipe.md");
     let block = page.split("```json\n").nth(1).and_then(|rest| rest.split("```").next()).expect("it has an example");
     let home = Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "1"]);

@@ -36,7 +36,7 @@ Examples:
   raftctl call - < request.json
 
 A call takes effect once, in the same order on every node, and is answered once a majority has it on disk. With --read,
-the program gets the request without a log entry. docs/programs.md describes the lines that a program reads and prints.
+the program gets the request without a log entry. docs/develop/programs.md describes the lines that a program reads and prints.
 Exits with 5 if the program answers with an error.")]
 pub struct Args {
     /// JSON, or text; - reads it from stdin

@@ -774,7 +774,7 @@ mod tests {
         let mut expected = vec![0x42, 16, 2, 1];
         expected.extend([0; 14]);
         expected.extend([0x48, 0xac, 0x02, 0x50, 1, 0x58, 5, 0x60, 6]);
-        assert_eq!(appended, expected, "docs/formats.md shows these bytes");
+        assert_eq!(appended, expected, "docs/internals/formats.md shows these bytes");
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //!  | length |type|flag|  0  | from | to   | to_storage | term | fields of the type … [records …]
 //! ```
 //!
-//! All numbers are little-endian; `docs/wire.md` lists the fields of each type. An append describes its entries only by
+//! All numbers are little-endian; `docs/internals/wire.md` lists the fields of each type. An append describes its entries only by
 //! their records. The receiver derives terms, lengths and configurations from the record headers, after it has checked
 //! each record's checksum and the links between neighbours. The replica checks whether the first link continues its
 //! log.

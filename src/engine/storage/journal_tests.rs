@@ -167,7 +167,7 @@ fn syncs_of_the_log_are_timed() {
     assert_ne!(latency.counts(), before);
 }
 
-/// `docs/formats.md` names this figure: what a put costs on disk and network, besides its key and value.
+/// `docs/internals/formats.md` names this figure: what a put costs on disk and network, besides its key and value.
 #[test]
 fn a_put_takes_at_most_32_bytes_over_key_and_value() {
     const BATCH: u64 = 64;

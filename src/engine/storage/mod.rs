@@ -18,7 +18,7 @@
 //!   space. `archive` gives access to the files in a bundle as if they were on a disk, and `ustar` knows the format of
 //!   bundles.
 //!
-//! `docs/formats.md` draws every byte.
+//! `docs/internals/formats.md` draws every byte.
 //!
 //! In a browser there are no files, no processes and no C library. There, `no_disk`, `no_system` and `packing_plain` stand
 //! in for `disk`, the package `system` and `packing`.

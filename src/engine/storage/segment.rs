@@ -324,7 +324,10 @@ mod tests {
             format!("{:08x}  {}\n", 4207 + 16 * row, digits.join(" "))
         });
         let text = rows.collect::<String>();
-        assert!(include_str!("../../../docs/formats.md").contains(&text), "docs/formats.md must show:\n{text}");
+        assert!(
+            include_str!("../../../docs/internals/formats.md").contains(&text),
+            "docs/internals/formats.md must show:\n{text}"
+        );
     }
 
     #[test]

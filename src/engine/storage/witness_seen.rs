@@ -43,7 +43,7 @@ mod tests {
     use super::*;
     use crate::storage::disk::RealDisk;
 
-    /// The example in `docs/formats.md`.
+    /// The example in `docs/internals/formats.md`.
     const EXAMPLE: &str = "1766467584003\n5f0c9a7e31d2b846\n/mnt/share/raft\n";
 
     #[test]
@@ -54,7 +54,10 @@ mod tests {
         let seen = WitnessSeen::new("/mnt/share/raft", WitnessId(0x5f0c_9a7e_31d2_b846), 1_766_467_584_003);
         note(&RealDisk, data, &seen).expect("there is room");
         assert_eq!(std::fs::read_to_string(&file).expect("it is there"), EXAMPLE);
-        assert!(include_str!("../../../docs/formats.md").contains(EXAMPLE), "docs/formats.md must show:\n{EXAMPLE}");
+        assert!(
+            include_str!("../../../docs/internals/formats.md").contains(EXAMPLE),
+            "docs/internals/formats.md must show:\n{EXAMPLE}"
+        );
         assert_eq!(read(&RealDisk, data).expect("it is whole"), seen);
         for length in 0..EXAMPLE.len() {
             std::fs::write(&file, &EXAMPLE[..length]).expect("there is room");

@@ -2,7 +2,7 @@
 //!
 //! A story is JSON Lines: a header, and then records in the order of their times. Texts about messages and events are
 //! the same as in scripts and traces. No record holds keys or values. `raftctl view` plays stories, and
-//! `docs/formats.md` lists the records. Readers skip unknown kinds of records and unknown
+//! `docs/internals/formats.md` lists the records. Readers skip unknown kinds of records and unknown
 //! fields, so that older versions play what they know.
 //!
 //! | file | job |

@@ -1,4 +1,4 @@
-//! The table of what is missing in `docs/etcd.md`, generated from the tests with real clients.
+//! The table of what is missing in `docs/develop/etcd-api.md`, generated from the tests with real clients.
 //!
 //! A line `# proves KV.Range: key range_end` in a script of `tests/clients/` names a method and the fields of its
 //! request that the script tests. The process tests check that the method was called. Methods and fields that no script
@@ -62,7 +62,7 @@ fn table() -> String {
 
 #[test]
 fn the_page_shows_what_the_tests_prove() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/etcd.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/develop/etcd-api.md");
     let page = fs::read_to_string(&path).expect("the page is there");
     let begin = page.find("| missing | use instead |").expect("the page has the table");
     let end = begin + page[begin..].find("\n\n").expect("something follows it");
@@ -71,7 +71,7 @@ fn the_page_shows_what_the_tests_prove() {
         fs::write(&path, [&page[..begin], &table, &page[end..]].concat()).expect("it can be written");
     } else if page[begin..end] != table {
         panic!(
-            "docs/etcd.md is not what the tests prove: RAFTCTL_REGENERATE=1 cargo test -p raftctl-network support_table\n{table}"
+            "docs/develop/etcd-api.md is not what the tests prove: RAFTCTL_REGENERATE=1 cargo test -p raftctl-network support_table\n{table}"
         );
     }
 }

@@ -9,7 +9,7 @@ use super::validity;
 /// Longest wait for the close that follows the end of a stream and carries its reason.
 pub(super) const CLOSE_REASON_WAIT: core::time::Duration = core::time::Duration::from_secs(1);
 
-/// Application close codes; `docs/wire.md` lists them.
+/// Application close codes; `docs/internals/wire.md` lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CloseCode {
     /// This process is stopping.

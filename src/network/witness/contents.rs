@@ -1,4 +1,4 @@
-//! What the object of a witness holds: a short JSON text (`docs/formats.md`).
+//! What the object of a witness holds: a short JSON text (`docs/internals/formats.md`).
 
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +84,7 @@ mod tests {
 
     const CLUSTER: ClusterId = ClusterId(0x1234);
 
-    /// The example in `docs/formats.md`, and the same object as entry version 12 has written it.
+    /// The example in `docs/internals/formats.md`, and the same object as entry version 12 has written it.
     const EXAMPLE: &str = include_str!("../../../tests/formats/witness/format-2.json");
     const FIRST_FORMAT: &str = include_str!("../../../tests/formats/witness/format-1.json");
 
@@ -103,7 +103,10 @@ mod tests {
     #[test]
     fn a_witness_reads_as_it_was_written() {
         assert_eq!(encode(CLUSTER, &state()), EXAMPLE);
-        assert!(include_str!("../../../docs/formats.md").contains(EXAMPLE), "docs/formats.md must show:\n{EXAMPLE}");
+        assert!(
+            include_str!("../../../docs/internals/formats.md").contains(EXAMPLE),
+            "docs/internals/formats.md must show:\n{EXAMPLE}"
+        );
         assert_eq!(decode(CLUSTER, EXAMPLE.as_bytes()), Ok(state()));
         let free = WitnessState { owner: None, ..state() };
         assert_eq!(decode(CLUSTER, encode(CLUSTER, &free).as_bytes()), Ok(free));

@@ -1,6 +1,6 @@
 //! The protocol between the judge and a node: one JSON object per line, with the names of the Raft paper.
 //!
-//! `docs/judge.md` describes every line for authors of nodes. The output of a node is parsed strictly, so that a typing
+//! `docs/learn/judge.md` describes every line for authors of nodes. The output of a node is parsed strictly, so that a typing
 //! mistake is reported instead of ignored.
 
 use std::collections::BTreeSet;
@@ -292,7 +292,7 @@ fn read_reply(fields: Map<String, Value>, at: usize, count: usize) -> Result<Nod
 fn read_as<T: serde::de::DeserializeOwned>(kind: &str, fields: Map<String, Value>) -> Result<T, Complaint> {
     serde_json::from_value(Value::Object(fields.clone())).map_err(|_| {
         let fault = fault_in::<T>(&fields, Some("type"));
-        complain(format!("a `{kind}` that cannot be read: {fault}"), "docs/judge.md lists its fields")
+        complain(format!("a `{kind}` that cannot be read: {fault}"), "docs/learn/judge.md lists its fields")
     })
 }
 

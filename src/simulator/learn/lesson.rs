@@ -29,7 +29,7 @@ const NODES_MAX: usize = 9;
 /// Time limit for an expectation without `within`.
 const EXPECT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A lesson; `docs/teaching.md` describes each part.
+/// A lesson; `docs/learn/teaching.md` describes each part.
 #[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]

@@ -137,7 +137,7 @@ impl Machines {
 #[ignore = "thorough"]
 fn a_user_who_follows_the_guides_on_three_machines_ends_with_services_that_run() {
     let Some(machines) = Machines::new() else { return };
-    machines.follow("by-hand.md", "## Create a cluster");
+    machines.follow("deploy/by-hand.md", "## Create a cluster");
     machines.ok(1, "raftctl submit put colour green");
     machines.assert_they_serve();
 
@@ -145,7 +145,7 @@ fn a_user_who_follows_the_guides_on_three_machines_ends_with_services_that_run()
     wait_until("status names the way on", || machines.run(1, "raftctl status").stdout.contains("raftctl recover"));
     let write = machines.run(1, "raftctl submit put colour red --timeout 2s").stderr;
     assert!(write.contains("raftctl recover"), "the error of a write also names the command: {write}");
-    machines.follow("recovery.md", "# Recovery after the loss of a majority");
+    machines.follow("emergencies/lost-quorum-by-hand.md", "# Recovery after the loss of a majority");
     machines.assert_they_serve();
 
     let asked = machines.run(3, "raftctl cluster down prod-recovered --purge").stderr;

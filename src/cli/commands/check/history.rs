@@ -327,7 +327,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Operation>, Failure> {
         let damaged = |why: String| {
             Failure::new("E0903", format!("line {number} of {} is not an operation", path.display()))
                 .cause(why)
-                .fix("if the last line was cut off, remove it; the format is described in docs/formats.md")
+                .fix("if the last line was cut off, remove it; the format is described in docs/internals/formats.md")
         };
         if length as u64 == LINE_BYTES_MAX {
             return Err(damaged(format!("it has {LINE_BYTES_MAX} bytes or more")));

@@ -53,7 +53,7 @@ Examples:
   raftctl generate compose raftctl.yaml --out deploy
 
 The nodes form their cluster by themselves, so `docker compose up` is all. The file contains their secret.
-docs/containers.md says how to make the image.")]
+docs/deploy/kubernetes.md says how to make the image.")]
 #[group(id = "GenerateComposeArgs")]
 pub struct ComposeArgs {
     /// Cluster file
@@ -78,7 +78,7 @@ Examples:
   raftctl generate kubernetes raftctl.yaml --image registry.example/raftctl:0.3.0 | kubectl apply -f -
 
 The pods form their cluster by themselves, and its members follow `replicas`. A pod that has lost its volume joins
-again. The output contains a new secret unless you use --secret. docs/containers.md has the rest.")]
+again. The output contains a new secret unless you use --secret. docs/deploy/kubernetes.md has the rest.")]
 #[group(id = "GenerateKubernetesArgs")]
 pub struct KubernetesArgs {
     /// Cluster file

@@ -210,8 +210,8 @@ mod tests {
             "| expression | for | alert |\n| --- | --- | --- |\n{}\n",
             rules.iter().map(row).collect::<String>()
         );
-        let manual = include_str!("../../../../docs/monitoring.md");
-        assert!(manual.contains(&table), "docs/monitoring.md must have this table:\n\n{table}");
+        let manual = include_str!("../../../../docs/operate/monitoring.md");
+        assert!(manual.contains(&table), "docs/operate/monitoring.md must have this table:\n\n{table}");
         for rule in rules {
             let advice = rule["annotations"]["description"].as_str().unwrap();
             assert!(advice.contains(": raftctl ") && advice.contains(" --cluster {{ $labels.cluster }}"), "{advice}");

@@ -45,7 +45,7 @@ const LOG_SHOWN_MAX: usize = 10;
 #[command(add = facts::Heading("Learn"), add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 The program runs once for each node. It reads a line of JSON and prints the lines that answer it, with the messages
-and names of the Raft paper; it needs no library, threads, clock or network. docs/judge.md describes every line.
+and names of the Raft paper; it needs no library, threads, clock or network. docs/learn/judge.md describes every line.
 
 Levels: 1 a leader, 2 writes and reads, 3 lost and late messages, 4 crashes, 5 partitions, 6 all of these with five
 nodes. Only with --level or --up-to: 7 retried client commands, 8 snapshots, 9 reads that write nothing, 10 membership

@@ -50,10 +50,10 @@ it. Settings are taken from flags, environment, cluster file and directory, in t
 directory. `raftctl config view --data-dir DIR` shows those in effect. A node that moved is found by the others
 automatically; if all nodes moved at once, use --peer. With --etcd on a loopback address, all users of this machine
 may read and write through that port; on others, and with https://127.0.0.1:2379, clients must present certificates:
-see docs/etcd.md.
+see docs/develop/etcd-api.md.
 The node's own certificate names the host of --advertise, the address of --etcd, and localhost where one of them is on
 loopback. If clients use another name, such as that of a load balancer, add it with --etcd-name.
-With --secret, all nodes get the same command, and form their cluster by themselves: see docs/containers.md.
+With --secret, all nodes get the same command, and form their cluster by themselves: see docs/deploy/kubernetes.md.
 On SIGTERM the node hands over leadership, completes open requests and exits with 0. It exits with 2 if it cannot run
 until its directory or settings change, and with 7 if its log is damaged.")]
 pub struct Args {

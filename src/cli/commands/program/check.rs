@@ -42,7 +42,7 @@ different hash map order, another time zone, language or host, other variables a
 the calls, a restart from the first call or from a saved state. If two copies answer differently, so would nodes. The
 command then shows the shortest sequence of calls after which they differ, both answers, and the likely cause.
 The seed determines the order in which calls are chosen from the file. The same seed repeats the same run.
-Exits with 5 if there is a difference. docs/programs.md says what a program may depend on.")]
+Exits with 5 if there is a difference. docs/develop/programs.md says what a program may depend on.")]
 pub struct Args {
     /// Check a program that is built into raftctl, with its own example calls
     #[arg(long, value_name = "NAME", conflicts_with_all = ["calls", "command"])]

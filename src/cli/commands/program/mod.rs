@@ -41,7 +41,7 @@ fn serve(context: &Context, example: Option<Example>) -> Result<Exit, Failure> {
     let program = example.map(Example::program).or_else(|| context.program.clone());
     let program = program.ok_or_else(|| {
         Failure::new("E0101", "no program is built into this binary")
-            .fix("docs/programs.md shows how to build a Rust program into it")
+            .fix("docs/develop/programs.md shows how to build a Rust program into it")
     })?;
     // The user may end the program at any time, so an error is no failure here.
     let _ = program.serve(&mut std::io::stdin(), &mut std::io::stdout());

@@ -97,7 +97,9 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
             "E0219",
             format!("{directory} is not empty: it has {name} of cluster {}", file.cluster),
         )
-        .fix("use another --data-dir; with containers, restore in one that has no data, as in docs/containers.md"));
+        .fix(
+            "use another --data-dir; with containers, restore in one that has no data, as in docs/deploy/kubernetes.md",
+        ));
     }
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;
     let backup = backup_for_new(

@@ -146,7 +146,7 @@ pub fn script_failure(path: &Path, error: &ScriptFault) -> Failure {
             " describes the rule",
         ));
     }
-    failure.fix("docs/scripts.md describes the commands of scripts")
+    failure.fix("docs/learn/scripts.md describes the commands of scripts")
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::{page, rules};
 
 /// The glossary, whose rows of the form `| here | paper | etcd | what it is |` are read.
-const GLOSSARY: &str = include_str!("../../../../docs/glossary.md");
+const GLOSSARY: &str = include_str!("../../../../docs/reference/glossary.md");
 
 /// Maximum number of words in a text that is searched for a known name.
 const WORDS_MAX: usize = 6;
@@ -26,6 +26,8 @@ impl Word {
             && let (Some((plain, label)), Some((target, after))) = (before.rsplit_once('['), after.split_once(')'))
         {
             let page = target.split('#').next().unwrap_or_default();
+            // Links are relative to the folder of the glossary.
+            let page = page.strip_prefix("../").map_or_else(|| format!("reference/{page}"), str::to_owned);
             text.push_str(&format!("{plain}{label} (docs/{page})"));
             rest = after;
         }
@@ -85,8 +87,8 @@ mod tests {
 
     #[test]
     fn no_explanation_has_a_markdown_link() {
-        let linked = Word { word: "", meaning: "see [this](a.md#b) and [that](c.md), not [1]" };
-        assert_eq!(linked.meaning_without_links(), "see this (docs/a.md) and that (docs/c.md), not [1]");
+        let linked = Word { word: "", meaning: "see [this](../a.md#b) and [that](c.md), not [1]" };
+        assert_eq!(linked.meaning_without_links(), "see this (docs/a.md) and that (docs/reference/c.md), not [1]");
         let errors = crate::text::catalogue::pages().map(|page| format!("{} {}", page.meaning, page.action));
         let texts = rows().map(|row| row.meaning_without_links()).chain(errors);
         for text in texts.chain(rules().into_iter().map(|rule| rule.meaning)) {

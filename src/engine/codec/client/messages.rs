@@ -1,5 +1,5 @@
 //! The protobuf messages of requests and responses. Tags are part of the format: they are never changed or reused.
-//! `docs/wire.md` lists them, and `api` explains the fields.
+//! `docs/internals/wire.md` lists them, and `api` explains the fields.
 
 use bytes::Bytes;
 

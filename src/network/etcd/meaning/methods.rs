@@ -1,4 +1,4 @@
-//! The supported methods of the API, and the answers to unsupported ones. `docs/etcd.md` shows the same list.
+//! The supported methods of the API, and the answers to unsupported ones. `docs/develop/etcd-api.md` shows the same list.
 
 use super::json::{Described, Shape};
 use super::{Failure, messages};

@@ -1,4 +1,4 @@
-//! `expect …`: assertions for facts that a reader would otherwise have to find in the output. `docs/scripts.md` lists
+//! `expect …`: assertions for facts that a reader would otherwise have to find in the output. `docs/learn/scripts.md` lists
 //! the forms.
 
 use super::CommandFault;

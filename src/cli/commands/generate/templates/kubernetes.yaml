@@ -1,5 +1,5 @@
 # The raftctl cluster {cluster}. Its pods form it by themselves, and its members follow `replicas`.
-# Clients connect to the Service {name}-client. See docs/containers.md.
+# Clients connect to the Service {name}-client. See docs/deploy/kubernetes.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
