@@ -2,146 +2,48 @@
 //! that is cut off gives up, and leases go on.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::process::{ChildStdin, Command, Stdio};
-use std::sync::mpsc::{Receiver, channel};
-use std::thread;
+use std::process::Command;
 use std::time::Duration;
 
-use crate::common::{Home, TIMEOUT, has_program};
+use crate::common::{Home, Reader, has_program};
 
 /// Time in which a reader types the next line: longer than an election timeout.
 const TYPING: Duration = Duration::from_millis(1200);
 
-/// Beginning of the line that follows the output of each command, with its exit code.
-const END: &str = "--- exit code ";
-
 /// Directories of a checkout that the commands name.
 const FOLDERS: [&str; 2] = ["clusters", "examples"];
 
-/// A shell in a directory with the files of a checkout.
-struct Shell {
-    input: ChildStdin,
-    output: Receiver<String>,
-    home: Home,
-    process: std::process::Child,
+/// A reader in a directory with the files of a checkout.
+fn reader(home: &Home) -> Reader {
+    let folder = home.0.path().join(".work");
+    fs::create_dir(&folder).expect("a directory can be made");
+    for name in FOLDERS {
+        symlink(Path::new(env!("CARGO_MANIFEST_DIR")).join(name), folder.join(name)).expect("a link can be made");
+    }
+    let mut bash = Command::new("bash");
+    bash.env("RAFTCTL_HOME", home.0.path());
+    let mut reader = Reader::new(bash, &folder);
+    reader.typing = TYPING;
+    reader
 }
 
-impl Shell {
-    fn new() -> Shell {
-        let home = Home::new();
-        let folder = home.0.path().join(".work");
-        fs::create_dir(&folder).expect("a directory can be made");
-        let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-        for name in FOLDERS {
-            symlink(root.join(name), folder.join(name)).expect("a link can be made");
-        }
-        let program = Path::new(env!("CARGO_BIN_EXE_raftctl")).parent().expect("a program lies in a directory");
-        let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap_or_default());
-        let mut command = Command::new("bash");
-        command.args(["-c", "exec bash 2>&1"]).current_dir(folder).stdin(Stdio::piped()).stdout(Stdio::piped());
-        command.env("RAFTCTL_HOME", home.0.path()).env("PATH", path).env("NO_COLOR", "1");
-        let mut process = command.spawn().expect("there is a shell");
-        let (input, output) =
-            (process.stdin.take().expect("it is a pipe"), process.stdout.take().expect("it is a pipe"));
-        let (sender, receiver) = channel();
-        thread::spawn(move || {
-            for line in BufReader::new(output).lines().map_while(Result::ok) {
-                // The test may have failed already.
-                let _ = sender.send(line);
-            }
-        });
-        Shell { input, output: receiver, home, process }
-    }
-
-    /// Types a command, and returns its output and its exit code.
-    fn run(&mut self, line: &str) -> (Vec<String>, i32) {
-        thread::sleep(TYPING);
-        writeln!(self.input, "{line}\necho \"{END}$?\"").expect("the shell reads");
-        let mut printed = Vec::new();
-        loop {
-            let next =
-                self.output.recv_timeout(TIMEOUT).unwrap_or_else(|_| panic!("$ {line}\nhangs after {printed:#?}"));
-            // The last line of the output may have no end of its own.
-            match next.split_once(END) {
-                Some((rest, code)) => {
-                    printed.extend((!rest.is_empty()).then(|| rest.to_owned()));
-                    return (printed, code.parse().expect("an exit code"));
-                }
-                None => printed.push(next),
-            }
-        }
-    }
-}
-
-impl Drop for Shell {
-    fn drop(&mut self) {
-        // It may have ended, and its nodes end with the home.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-        let _ = fs::remove_dir_all(self.home.0.path().join(".work"));
-    }
-}
-
-/// A line without what differs from run to run: numbers, the drawing of a log, and the width of columns.
-fn shape(line: &str) -> String {
-    let drawn = line.split('|').enumerate().map(|(part, text)| {
-        let is_drawing = part % 2 == 1 && text.chars().all(|letter| "=x-~st! ".contains(letter));
-        if is_drawing { "" } else { text }
-    });
-    let line = drawn.collect::<Vec<_>>().join("|");
-    let line = line.split('#').next().unwrap_or_default();
-    let mut shape = String::new();
-    for letter in line.split_whitespace().collect::<Vec<_>>().join(" ").chars() {
-        let letter = if letter.is_ascii_digit() { '0' } else { letter };
-        if !(letter == '0' && shape.ends_with('0')) {
-            shape.push(letter);
-        }
-    }
-    shape
-}
-
-/// Types the commands below these headings of a page. Each prints the lines that the page shows, in their order, and
-/// perhaps others. A command without output on the page succeeds.
-fn follow(page: &str, headings: &[&str]) {
+/// Types the commands below these headings of a page, on a machine without clusters.
+pub fn follow(page: &str, headings: &[&str]) {
     if has_program("bash") {
-        follow_in(&mut Shell::new(), page, headings);
+        let home = Home::new();
+        reader(&home).follow(page, headings);
     }
 }
 
 /// `follow` for a reader who has begun with the README.
 fn follow_after_readme(page: &str, headings: &[&str]) {
     if has_program("bash") {
-        let mut shell = Shell::new();
-        assert_eq!(shell.run("raftctl cluster up -d && raftctl cluster down").1, 0);
-        follow_in(&mut shell, page, headings);
-    }
-}
-
-fn follow_in(shell: &mut Shell, page: &str, headings: &[&str]) {
-    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).expect("the manual has this page");
-    for heading in headings {
-        let (_, part) = text.split_once(&format!("{heading}\n")).unwrap_or_else(|| panic!("{page} has no {heading}"));
-        let part = part.split("\n## ").next().unwrap_or_default();
-        let blocks = part.split("```\n").skip(1).step_by(2).filter(|block| block.starts_with("$ "));
-        let mut typed = 0;
-        for command in blocks.flat_map(|block| block["$ ".len()..].split("\n$ ")) {
-            let (line, shown) = command.split_once('\n').unwrap_or((command, ""));
-            let (printed, code) = shell.run(line);
-            let mut rest = printed.iter().map(|line| shape(line));
-            for wanted in shown.lines().map(shape).filter(|line| !line.is_empty()) {
-                // Any node may win an election, so the rows of nodes have no fixed order.
-                let is_row = wanted.starts_with("n0 ");
-                let found =
-                    if is_row { rest.clone().any(|line| line == wanted) } else { rest.any(|line| line == wanted) };
-                assert!(found, "{page}\n$ {line}\nlacks {wanted:?} in {printed:#?}");
-            }
-            assert!(code == 0 || !shown.is_empty(), "{page}\n$ {line}\nends with {code}: {printed:#?}");
-            typed += 1;
-        }
-        assert!(typed > 0, "{page} has commands below {heading}");
+        let home = Home::new();
+        let mut reader = reader(&home);
+        reader.ok("raftctl cluster up -d && raftctl cluster down");
+        reader.follow(page, headings);
     }
 }
 
@@ -183,11 +85,4 @@ fn a_program_runs_on_all_nodes_as_its_page_shows() {
     if has_program("python3") {
         follow("docs/develop/programs.md", &["# Your own program, replicated"]);
     }
-}
-
-#[test]
-fn lines_that_differ_only_in_numbers_have_one_shape() {
-    assert_eq!(shape("n1: started  12 # a comment"), shape("n3: started 7"));
-    assert_eq!(shape("1  founded  |== -x|  32"), shape("2 founded |====|  4096"));
-    assert_ne!(shape("revision 4 term 2"), shape("revision 4"));
 }

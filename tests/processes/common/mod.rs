@@ -10,23 +10,27 @@ use raftctl::raft::{ClusterId, Config, Member, NodeId, StorageId};
 use raftctl::storage::bootstrap::{self, Bootstrap};
 use raftctl::storage::layout::{NodeFile, StorageSection};
 
+mod bed;
 mod folders;
 mod home;
 mod needs;
 mod pipe;
 mod ports;
 mod ran;
+mod reader;
 mod relay;
 mod signals;
 mod wait;
 mod writer;
 
+pub use bed::Bed;
 pub use folders::{content, copy};
 pub use home::{Home, STEADY_LEADER, end_nodes};
 pub use needs::{has_program, is_given};
 pub use pipe::{Pipe, pipe};
 pub use ports::free_address;
 pub use ran::Ran;
+pub use reader::Reader;
 pub use relay::{Datagram, relay};
 pub use wait::{TIMEOUT, wait_for, wait_until};
 pub use writer::Writer;

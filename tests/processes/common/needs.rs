@@ -1,6 +1,8 @@
 //! Programs and rights that a few tests need beyond Rust and a C compiler. Tests without them are skipped with a
 //! message; `.ci/run` installs everything, and allows no skipping.
 
+use std::io::Write as _;
+
 /// Variable that turns skipped tests into failures.
 const NO_SKIPPING: &str = "RAFTCTL_NO_SKIPPING";
 
@@ -16,7 +18,9 @@ pub fn has_program(name: &str) -> bool {
 pub fn is_given(is_there: bool, missing: &str) -> bool {
     if !is_there {
         assert!(std::env::var_os(NO_SKIPPING).is_none(), "{NO_SKIPPING} is set, but {missing}");
-        eprintln!("skipped: {missing}");
+        // Not with `eprintln!`, whose output Cargo hides when the test passes.
+        let line = format!("skipped {}: {missing}\n", std::thread::current().name().unwrap_or("a test"));
+        std::io::stderr().write_all(line.as_bytes()).expect("stderr can be written");
     }
     is_there
 }
