@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::{page, rules};
 
-/// The glossary, whose rows of the form `| here | paper | etcd | what it is |` are read.
+/// The glossary, whose rows of the form `| term used here | meaning | Raft paper | etcd |` are read.
 const GLOSSARY: &str = include_str!("../../../../docs/reference/glossary.md");
 
 /// Maximum number of words in a text that is searched for a known name.
@@ -61,8 +61,8 @@ fn entry_named(name: &str) -> Option<Word> {
 fn rows() -> impl Iterator<Item = Word> {
     GLOSSARY.lines().filter_map(|line| {
         let mut cells = line.strip_prefix("| ")?.strip_suffix(" |")?.split(" | ");
-        let (word, meaning) = (cells.next()?, cells.nth(2)?);
-        (word != "here" && word != "---").then_some(Word { word, meaning })
+        let (word, meaning) = (cells.next()?, cells.next()?);
+        (word != "term used here" && word != "---").then_some(Word { word, meaning })
     })
 }
 
