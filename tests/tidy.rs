@@ -645,19 +645,23 @@ fn documentation_names_code_that_exists() {
     assert_none("code in the documentation that does not exist", &wrong);
 }
 
-/// Every page is listed in the README, so that users find it. Only pages about the code and the glossary are exempt.
+/// The site has only the pages that the table of contents lists.
 #[test]
-fn the_readme_lists_the_pages_of_the_manual() {
-    let read = |page: &str| fs::read_to_string(root().join(page)).expect("the page is there");
-    let mut pages = Vec::new();
-    files_ending_in("md", &root().join("docs"), &mut pages);
-    let names = pages.iter().map(|path| path.strip_prefix(root()).expect("it is below the root").display().to_string());
-    let names: Vec<String> = names
-        .filter(|name| !PAGES_ABOUT_CODE.contains(&name.as_str()) && name != "docs/reference/glossary.md")
-        .collect();
-    let readme = read("README.md");
-    let unlisted: Vec<String> = names.iter().filter(|name| !readme.contains(&format!("]({name})"))).cloned().collect();
-    assert_none("pages that the README does not link", &unlisted);
+fn the_table_of_contents_lists_every_page_once() {
+    let summary = fs::read_to_string(root().join("docs/SUMMARY.md")).expect("the manual has a table of contents");
+    let mut wrong = Vec::new();
+    for folder in ["docs", "src"] {
+        let mut pages = Vec::new();
+        files_ending_in("md", &root().join(folder), &mut pages);
+        for page in pages {
+            let path = page.strip_prefix(root()).expect("it is below the root").display().to_string();
+            let link = path.strip_prefix("docs/").map_or_else(|| format!("../{path}"), str::to_owned);
+            if link != "SUMMARY.md" && summary.matches(&format!("]({link})")).count() != 1 {
+                wrong.push(path);
+            }
+        }
+    }
+    assert_none("pages that docs/SUMMARY.md does not list exactly once", &wrong);
 }
 
 /// The name in a text that can only be code.
