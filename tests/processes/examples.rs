@@ -157,7 +157,11 @@ fn syntax_errors(line: &str) -> Vec<String> {
     errors.chain(inner).collect()
 }
 
-/// A user with a home directory, who has followed the README and started its cluster again.
+/// The first steps of the README, on which examples may rely, and a restart of its cluster.
+const FIRST_STEPS: [&str; 6] =
+    ["cluster up -d", "submit put colour green", "cluster kill leader", "get colour", "cluster down", "cluster up -d"];
+
+/// A user with a home directory, who has taken the first steps.
 struct User {
     home: Home,
     /// The working directory: a new one for each page.
@@ -182,9 +186,8 @@ impl User {
         }
         symlink(env!("CARGO_BIN_EXE_raftctl"), programs.join("raftctl")).expect("a link can be made");
         let user = User { folder: home.0.path().to_owned(), home };
-        let readme = fs::read_to_string(checkout().join("README.md")).expect("there is a README");
-        for line in readme.lines().filter_map(|line| line.strip_prefix("$ ")).chain(["raftctl cluster up -d"]) {
-            user.run(line, &[0]).unwrap_or_else(|error| panic!("{error}"));
+        for command in FIRST_STEPS {
+            user.run(&format!("raftctl {command}"), &[0]).unwrap_or_else(|error| panic!("{error}"));
         }
         user
     }

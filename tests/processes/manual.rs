@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::{Home, Reader, has_program};
+use crate::common::{Home, Reader, free_address, has_program, is_given};
 
 /// Time in which a reader types the next line: longer than an election timeout.
 const TYPING: Duration = Duration::from_millis(1200);
@@ -47,15 +47,81 @@ fn follow_after_readme(page: &str, headings: &[&str]) {
     }
 }
 
+/// `follow` for a page that shows a fixed port, which may be in use on this machine.
+fn follow_on_free_port(page: &str, shown_port: u16, headings: &[&str]) {
+    if has_program("bash") {
+        let home = Home::new();
+        let mut reader = reader(&home);
+        let address = free_address();
+        let (_, port) = address.rsplit_once(':').expect("an address has a port");
+        reader.replacements.push((shown_port.to_string(), port.to_owned()));
+        reader.follow(page, headings);
+    }
+}
+
+/// Makes the reader give `--before` the revision that the deletion has printed, because each election shifts it.
+fn use_printed_revision(reader: &mut Reader, deletion: &str, shown_revision: u64) {
+    reader.replacements.extend([
+        (deletion.to_owned(), format!("{deletion} | tee deletion")),
+        (format!("--before {shown_revision}"), "--before $(cut -d ' ' -f 2 deletion)".to_owned()),
+    ]);
+}
+
 #[test]
 fn a_new_user_gets_what_the_first_page_shows() {
-    follow("README.md", &["# raftctl"]);
+    if !has_program("bash") {
+        return;
+    }
+    let home = Home::new();
+    let mut reader = reader(&home);
+    // Cargo has already built the binary that `cargo run` would start.
+    reader.replacements.push(("\ncargo run -- ".to_owned(), "\n$ raftctl ".to_owned()));
+    use_printed_revision(&mut reader, "submit delete colour", 6);
+    reader.follow("README.md", &["# raftctl", "## Try it"]);
+    reader.ok("raftctl cluster down && raftctl explain leader");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_tutorial_works_as_typed_beside_another_cluster() {
+    if !has_program("bash") {
+        return;
+    }
+    let home = Home::new();
+    let mut reader = reader(&home);
+    reader.ok("raftctl cluster up -d --nodes 1");
+    use_printed_revision(&mut reader, "submit delete --prefix shop/", 11);
+    reader.follow("docs/start/tutorial.md", &["## 1.", "## 2.", "## 3.", "## 4.", "## 5.", "## 6.", "## 7."]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_python_program_connects_with_tls() {
+    let has_library = Path::new("/usr/lib/python3/dist-packages/etcd3").exists();
+    if is_given(has_library, "python3-etcd3 is not installed") {
+        follow_on_free_port("docs/develop/python.md", 23790, &["## 1.", "## 2.", "## 3.", "## 4."]);
+    }
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_pair_fails_over_as_its_page_shows() {
+    follow("docs/deploy/two-machines.md", &["## 2.", "## 3.", "## 4."]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn commands_run_under_a_lock_as_its_page_shows() {
+    if has_program("bash") {
+        let home = Home::alone(&[]);
+        reader(&home).follow("docs/develop/locks.md", &["## Run a command", "## When a holder is gone"]);
+    }
 }
 
 #[test]
 #[ignore = "thorough"]
 fn clusters_on_this_machine_change_as_their_page_shows() {
-    follow("docs/start/local-clusters.md", &["# Clusters on this machine"]);
+    follow("docs/start/local-clusters.md", &["## Start and stop a cluster"]);
     follow("docs/start/local-clusters.md", &["## Change a cluster through its file"]);
 }
 
@@ -75,7 +141,7 @@ fn the_tutorial_about_a_write_without_an_answer_works_as_typed() {
 #[ignore = "thorough"]
 fn requests_over_http_work_as_typed() {
     if has_program("curl") {
-        follow("docs/develop/http.md", &["# Keys over HTTP", "## Conditions"]);
+        follow_on_free_port("docs/develop/http.md", 23791, &["# Keys over HTTP", "## Conditions"]);
     }
 }
 

@@ -6,7 +6,7 @@
 //! cluster or to a context, never to both; commands that need processes and files use a local cluster even if a
 //! context without hosts is selected, and say so. Local clusters include those that a node on this machine has joined;
 //! `joined` decides which identity is used for them. This module only reads; it creates and changes nothing.
-//! `docs/start/local-clusters.md` has the same rule for users.
+//! `docs/reference/cluster-selection.md` has the same rule for users.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

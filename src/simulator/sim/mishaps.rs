@@ -18,7 +18,7 @@ use crate::codec::contacts::{Contact, WitnessReport};
 use crate::raft::{Index, NodeId, Term, WitnessSeen, WitnessState};
 use crate::replica::Input;
 
-/// The rows of "What a pair does not survive" in `docs/deploy/two-machines.md`.
+/// The cases of "Mistakes that can lose writes" in `docs/reference/witness.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum DocumentedCase {

@@ -25,7 +25,7 @@ pub struct RunView {
     pub reads: u64,
     pub unknown_writes: u64,
     pub violation: Option<ViolationView>,
-    /// The case of `docs/deploy/two-machines.md` that has ended the run early. Its verdict is then `weak`.
+    /// The case of `docs/reference/witness.md` that has ended the run early. Its verdict is then `weak`.
     pub documented_case: Option<String>,
 }
 
