@@ -136,6 +136,10 @@ def settings_reference(raftctl: Path) -> str:
         if "default" in schema:
             default = schema["default"]
             text += f"The default is `{default if isinstance(default, str) else json.dumps(default)}`.\n"
+        # The search does not split words at dots, so it needs the bare name.
+        section, _, name = key.rpartition(".")
+        if section:
+            text += f"Write it as `{name}` under `{section}`.\n"
         if f"nodes[].{key}" in settings:
             text += "A node's own entry can override this setting.\n"
     return text
