@@ -36,9 +36,11 @@ same=(--sort=name --mtime=@0 --numeric-owner)
 tar "${same[@]}" --owner=0 --group=0 -C files -cf layer.tar .
 # A new Docker volume gets the owner of this directory.
 tar "${same[@]}" --owner=1000 --group=1000 -rf layer.tar ./data
+# Clusters and contexts are stored below HOME, so it lies in the volume. Generated files override it with RAFTCTL_HOME.
 cat >config.json <<END
 {"os": "linux", "architecture": "$architecture",
- "config": {"User": "1000:1000", "Env": ["PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/tmp"], "Entrypoint": ["raftctl"]},
+ "config": {"User": "1000:1000", "Env": ["PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/data/raftctl-home"],
+            "Volumes": {"/data": {}}, "Entrypoint": ["raftctl"]},
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(sha256sum layer.tar | cut -c1-64)"]}}
 END
 echo "[{\"Config\": \"config.json\", \"RepoTags\": [\"$tag\"], \"Layers\": [\"layer.tar\"]}]" >manifest.json

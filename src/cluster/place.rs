@@ -22,6 +22,9 @@ const PARTS: &[&str] = &["ca", "client", "data", "identity", "nodes", "program.y
 /// Directory that some file systems have in their root.
 const LOST_AND_FOUND: &str = "lost+found";
 
+/// Directories that a volume may have before it gets a node. The second is `HOME` in the container images.
+const OF_EMPTY_VOLUME: [&str; 2] = [LOST_AND_FOUND, "raftctl-home"];
+
 /// Permissions of directories with keys and data.
 const DIRECTORY_MODE: u32 = 0o700;
 
@@ -141,7 +144,9 @@ pub fn blocking_files(directory: &Path, marker_file: &str) -> io::Result<Vec<Str
     let is_unfinished =
         directory.join(STAGING_DIRECTORY).join(marker_file).exists() && names.iter().all(|name| name != marker_file);
     names.retain(|name| {
-        name != LOST_AND_FOUND && name != STAGING_DIRECTORY && !(is_unfinished && PARTS.contains(&name.as_str()))
+        !OF_EMPTY_VOLUME.contains(&name.as_str())
+            && name != STAGING_DIRECTORY
+            && !(is_unfinished && PARTS.contains(&name.as_str()))
     });
     Ok(names)
 }

@@ -53,7 +53,7 @@ Examples:
   raftctl generate compose raftctl.yaml --out deploy
 
 The nodes form their cluster by themselves, so `docker compose up` is all. The file contains their secret.
-docs/deploy/kubernetes.md says how to make the image.")]
+docs/deploy/compose.md says how to make the image.")]
 #[group(id = "GenerateComposeArgs")]
 pub struct ComposeArgs {
     /// Cluster file

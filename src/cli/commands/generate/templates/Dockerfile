@@ -11,5 +11,7 @@ FROM busybox:musl
 COPY --from=build /src/target/release/raftctl /usr/local/bin/raftctl
 RUN mkdir /data && chown 1000:1000 /data
 USER 1000:1000
+# Clusters and contexts are stored below HOME, so it lies in the volume.
+ENV HOME=/data/raftctl-home
 VOLUME /data
 ENTRYPOINT ["raftctl"]
