@@ -9,6 +9,7 @@ use crate::base::failure::{Exit, Failure};
 use crate::cluster::process;
 use crate::cluster::spec::Spec;
 use crate::local::clusters::replace_outdated_advice;
+use crate::local::file_access::access_advice;
 use crate::node::{self, Finished, NodeError, NodeOptions, Supervision};
 use crate::observe::Level;
 use crate::processes::child_process::child_step;
@@ -44,10 +45,16 @@ pub fn save(context: &Context, said: &Said<'_>) -> Result<(), Failure> {
 
 /// Runs the node in `dir` until it is told to stop. `speaks`: the newest version of log entries that it supports.
 pub fn run(context: &Context, dir: PathBuf, supervision: Supervision, speaks: u16) -> Result<Exit, Failure> {
+    let options = options(context, dir, supervision, speaks)?;
+    run_with(context, &options).map_err(|error| failure(&error, &options))
+}
+
+/// The first half of `run`, for a caller that adds options or handles errors itself.
+pub fn options(context: &Context, dir: PathBuf, supervision: Supervision, speaks: u16) -> Result<NodeOptions, Failure> {
     // A node in the background works in another directory than the one in which it was started.
     let dir = std::path::absolute(&dir).unwrap_or(dir);
     save_own_program(context, &dir)?;
-    let options = NodeOptions {
+    Ok(NodeOptions {
         dir,
         supervision,
         echo: supervision == Supervision::None,
@@ -55,18 +62,22 @@ pub fn run(context: &Context, dir: PathBuf, supervision: Supervision, speaks: u1
         speaks,
         program: context.program.clone(),
         make_process: program_process,
-    };
-    match node::run_with_etcd(&options, etcd::serve) {
-        Ok(Finished::Stopped) => Ok(Exit::Done),
-        Ok(Finished::Interrupted) => Ok(Exit::Interrupted),
-        Ok(Finished::Removed) => {
+        secret: None,
+    })
+}
+
+/// The second half of `run`.
+pub fn run_with(context: &Context, options: &NodeOptions) -> Result<Exit, NodeError> {
+    match node::run_with_etcd(options, etcd::serve)? {
+        Finished::Stopped => Ok(Exit::Done),
+        Finished::Interrupted => Ok(Exit::Interrupted),
+        Finished::Removed => {
             context.printer.warning(format_args!(
                 "this node was removed from the cluster and will not start again; its data remains in {}",
                 options.dir.display()
             ));
             Ok(Exit::Done)
         }
-        Err(error) => Err(failure(&error, &options)),
     }
 }
 
@@ -171,7 +182,7 @@ fn no_node_advice(directory: &Path) -> Advice {
     }
 }
 
-fn failure(error: &NodeError, options: &NodeOptions) -> Failure {
+pub fn failure(error: &NodeError, options: &NodeOptions) -> Failure {
     let dir = quoted_path(&options.dir);
     let code = error.code();
     let fix: Advice = match code {
@@ -213,8 +224,10 @@ fn failure(error: &NodeError, options: &NodeOptions) -> Failure {
         _ if error.is_disk_full() => {
             format!("free some space on the disk with {dir}, then start the node again").into()
         }
+        _ if error.is_inaccessible() => access_advice(&options.dir).into(),
         _ => ("see `", raftctl("explain").with(code), "`").into(),
     };
     let failure = Failure::new(code, format!("the node in {} stopped", options.dir.display())).because(error).fix(fix);
-    if PERMANENT_ERRORS.contains(&code) { failure.exit(Exit::Usage) } else { failure }
+    let is_permanent = PERMANENT_ERRORS.contains(&code) || matches!(error, NodeError::Settings(_));
+    if is_permanent { failure.exit(Exit::Usage) } else { failure }
 }

@@ -39,6 +39,10 @@ pub struct NodeFacts {
     pub clock_ms: Option<u64>,
     /// The id of the node's executable, which tells apart two builds of one version.
     pub build: Option<String>,
+    /// Whether the node admits peers that know its shared secret; none if it is too old to say.
+    pub has_secret: Option<bool>,
+    /// Identifies that secret without revealing it; none if the node cannot read one.
+    pub secret_fingerprint: Option<String>,
 }
 
 /// A state that can be found in the logs of a node, like every later one.

@@ -52,7 +52,7 @@ pub use members::{IdentityWatch, MemberAddress};
 pub use program::MakeProcess;
 pub(crate) use resources::{LIMIT_REACHED, bytes_below};
 pub use services::{EtcdSetup, Running, ServeEtcd};
-pub use start::{Finished, NodeError, NodeOptions, Supervision, run, run_with_etcd};
+pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_with_etcd};
 pub use state_queries::{Changes, StateHandle, StateQueryError, View};
 
 pub use crate::transport::open_files::{limit_for_children, raise_limit};

@@ -151,6 +151,8 @@ impl EventLoop {
         facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
         facts.clock_ms = Some(super::wall_ms());
         facts.build = crate::system::build_id::own().map(str::to_owned);
+        facts.has_secret = Some(self.facts.secret.is_some());
+        facts.secret_fingerprint = self.facts.secret.as_ref().and_then(|fingerprint| fingerprint.borrow().clone());
         facts.etcd.clone_from(&self.facts.etcd);
         facts.faults = self.faults.present().clone();
         if let Some(facts) = &mut facts.witness {

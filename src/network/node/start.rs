@@ -5,11 +5,11 @@
 
 use core::time::Duration;
 use std::collections::BTreeSet;
-use std::error::Error as _;
+use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::access_control::{AccessControl, renew_with_own_key};
 use super::clock::{Clock, wall_ms};
@@ -75,7 +75,12 @@ pub struct NodeOptions {
     pub program: Option<LinkedProgram>,
     /// Makes the process of the user's program.
     pub make_process: MakeProcess,
+    /// Set if this process admits peers that know a shared secret.
+    pub secret: Option<SecretFingerprint>,
 }
+
+/// The fingerprint of the present shared secret, for the node's status; none while the secret cannot be read.
+pub type SecretFingerprint = watch::Receiver<Option<String>>;
 
 /// The process that supervises this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,6 +98,8 @@ pub enum Supervision {
 pub enum NodeError {
     #[error("{0} is not a node directory")]
     NoNode(PathBuf, #[source] layout::FileError),
+    #[error("cannot read the settings of this node")]
+    Settings(#[source] layout::FileError),
     #[error("cannot open the data directory")]
     Open(#[source] OpenError),
     #[error("cannot use the identity of this node")]
@@ -129,13 +136,14 @@ pub enum NodeError {
 
 impl NodeError {
     /// The stable code, the same in the node's log and in the error of its command.
-    pub const fn code(&self) -> &'static str {
+    pub fn code(&self) -> &'static str {
         match self {
             NodeError::NoNode(..) => "E0601",
             NodeError::NotMember(_) | NodeError::Open(OpenError::NotADataDirectory { .. }) => "E0603",
             NodeError::Mixed(_) => "E0609",
             NodeError::Superseded(_) => "E0610",
             NodeError::Outdated(_) => "E0611",
+            NodeError::Starts(_) if self.is_inaccessible() => "E0608",
             NodeError::Starts(_) => "E0612",
             NodeError::Newer { .. } => "E0407",
             NodeError::Open(OpenError::Locked { .. }) => "E0604",
@@ -144,6 +152,7 @@ impl NodeError {
             NodeError::Identity(_) => "E0606",
             NodeError::Fault(_) | NodeError::Close(_) => "E0607",
             NodeError::Open(_)
+            | NodeError::Settings(_)
             | NodeError::Boot(_)
             | NodeError::NoteStart(_)
             | NodeError::RunFile(_)
@@ -151,11 +160,33 @@ impl NodeError {
         }
     }
 
+    /// Whether an owner, a permission, a mount or the disk keeps the node from its files. Their contents may be intact.
+    pub fn is_inaccessible(&self) -> bool {
+        match self {
+            NodeError::Identity(IdentityError::Mode { .. } | IdentityError::Owner { .. }) => true,
+            NodeError::Bind(_) | NodeError::System { .. } | NodeError::NoNode(..) => false,
+            error => is_refused_by_system(error),
+        }
+    }
+
+    /// Whether a file of the node is missing, or was read and is wrong.
+    pub fn is_damage(&self) -> bool {
+        ["E0401", "E0601", "E0606", "E0612"].contains(&self.code()) && !self.is_inaccessible()
+    }
+
     /// Whether the node could not write a file because the disk is full.
     pub fn is_disk_full(&self) -> bool {
         let causes = std::iter::successors(self.source(), |cause| (*cause).source());
         causes.filter_map(|cause| cause.downcast_ref()).any(is_full)
     }
+}
+
+/// Whether a system call has failed, for another reason than a missing file.
+fn is_refused_by_system(error: &dyn Error) -> bool {
+    use std::io::ErrorKind::{NotADirectory, NotFound};
+    std::iter::successors(error.source(), |cause| (*cause).source())
+        .filter_map(|cause| cause.downcast_ref::<std::io::Error>())
+        .any(|cause| cause.raw_os_error().is_some() && !matches!(cause.kind(), NotFound | NotADirectory))
 }
 
 /// How a node ended without an error.
@@ -188,7 +219,10 @@ fn run_serving(options: &NodeOptions, serve: Option<ServeEtcd>) -> Result<Finish
     prepare_supervision(options)?;
     // Later, an upgrade may have replaced the executable.
     crate::system::build_id::own();
-    let file = NodeFile::read(&options.dir).map_err(|error| NodeError::NoNode(options.dir.clone(), error))?;
+    let file = NodeFile::read(&options.dir).map_err(|error| match is_refused_by_system(&error) {
+        true => NodeError::Settings(error),
+        false => NodeError::NoNode(options.dir.clone(), error),
+    })?;
     let log = Arc::new(Log::open(&LogOptions {
         file: layout::node_log(&options.dir),
         name: file.name.clone(),
@@ -629,6 +663,7 @@ fn facts(options: &NodeOptions, file: &NodeFile, run_file: &RunFile, election_ti
         is_http_unusable: false,
         etcd: None,
         is_etcd_unusable: false,
+        secret: options.secret.clone(),
     }
 }
 

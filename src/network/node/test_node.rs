@@ -64,6 +64,7 @@ impl TestNode {
             log_level: Level::Info,
             speaks: ENTRY_VERSION_NEWEST,
             program: None,
+            secret: None,
             make_process: |command| Command::new(command),
         };
         let ((shutdown, ends), (sender, setups)) = (mpsc::channel(1), channel());

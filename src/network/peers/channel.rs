@@ -5,8 +5,9 @@
 
 use core::future::Future;
 use core::time::Duration;
-use std::io::{self, Read as _};
-use std::path::PathBuf;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rcgen::{CertificateParams, KeyPair};
@@ -54,21 +55,23 @@ impl Secret {
         Secret { file, cluster: cluster.to_owned() }
     }
 
+    pub fn file(&self) -> &Path {
+        &self.file
+    }
+
+    /// The fingerprint of the secret that the file has now.
+    ///
     /// # Errors
     /// The file cannot be read, or the secret is too short.
-    pub fn check(&self) -> io::Result<()> {
-        self.credentials().map(drop).map_err(|error| io::Error::other(format!("{}: {error}", self.file.display())))
+    pub fn fingerprint(&self) -> io::Result<String> {
+        File::open(&self.file)
+            .and_then(fingerprint)
+            .map_err(|error| io::Error::other(format!("{}: {error}", self.file.display())))
     }
 
     fn credentials(&self) -> io::Result<Credentials> {
-        let mut bytes = Vec::new();
-        std::fs::File::open(&self.file)?.take(BYTES_MAX).read_to_end(&mut bytes)?;
-        let secret = bytes.trim_ascii();
-        if secret.len() < SECRET_BYTES_MIN {
-            return Err(io::Error::other(format!("it has {} bytes, and needs {SECRET_BYTES_MIN}", secret.len())));
-        }
         let purpose = format!("raftctl peers 1 {}", self.cluster);
-        let seed = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret), purpose.as_bytes());
+        let seed = hmac::sign(&read_secret(File::open(&self.file)?)?, purpose.as_bytes());
         let key = PrivatePkcs8KeyDer::from([&BEFORE_SEED, seed.as_ref()].concat());
         let signed = || CertificateParams::new([NAME.to_owned()])?.self_signed(&KeyPair::try_from(&key)?);
         let certificate = signed().map_err(io::Error::other)?.der().clone();
@@ -141,6 +144,25 @@ impl Secret {
     }
 }
 
+/// Reads a secret, and returns a short text that identifies it without revealing it.
+///
+/// # Errors
+/// The source cannot be read, or the secret is too short.
+pub fn fingerprint(source: impl Read) -> io::Result<String> {
+    let tag = hmac::sign(&read_secret(source)?, b"raftctl fingerprint 1");
+    Ok(tag.as_ref()[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+}
+
+fn read_secret(source: impl Read) -> io::Result<hmac::Key> {
+    let mut bytes = Vec::new();
+    source.take(BYTES_MAX).read_to_end(&mut bytes)?;
+    let secret = bytes.trim_ascii();
+    if secret.len() < SECRET_BYTES_MIN {
+        return Err(io::Error::other(format!("it has {} bytes, and needs {SECRET_BYTES_MIN}", secret.len())));
+    }
+    Ok(hmac::Key::new(hmac::HMAC_SHA256, secret))
+}
+
 async fn write(stream: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
     stream.write_all(bytes).await?;
     stream.shutdown().await
@@ -161,7 +183,7 @@ mod tests {
         let secret = |name: &str, text: &str, cluster: &str| {
             std::fs::write(folder.path().join(name), text).unwrap();
             let secret = Secret::new(folder.path().join(name), cluster);
-            secret.check().map(|()| secret)
+            secret.fingerprint().map(|_| secret)
         };
         let (one, two) = ("1".repeat(32), "2".repeat(32));
         assert!(secret("short", &one[1..], "demo").is_err());

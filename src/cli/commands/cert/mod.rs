@@ -24,6 +24,7 @@ mod rotate;
 mod show;
 mod sign;
 mod succession;
+mod theft;
 
 /// Show, issue, renew and revoke certificates
 #[derive(Clone, Debug, clap::Subcommand)]

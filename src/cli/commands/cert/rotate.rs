@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::authorities::{Authorities, Rotated};
-use super::succession::{finish, replace_authority};
-use super::{load_authority, open_with_all_members, renew_own};
+use super::succession::{begin, finish, load_external};
+use super::{open_with_all_members, renew_own, theft};
 use crate::Context;
 use crate::api::Administration;
 use crate::api::advice::raftctl;
@@ -26,10 +26,13 @@ Examples:
   raftctl cert rotate --client          renew only the certificate of this client
   raftctl cert rotate --ca              create a new CA; the old one stays trusted
   raftctl cert rotate --ca --finish     stop trusting the old one
+  raftctl cert rotate --ca --after-theft
 
 Nodes renew their certificates automatically. Nothing restarts, and connections stay open. After --ca, give every
 client a new identity (`cert issue`) before --finish locks out the old ones. For clusters created with
-`cluster up --external-ca`, specify the CA: --ca=DIR.")]
+`cluster up --external-ca`, specify the CA: --ca=DIR.
+
+If a machine or a disk was stolen, follow docs/emergencies/stolen-machine.md, because the order of the steps matters.")]
 pub struct Args {
     /// Nodes whose certificates to renew [default: all, and this client]
     #[arg(value_name = "NODE", value_parser = node_name, conflicts_with = "ca",
@@ -48,6 +51,14 @@ pub struct Args {
     #[arg(long, requires = "ca")]
     pub finish: bool,
 
+    /// Distrust the old CA at once, which locks out all other clients, and revoke all join tokens
+    #[arg(long, requires = "ca", conflicts_with = "finish")]
+    pub after_theft: bool,
+
+    /// With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin
+    #[arg(long, value_name = "FILE", requires = "after_theft", value_hint = clap::ValueHint::FilePath)]
+    pub new_secret: Option<PathBuf>,
+
     /// Skip the confirmation
     #[arg(long)]
     pub yes: bool,
@@ -56,16 +67,18 @@ pub struct Args {
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let rotated = match &arguments.ca {
         None => remote::block_on_request("the renewal", renew(context, arguments))?,
+        Some(directory) if arguments.after_theft => {
+            theft::run(context, directory.as_deref(), arguments.new_secret.as_deref(), arguments.yes)?
+        }
         Some(directory) => {
             let target = selection::target(context)?;
             let cluster = target.name.as_deref().unwrap_or("the cluster");
             let what = if arguments.finish { "distrusting the old CA" } else { "replacing the CA" };
             confirm(context, arguments.yes, &format!("{what} of {cluster} ({})", target.how))?;
-            let authority = directory.as_deref().map(load_authority).transpose()?;
-            let external = directory.as_deref().zip(authority);
+            let external = load_external(directory.as_deref())?;
             match arguments.finish {
                 true => remote::block_on_request("removing the old CA", finish(context, external))?,
-                false => remote::block_on_request("the new CA", replace_authority(context, external))?,
+                false => remote::block_on_request("the new CA", begin(context, external))?,
             }
         }
     };

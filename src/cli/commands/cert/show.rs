@@ -75,6 +75,8 @@ struct CertificateView {
     serial: Option<String>,
     /// A remark about the certificate.
     note: Option<&'static str>,
+    /// Identifies the shared secret of a node that runs with `--secret`.
+    secret_fingerprint: Option<String>,
 }
 
 /// Names of clients.
@@ -138,10 +140,11 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     let own = options.identity.clone();
     let mut client = remote::start(options)?;
     let statuses = client.status_of_all(&status::silent(&target), context.timeout_or(STATUS_TIMEOUT)).await;
-    let mut shown = Vec::new();
+    let (mut shown, mut facts) = (Vec::new(), client.facts());
     for (endpoint, status) in &statuses {
         let of_directory = || target.cluster.as_ref().and_then(|cluster| of_node_here(cluster, endpoint.id));
-        let answered = status.as_ref().ok().map(of_status);
+        let fingerprint = facts.remove(&endpoint.id).and_then(|facts| facts.secret_fingerprint);
+        let answered = status.as_ref().ok().map(|status| of_status(status, fingerprint));
         shown.push(answered.or_else(of_directory).unwrap_or_else(|| silent(&endpoint.name)));
     }
     let trust = match statuses.iter().any(|(_, status)| status.is_ok()) {
@@ -168,7 +171,7 @@ async fn trust(context: &Context, client: &mut Client) -> Result<Trust, Failure>
     }
 }
 
-fn of_status(status: &NodeStatus) -> CertificateView {
+fn of_status(status: &NodeStatus, secret_fingerprint: Option<String>) -> CertificateView {
     CertificateView {
         name: status.name.clone(),
         role: "node",
@@ -176,6 +179,7 @@ fn of_status(status: &NodeStatus) -> CertificateView {
         expires: status.cert_expires.clone(),
         days_left: None,
         serial: status.cert_serial.clone(),
+        secret_fingerprint,
         note: None,
     }
 }
@@ -189,6 +193,7 @@ fn silent(name: &str) -> CertificateView {
         expires: None,
         days_left: None,
         serial: None,
+        secret_fingerprint: None,
         note,
     }
 }
@@ -213,6 +218,7 @@ fn of_facts(facts: &CertificateFacts, name: Option<String>) -> CertificateView {
         expires: Some(facts.not_after.to_string()),
         days_left: None,
         serial: Some(facts.serial.clone()),
+        secret_fingerprint: None,
         note: None,
     }
 }
@@ -290,6 +296,12 @@ fn print(context: &Context, shown: &[CertificateView], clients: &Clients) -> Res
         ]);
     }
     printer.table(&table)?;
+    if shown.iter().any(|certificate| certificate.secret_fingerprint.is_some()) {
+        for node in shown.iter().filter(|certificate| certificate.role == "node") {
+            let fingerprint = node.secret_fingerprint.as_deref().unwrap_or("not reported");
+            printer.line(format_args!("fingerprint of the shared secret on {}: {fingerprint}", node.name))?;
+        }
+    }
     if !clients.issued.is_empty() {
         printer.line(format_args!("client certificates issued on this machine: {}", clients.issued.join(" ")))?;
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::authorities::{Authorities, Rotated, exchange, install, sign_all};
-use super::{open_with_all_members, renew_own, unusable};
+use super::{load_authority, open_with_all_members, renew_own, unusable};
 use crate::Context;
 use crate::api::advice::{Advice, raftctl};
 use crate::api::{Administration, MemberChange};
@@ -23,7 +23,7 @@ use crate::transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, autho
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Interval between two requests for the status of the nodes.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Time for the nodes to answer such a request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -31,12 +31,30 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// An authority whose key is on this machine and not on the nodes, and its directory.
 pub(super) type ExternalAuthority<'a> = (&'a Path, Authority);
 
+pub(super) fn load_external(directory: Option<&Path>) -> Result<Option<ExternalAuthority<'_>>, Failure> {
+    directory.map(|directory| Ok((directory, load_authority(directory)?))).transpose()
+}
+
 /// The external authority that signs for the cluster: `external`, or its successor.
 fn signing<'a>(
     authorities: &Authorities,
     external: Option<ExternalAuthority<'a>>,
 ) -> Result<Option<ExternalAuthority<'a>>, Failure> {
     external.map(|(directory, authority)| Ok((directory, authorities.signing(authority, directory)?))).transpose()
+}
+
+/// The first step of a planned rotation.
+pub(super) async fn begin(context: &Context, external: Option<ExternalAuthority<'_>>) -> Result<Rotated, Failure> {
+    let rotated = replace_authority(context, external).await?;
+    context
+        .printer
+        .note("join tokens and any shared secret stay valid; after a theft, follow docs/emergencies/stolen-machine.md");
+    let old = rotated.also_trusted.join(" ");
+    context.printer.next_step((
+        format!("{old} stays trusted; when all clients have new identities, run: "),
+        raftctl("cert rotate").with("--ca --finish"),
+    ));
+    Ok(rotated)
 }
 
 /// Makes a new authority sign from now on, and waits until every node that answers has a certificate of it.
@@ -68,11 +86,6 @@ pub(super) async fn replace_authority(
     context.printer.note(format_args!("{}: certificate renewed, in {}", own.subject(), place.display()));
     renewed.push(own.subject().to_string());
     client.close().await;
-    let old = authorities.names[1..].join(" ");
-    context.printer.next_step((
-        format!("{old} stays trusted; when all clients have new identities, run: "),
-        raftctl("cert rotate").with("--ca --finish"),
-    ));
     Ok(authorities.rotated(renewed))
 }
 

@@ -58,7 +58,7 @@ Examples:
   raftctl token create --replace n2         for a dead node: replace it with a new one in a single step
 
 The node's process exits automatically. Its name can be reused, but its data cannot: a node always joins with a new
-directory.")]
+directory. The disk of a removed voter still has the CA key: wipe it, or follow docs/emergencies/stolen-machine.md.")]
     Remove(CarefulArgs),
     /// Turn a learner into a voter
     Promote(PromoteArgs),
@@ -208,6 +208,11 @@ fn change(context: &Context, verb: Verb, node: &str, careful: ConfirmArgs) -> Re
     let here = selection::target(context)?.cluster;
     let at = members::change_once(context, &what, verb.change(member.id))?;
     context.printer.note(format_args!("{node}: {} {cluster}", verb.result_text()));
+    if verb == Verb::Remove && facts.has_secret == Some(true) {
+        context.printer.warning(format_args!(
+            "{node} can join again with the shared secret; if it was stolen, see docs/emergencies/stolen-machine.md"
+        ));
+    }
     if let Some(here) = here.filter(|_| verb == Verb::Remove) {
         retire_here(context, &here, &member)?;
     }

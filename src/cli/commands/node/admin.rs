@@ -98,8 +98,10 @@ pub(super) fn is_alive(group: &Group) -> bool {
 pub(super) fn token_for(context: &Context, group: &Group, name: &str, role: MemberRole) -> Reply {
     static INVITING: Mutex<()> = Mutex::new(());
     let refused = |because: &str| Reply::Refused(because.to_owned());
-    if !group.lists(name) {
-        return refused(&format!("its list of peers lacks {name}"));
+    match group.lists(name) {
+        Ok(true) => {}
+        Ok(false) => return refused(&format!("its list of peers lacks {name}")),
+        Err(error) => return refused(&format!("it does not know its peers: {error}")),
     }
     let _inviting = match INVITING.try_lock() {
         Err(TryLockError::WouldBlock) => return refused("it is admitting another node"),

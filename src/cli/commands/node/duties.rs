@@ -27,7 +27,7 @@ use crate::targets::waiting::Conflict;
 use crate::transport::identity::{Authority, Identity, Revocations};
 
 /// Interval of a duty that asks only this node.
-const INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval of a duty that asks other nodes.
 const LONG_INTERVAL: Duration = Duration::from_secs(10);
@@ -44,20 +44,20 @@ type Duty = Box<dyn FnMut(&Context, &Group) -> Result<bool, Failure> + Send>;
 /// Starts a thread for each duty. They end with the process.
 pub(super) fn begin(context: &Context, group: &Arc<Group>) -> Result<(), Failure> {
     let (mut refused, mut conflict) = (BTreeSet::new(), None);
-    let duties: [(Duration, Duty); 7] = [
+    let duties: [(Duration, Duty); 6] = [
         (INTERVAL, Box::new(keep_admin)),
         (LONG_INTERVAL, Box::new(replace_revoked_admin)),
-        (INTERVAL, Box::new(watch_secret)),
         (LONG_INTERVAL, Box::new(move |context, group| watch_peers(context, group, &mut conflict))),
         (INTERVAL, Box::new(move |context, group| apply_settings(context, group, &mut refused))),
         (INTERVAL, Box::new(apply_roles)),
         (INTERVAL, Box::new(follow_replicas)),
     ];
-    for (interval, duty) in duties {
-        let (group, context) = (Arc::clone(group), context_of(context, group));
-        threads::start(move || repeat(&context(), &group, interval, duty))?;
-    }
-    Ok(())
+    duties.into_iter().try_for_each(|(interval, duty)| start(context, group, interval, duty))
+}
+
+pub(super) fn start(context: &Context, group: &Arc<Group>, interval: Duration, duty: Duty) -> Result<(), Failure> {
+    let (group, context) = (Arc::clone(group), context_of(context, group));
+    threads::start(move || repeat(&context(), &group, interval, duty)).map(drop)
 }
 
 /// A failure is reported once, until it changes.
@@ -84,9 +84,9 @@ fn keep_admin(context: &Context, group: &Group) -> Result<bool, Failure> {
         return Ok(false);
     };
     let present = Identity::load(&cluster.join(CLIENT_DIRECTORY));
-    let is_outdated = |admin: Identity| {
-        admin.cluster() == authority.cluster() && admin.authorities().first() != authority.certificates().first()
-    };
+    // After a rotation, an admin that still trusts the old CA would accept a stolen node.
+    let is_outdated =
+        |admin: Identity| admin.cluster() == authority.cluster() && admin.authorities() != authority.certificates();
     if present.map_or(true, is_outdated) {
         replace_admin(&cluster)?;
     }
@@ -148,11 +148,6 @@ fn leave(context: &Context, group: &Group) -> Result<(), Failure> {
     layout::note_removed(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
     context.printer.warning("a peer reports that this node was removed from the cluster, so it stops");
     kill_process(getpid(), Signal::TERM).map_err(|error| Failure::new("E0631", "it cannot stop").because(&error))
-}
-
-/// Warns of a secret with which no node can start.
-fn watch_secret(_: &Context, group: &Group) -> Result<bool, Failure> {
-    group.check_secret().map(|()| false)
 }
 
 /// As the leader, removes the members whose pods the StatefulSet no longer has.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::group::{Group, Question, Reply, Request, ask};
-use super::{Args, admin, duties};
+use super::{Args, admin, duties, secret};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
@@ -20,6 +20,7 @@ use crate::codec::token::Token;
 use crate::connection::new_member::{self, Place, has_joined};
 use crate::connection::remote;
 use crate::formation::{Decision, Formation, Presence};
+use crate::local::file_access::access_advice;
 use crate::local::node_process::{self, remember_in, save_other_hosts};
 use crate::node::{Supervision, wall_ms};
 use crate::processes::signals::Signals;
@@ -43,17 +44,21 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 type Idle = Arc<Mutex<Presence>>;
 
 pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16) -> Result<Exit, Failure> {
-    group.check_secret()?;
     let (group, idle) = (Arc::new(group), Arc::new(Mutex::new(Presence::Joining)));
+    let fingerprint = secret::watch(context, &group)?;
+    // A file that cannot be examined must count neither as missing nor as damaged.
+    layout::node_file(&group.directory).try_exists().map_err(|error| inaccessible(&group.directory, &error))?;
     let other_hosts = node_settings::other_hosts(&group.flags, &NodeFlags::in_environment(&context.environment))?;
     if let Some(why) = why_unusable(&group, &group.directory) {
         set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
         context.printer.warning(format_args!("the data of {} {why}, so it is set aside", group.name));
     }
     answer_peers(context, &group, &idle)?;
-    let damaged = |failure| if is_in_container(&group) { stay_damaged(context, &group, failure) } else { failure };
+    let damaged = |failure| if group.is_in_container() { stay_damaged(context, &group, failure) } else { failure };
     if !has_joined(&group.directory) {
         // Files of a damaged node must not count as emptiness.
+        place::blocking_files(&group.directory, place::NODE_FILE)
+            .map_err(|error| inaccessible(&group.directory, &error))?;
         refuse_used(&group.directory).map_err(damaged)?;
     }
     if !is_member(&group.directory) && (group.set.is_some() || !layout::is_removed(&group.directory)) {
@@ -66,25 +71,26 @@ pub(super) fn run(context: &Context, arguments: &Args, group: Group, speaks: u16
     {
         context.printer.warning(format_args!("{} is kept: it may have writes that the cluster lacks", kept.display()));
     }
-    restrict_keys(directory).map_err(|error| damaged(unusable(directory, &error)))?;
+    restrict_keys(directory).map_err(|error| match error.kind() {
+        std::io::ErrorKind::NotFound => damaged(unusable(&layout::identity_dir(directory), &error)),
+        _ => inaccessible(directory, &error).also("the node could not make its keys private"),
+    })?;
     remember_in(context, directory, group.file.as_ref(), Some(&group.name), &group.flags)?;
     save_other_hosts(directory, other_hosts)?;
     if let Err(failure) = record(context, &group) {
         context.printer.warning(format_args!("commands here will not find this node: {}", failure.what));
     }
     duties::begin(context, &group)?;
-    match node_process::run(context, directory.clone(), Supervision::None, speaks) {
-        // Those two are a damaged `node.yaml` and an unusable identity.
-        Err(failure) if failure.exit == Exit::Corrupt || ["E0601", "E0606"].contains(&failure.code) => {
-            Err(damaged(failure))
-        }
-        ended => ended,
-    }
+    let mut options = node_process::options(context, directory.clone(), Supervision::None, speaks)?;
+    options.secret = Some(fingerprint);
+    node_process::run_with(context, &options).map_err(|error| {
+        let failure = node_process::failure(&error, &options);
+        if error.is_damage() { damaged(failure) } else { failure }
+    })
 }
 
-/// Compose starts the node as the first process.
-fn is_in_container(group: &Group) -> bool {
-    group.set.is_some() || std::process::id() == 1
+fn inaccessible(directory: &Path, error: &std::io::Error) -> Failure {
+    unusable(directory, error).fix(access_advice(directory))
 }
 
 /// Keeps a container with damaged data running: `exec` is the way to its files.

@@ -138,12 +138,9 @@ impl Group {
         Ok(Group { cluster, name, directory, file, flags, listen, advertise, secret, set, was_voter, listed })
     }
 
-    pub fn check_secret(&self) -> Result<(), Failure> {
-        self.secret.check().map_err(|error| {
-            invalid("cannot use the secret".to_owned())
-                .because(&error)
-                .fix("give all nodes the same random text, such as the output of `openssl rand -hex 32`")
-        })
+    /// Compose starts the node as the first process.
+    pub fn is_in_container(&self) -> bool {
+        self.set.is_some() || std::process::id() == 1
     }
 
     pub fn role(&self, name: &str) -> MemberRole {
@@ -165,8 +162,13 @@ impl Group {
     }
 
     /// Whether a peer with this name may join.
-    pub fn lists(&self, name: &str) -> bool {
-        self.set.as_ref().map_or_else(|| self.listed.contains_key(name), |set| ordinal(&set.name, name).is_some())
+    ///
+    /// # Errors
+    /// The Kubernetes API does not say how many replicas there are.
+    pub fn lists(&self, name: &str) -> std::io::Result<bool> {
+        let Some(set) = &self.set else { return Ok(self.listed.contains_key(name)) };
+        let replicas = set.replicas()?;
+        Ok(ordinal(&set.name, name).is_some_and(|number| number < replicas))
     }
 
     /// Whether the StatefulSet has no place for this pod with so many replicas.

@@ -98,7 +98,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
             format!("{directory} is not empty: it has {name} of cluster {}", file.cluster),
         )
         .fix(
-            "use another --data-dir; with containers, restore in one that has no data, as in docs/deploy/kubernetes.md",
+            "use another --data-dir; with containers, restore in one that has no data, as in docs/emergencies/lost-quorum-containers.md",
         ));
     }
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;

@@ -25,6 +25,8 @@ message! { NodeFacts = FactsMessage {
     oldest_state: message optional<OldestStateMessage> = 14,
     clock_ms: uint64 optional = 15,
     build: string optional = 16,
+    has_secret: bool optional = 17,
+    secret_fingerprint: string optional = 18,
 } and {
     /// The configuration entry that has these settings.
     settings_index: uint64 = 7,
@@ -195,5 +197,7 @@ pub(super) fn sample(faults: InjectedFaults) -> NodeFacts {
         oldest_state: Some(OldestState::new(crate::raft::Index(7), 1_766_000_000_000)),
         clock_ms: Some(1_766_000_000_001),
         build: Some("0123456789ab".to_owned()),
+        has_secret: Some(true),
+        secret_fingerprint: Some("0123456789abcdef".to_owned()),
     }
 }

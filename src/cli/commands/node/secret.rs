@@ -1,0 +1,46 @@
+//! Watches the file of `--secret`, which an operator may replace at any time.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::sync::Arc;
+
+use super::duties;
+use super::group::Group;
+use crate::Context;
+use crate::base::failure::Failure;
+use crate::node::SecretFingerprint;
+use crate::text::words::quoted_path;
+
+/// Keeps the fingerprint in the node's status up to date, and warns of a secret that is unusable or not private.
+///
+/// # Errors
+/// The secret is unusable now.
+pub(super) fn watch(context: &Context, group: &Arc<Group>) -> Result<SecretFingerprint, Failure> {
+    let (sender, receiver) = tokio::sync::watch::channel(Some(fingerprint(group)?));
+    let check = move |_: &Context, group: &Group| {
+        let present = fingerprint(group);
+        sender.send_replace(present.as_ref().ok().cloned());
+        present?;
+        check_private(group).map(|()| false)
+    };
+    duties::start(context, group, duties::INTERVAL, Box::new(check))?;
+    Ok(receiver)
+}
+
+fn fingerprint(group: &Group) -> Result<String, Failure> {
+    group.secret.fingerprint().map_err(|error| {
+        Failure::new("E0630", "cannot use the secret")
+            .because(&error)
+            .fix("give all nodes the same random text, such as the output of `openssl rand -hex 32`")
+    })
+}
+
+/// Kubernetes and Compose make the file readable for all users of the container, but the node is the only one there.
+fn check_private(group: &Group) -> Result<(), Failure> {
+    let file = group.secret.file();
+    let is_public = std::fs::metadata(file).is_ok_and(|facts| facts.permissions().mode() & 0o006 != 0);
+    if !is_public || group.is_in_container() {
+        return Ok(());
+    }
+    let cause = format!("whoever has it can join and get the CA key; run `chmod o= {}`", quoted_path(file));
+    Err(Failure::new("E0630", "the shared secret is accessible to other users").cause(cause))
+}
