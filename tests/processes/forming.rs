@@ -251,6 +251,43 @@ fn a_majority_of_old_copies_is_reported_by_the_member_that_knows_better() {
     });
 }
 
+#[test]
+fn a_secret_that_all_users_can_read_gets_a_warning() {
+    let mut peers = Peers::new();
+    fs::set_permissions(peers.path("secret"), fs::Permissions::from_mode(0o644)).unwrap();
+    peers.start(0);
+    peers.wait_for_log(0, "chmod o= secret");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_ca_is_not_replaced_after_a_theft_while_the_stolen_node_or_its_secret_is_accepted() {
+    let mut peers = Peers::new();
+    (0..3).for_each(|at| peers.start(at));
+    peers.formed(0);
+    peers.stop(2);
+    peers.ok(0, "status --wait writable");
+    let run = |line: &str| Ran::from(peers.command(0, line).output().unwrap());
+    let trusted = |path: &str| fs::read(peers.path(path).join("ca.pem")).unwrap();
+    let (rotate, before) = ("cert rotate --ca --after-theft --yes", trusted("n0/node/identity"));
+    let assert_refused = |options: &str, cause: &str| {
+        let ran = run(&format!("{rotate} {options}"));
+        assert!(ran.exit == 5 && ran.stderr.contains(cause), "{ran:?}");
+        assert_eq!(trusted("n0/node/identity"), before);
+    };
+    assert_refused("--timeout 60s", "do not answer: n2");
+    assert!(run("member remove n2 --yes --timeout 60s").stderr.contains("can join again with the shared secret"));
+    assert_refused("--timeout 60s", "add --new-secret");
+    fs::write(peers.path("new"), "t".repeat(32)).unwrap();
+    assert_refused("--new-secret new --timeout 5s", "has not reached n0 n1");
+    fs::copy(peers.path("new"), peers.path("secret")).unwrap();
+    peers.ok(0, &format!("{rotate} --new-secret new"));
+    assert_ne!(trusted("n0/node/identity"), before);
+    wait_until("the admin of n1 trusts only the new CA", || {
+        trusted("n1/home/demo/client") == trusted("n0/node/identity")
+    });
+}
+
 /// Sends each port of a client to the next node, as a Kubernetes Service does. It ends a minute after the last packet.
 fn balancer(nodes: Vec<String>) -> SocketAddr {
     let bound = || {

@@ -1,0 +1,30 @@
+//! The guides for Kubernetes and Compose, typed from their pages on the beds of `tests/beds/`.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::common::{Bed, Reader, has_program, is_given};
+
+mod docker;
+mod kubernetes;
+mod writer;
+
+const PROJECT: &str = env!("CARGO_MANIFEST_DIR");
+
+const RECOVERY: &str = "docs/emergencies/lost-quorum-containers.md";
+
+/// A running bed and a shell on it, whose directory has the binary for images as `small`.
+fn start(kind: &'static str) -> Option<(Bed, Reader)> {
+    let missing = Command::new(Path::new(PROJECT).join("tests/beds").join(kind)).arg("missing").output().unwrap();
+    let missing = String::from_utf8_lossy(&missing.stdout).trim().replace('\n', ", ");
+    if !is_given(missing.is_empty(), &format!("the {kind} bed lacks {missing}; see .ci/packages"))
+        || !has_program("strip")
+    {
+        return None;
+    }
+    let bed = Bed::up(kind, &[], &[])?;
+    let mut reader = bed.reader();
+    // The beds copy the whole image for each container.
+    reader.ok(r#"strip -o small "$(command -v raftctl)""#);
+    Some((bed, reader))
+}

@@ -1,0 +1,62 @@
+//! A slow writer that remembers which of its writes were acknowledged.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use crate::common::{Bed, Reader, TIMEOUT, wait_for};
+
+/// Pause between two writes, which leaves the processors to the bed.
+const PAUSE: Duration = Duration::from_millis(500);
+
+pub struct Writer {
+    raftctl: &'static str,
+    acknowledgements: Receiver<String>,
+    keys: Vec<String>,
+    is_over: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Writer {
+    /// `raftctl` is the beginning of a command that reaches the cluster.
+    pub fn start(bed: &Bed, raftctl: &'static str) -> Writer {
+        let (mut shell, (sender, acknowledgements)) = (bed.reader(), channel());
+        shell.typing = PAUSE;
+        let is_over = Arc::new(AtomicBool::new(false));
+        let must_end = Arc::clone(&is_over);
+        let thread = thread::spawn(move || {
+            for number in (0..).take_while(|_| !must_end.load(Ordering::Relaxed)) {
+                let key = format!("written/{number:05}");
+                // The exit code is that of `exec`, which may be cut off together with its container.
+                let (printed, _) = shell.run(&format!("timeout 60 {raftctl} submit put {key} yes"));
+                if printed.iter().any(|line| line.starts_with("revision ")) {
+                    sender.send(key).expect("the writer outlives its thread");
+                }
+            }
+        });
+        Writer { raftctl, acknowledgements, keys: Vec::new(), is_over, thread: Some(thread) }
+    }
+
+    /// Checks that writes still succeed, and that all acknowledged ones are there.
+    pub fn assert_nothing_is_lost(&mut self, reader: &mut Reader, after: &str) {
+        self.keys.extend(self.acknowledgements.try_iter());
+        let next = self.acknowledgements.recv_timeout(TIMEOUT);
+        self.keys.push(next.unwrap_or_else(|_| panic!("no write succeeds after {after}")));
+        let stored = wait_for("the keys can be read", || {
+            let (printed, code) = reader.run(&format!("{} scan written/", self.raftctl));
+            (code == 0).then(|| printed.join("\n"))
+        });
+        let lost: Vec<&String> = self.keys.iter().filter(|key| !stored.contains(*key)).collect();
+        assert!(lost.is_empty(), "lost after {after}: {lost:?}");
+    }
+}
+
+impl Drop for Writer {
+    fn drop(&mut self) {
+        self.is_over.store(true, Ordering::Relaxed);
+        let has_ended = self.thread.take().is_some_and(|thread| thread.join().is_ok());
+        assert!(has_ended || thread::panicking(), "the writer has failed");
+    }
+}

@@ -1,0 +1,136 @@
+//! After the documented steps for a theft, a copy of the stolen node's files gets nothing. `containers` tests the same
+//! for Compose and Kubernetes.
+
+use std::fs;
+use std::process::Command;
+
+use crate::common::{Bed, Home, Reader, free_address, wait_until};
+
+pub const PAGE: &str = "docs/emergencies/stolen-machine.md";
+
+/// The identities in the reader's directory `stolen`, which is a copy of a voter's directory.
+const IDENTITIES: [&str; 2] = ["stolen/identity", "stolen/admin"];
+
+fn read(reader: &mut Reader, identity: &str, endpoint: &str) -> String {
+    let line =
+        format!("raftctl get colour --consistency stale --identity {identity} --endpoint {endpoint} --timeout 20s");
+    reader.run(&line).0.join("\n")
+}
+
+/// Makes an admin with the stolen CA key, and shows that the stolen identities work before the response.
+pub fn assert_copy_has_access(reader: &mut Reader, endpoint: &str) {
+    reader.ok("chown -R $(id -u) stolen && chmod -R go= stolen");
+    reader.ok("raftctl cert issue --ca stolen/identity --role admin --name thief --renewable --out stolen/admin");
+    for identity in IDENTITIES {
+        wait_until("the copy can read", || read(reader, identity, endpoint).contains("green"));
+    }
+}
+
+pub fn assert_copy_is_refused(reader: &mut Reader, endpoint: &str) {
+    for identity in IDENTITIES {
+        let answer = read(reader, identity, endpoint);
+        assert!(answer.contains("E0303"), "{identity} at {endpoint}: {answer}");
+    }
+}
+
+/// Starts a node without data and with `stolen/secret`, and waits until `peer`, NAME=ADDRESS, refuses it with `reason`.
+pub fn assert_cannot_join(reader: &mut Reader, cluster: &str, name: &str, peer: &str, reason: &str) {
+    reader.ok(&format!(
+        ": >again.log; RAFTCTL_HOME=again-home raftctl node --data-dir again --secret stolen/secret --cluster {cluster} \
+         --name {name} --peer {peer},{name}=127.0.0.1:7109 &>again.log &"
+    ));
+    wait_until(reason, || reader.ok("sleep 0.5; cat again.log").contains(reason));
+    reader.ok("kill $!; wait $!; test ! -e again/identity");
+}
+
+/// Waits until three voters run. `raftctl` is the beginning of a command that reaches the cluster.
+pub fn wait_for_three_voters(reader: &mut Reader, raftctl: &str) {
+    wait_until("three voters run", || {
+        let (printed, code) = reader.run(&format!("sleep 0.5; {raftctl} status --wait healthy -o json"));
+        let status: serde_json::Value = serde_json::from_str(&printed.join("\n")).unwrap_or_default();
+        code == 0 && status["voters"] == 3 && status["members"].as_array().is_some_and(|members| members.len() == 3)
+    });
+}
+
+fn three_hosts() -> Option<Bed> {
+    Bed::up("hosts", &["systemctl", "sshd", "sudo", "openssl"], &["n1", "n2", "n3"])
+}
+
+fn steal_n3(bed: &Bed, reader: &mut Reader, directory: &str) {
+    reader.ok("mkdir -p stolen");
+    wait_until("n3 has the CA key", || reader.run(&format!("ssh n3 test -e {directory}/identity/ca-key.pem")).1 == 0);
+    reader.ok(&format!("scp -r n3:{directory}/identity stolen/"));
+    assert_copy_has_access(reader, "10.0.0.1:7101");
+    bed.ok("off", &["n3"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_stolen_host_is_locked_out() {
+    let Some(bed) = three_hosts() else { return };
+    let mut reader = bed.reader();
+    let nodes = "[{name: n1, host: ops@n1}, {name: n2, host: ops@n2}, {name: n3, host: ops@n3}]";
+    fs::write(bed.work().join("prod.yaml"), format!("cluster: prod\nnodes: {nodes}\n")).unwrap();
+    reader.ok("raftctl cluster up prod.yaml && raftctl submit put colour green --cluster prod");
+    steal_n3(&bed, &mut reader, "/var/lib/raftctl/prod");
+    reader.follow(PAGE, &["## 2a."]);
+    for endpoint in ["10.0.0.1:7101", "10.0.0.2:7101"] {
+        assert_copy_is_refused(&mut reader, endpoint);
+    }
+    assert_eq!(reader.ok("raftctl get colour --cluster prod"), "green");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_stolen_machine_with_the_shared_secret_is_locked_out() {
+    let Some(bed) = three_hosts() else { return };
+    let mut reader = bed.reader();
+    reader.ok(r#"for host in n1 n2 n3; do scp "$(command -v raftctl)" $host:/usr/local/bin/; done"#);
+    reader.follow("docs/deploy/shared-secret.md", &["## 1.", "## 2."]);
+    wait_for_three_voters(&mut reader, "ssh n3 raftctl");
+    reader.follow("docs/deploy/shared-secret.md", &["## 3."]);
+    steal_n3(&bed, &mut reader, "/srv/raft");
+    reader.ok("cp secret stolen/");
+    reader.replacements.push(("$ raftctl cert show".into(), "$ ssh n1 raftctl cert show".into()));
+    reader.replacements.push(("73af901dbcf3f76c".into(), "…".into()));
+    reader.follow(PAGE, &["## 2b.", "## 3."]);
+    for (name, endpoint) in [("n1", "10.0.0.1:7101"), ("n2", "10.0.0.2:7101")] {
+        assert_copy_is_refused(&mut reader, endpoint);
+        assert_cannot_join(&mut reader, "main", "n3", &format!("{name}={endpoint}"), "another secret");
+    }
+}
+
+/// A reader of the local cluster, and the address of n1.
+fn local_reader(home: &Home) -> (Reader, String) {
+    let (mut bash, work) = (Command::new("bash"), home.0.path().join(".work"));
+    fs::create_dir(&work).unwrap();
+    bash.env("RAFTCTL_HOME", home.0.path()).env("RAFTCTL_TIMEOUT", "60s");
+    let address = home.json(&["member", "list"])["members"][0]["address"].as_str().unwrap().to_owned();
+    (Reader::new(bash, &work), address)
+}
+
+#[test]
+fn a_token_and_the_keys_of_an_open_rotation_are_worthless_after_the_response() {
+    let home = Home::alone(&[]);
+    let (mut reader, endpoint) = local_reader(&home);
+    reader.ok("raftctl submit put colour green && raftctl cert rotate --ca --yes && raftctl token create >token");
+    reader.ok(r#"mkdir stolen && cp -r "$RAFTCTL_HOME/demo/nodes/n1/identity" stolen/"#);
+    assert_copy_has_access(&mut reader, &endpoint);
+    reader.ok("raftctl cert rotate --ca --after-theft --yes");
+    assert_copy_is_refused(&mut reader, &endpoint);
+    assert_eq!(home.json(&["member", "list"])["invitations"], serde_json::json!([]));
+    let join = format!("raftctl join - --prepare --name n2 --listen {} --timeout 5s <token", free_address());
+    assert_ne!(reader.run(&join).1, 0);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_guides_for_client_access_and_certificates_work() {
+    let home = Home::alone(&[]);
+    let (mut reader, endpoint) = local_reader(&home);
+    reader.replacements =
+        vec![("n1.example:7101".into(), endpoint), ("/srv/raft".into(), "$RAFTCTL_HOME/demo/nodes".into())];
+    reader.follow("docs/operate/certificates.md", &["## Renew", "## Rotate", "## If the last admin"]);
+    reader.follow("docs/operate/client-access.md", &["## 1.", "## 2.", "## 3.", "## Revoke"]);
+    assert_ne!(reader.run("raftctl get colour --cluster prod").1, 0);
+}
