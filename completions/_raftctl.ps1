@@ -1163,6 +1163,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cert;rotate' {
             [CompletionResult]::new('--ca', '--ca', [CompletionResultType]::ParameterName, 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR')
+            [CompletionResult]::new('--new-secret', '--new-secret', [CompletionResultType]::ParameterName, 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
@@ -1172,6 +1173,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--color', '--color', [CompletionResultType]::ParameterName, 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]')
             [CompletionResult]::new('--client', '--client', [CompletionResultType]::ParameterName, 'Renew only this client''s certificate, which must be renewable or an admin''s; for programs that read its files')
             [CompletionResult]::new('--finish', '--finish', [CompletionResultType]::ParameterName, 'Stop trusting the previous CA; refused while a node still needs it')
+            [CompletionResult]::new('--after-theft', '--after-theft', [CompletionResultType]::ParameterName, 'Distrust the old CA at once, which locks out all other clients, and revoke all join tokens')
             [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmation')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')

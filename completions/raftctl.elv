@@ -1106,6 +1106,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cert;rotate'= {
             cand --ca 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR'
+            cand --new-secret 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin'
             cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
@@ -1115,6 +1116,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
             cand --client 'Renew only this client''s certificate, which must be renewable or an admin''s; for programs that read its files'
             cand --finish 'Stop trusting the previous CA; refused while a node still needs it'
+            cand --after-theft 'Distrust the old CA at once, which locks out all other clients, and revoke all join tokens'
             cand --yes 'Skip the confirmation'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'

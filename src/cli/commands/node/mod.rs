@@ -54,7 +54,7 @@ may read and write through that port; on others, and with https://127.0.0.1:2379
 see docs/develop/etcd-api.md.
 The node's own certificate names the host of --advertise, the address of --etcd, and localhost where one of them is on
 loopback. If clients use another name, such as that of a load balancer, add it with --etcd-name.
-With --secret, all nodes get the same command, and form their cluster by themselves: see docs/deploy/shared-secret.md.
+With --secret, all nodes get the same command, and form their cluster by themselves: see docs/deploy/kubernetes.md.
 On SIGTERM the node hands over leadership, completes open requests and exits with 0. It exits with 2 if it cannot run
 until its directory or settings change, and with 7 if its log is damaged.")]
 pub struct Args {
