@@ -314,11 +314,11 @@ fn a_backup_that_a_service_manager_ends_removes_its_file() {
     assert_eq!(fs::read_dir(&folder).expect("it can be listed").count(), 0);
 }
 
-/// The service, the timer and the cron line in `docs/operate/backups.md` work as printed.
+/// The service, the timer and the cron line in `docs/operate/scheduled-backups.md` work as printed.
 #[test]
 fn the_backup_units_in_the_manual_are_valid() {
-    let manual =
-        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/operate/backups.md")).expect("a manual");
+    let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/operate/scheduled-backups.md"))
+        .expect("a manual");
     let folder = tempfile::tempdir().expect("a temporary directory can be made");
     let file = |path: &str| {
         let (_, rest) = manual.split_once(&format!("```ini\n# {path}\n")).expect("the manual has it");
