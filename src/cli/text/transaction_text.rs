@@ -99,6 +99,16 @@ mod tests {
     }
 
     #[test]
+    fn a_value_is_stored_as_written_or_refused() {
+        let put = |value: &str| parse(&format!("then:\n- op: put\n  key: a\n  value: {value}\n"), false);
+        for value in ["1.10", "007", "0x1F", "1e3", "True", "no", r#"a="b""#, r"C:\new"] {
+            let operation = Operation::Put { value: value.into() };
+            assert_eq!(put(value).unwrap().then, [Step::Write(Command { key: b"a".to_vec(), operation })]);
+        }
+        assert!(put(r#"{"port":80}"#).is_err() && put(r#"["a"]"#).is_err());
+    }
+
+    #[test]
     fn a_field_that_is_left_empty_is_refused() {
         for empty in ["", "null", "~"] {
             for (name, text) in [

@@ -63,6 +63,44 @@ fn double_quoted(line: &[u8], open: usize, word: &mut Vec<u8>) -> Result<usize, 
     Err(WordsError::DoubleQuote { at: open })
 }
 
+/// The warning for a line of which `drops_text` is true.
+pub const DROPPED_TEXT: &str = "quotes or backslashes inside a word were removed, as in a shell; to keep them, put the \
+                                whole word in single quotes, such as '{\"port\":80}'";
+
+/// Whether `split` removes quotes or backslashes that were probably meant as text, as in `{"port":80}` or `C:\data`.
+/// Quotes around a whole word or the value of an option are deliberate, and so is a backslash that is needed.
+pub fn drops_text(line: &[u8]) -> bool {
+    let (mut word_start, mut has_bare, mut has_quoted) = (0, false, false);
+    let mut at = 0;
+    while let Some(byte) = line.get(at) {
+        match byte {
+            b' ' | b'\t' | b'\r' => (word_start, has_bare, has_quoted) = (at + 1, false, false),
+            b'#' if at == word_start => break,
+            b'\\' if matches!(line.get(at + 1), Some(b' ' | b'\t' | b'\'' | b'"' | b'\\' | b'#')) => at += 1,
+            b'\\' => return true,
+            b'\'' | b'"' => {
+                let close = match byte {
+                    b'"' => double_quoted(line, at, &mut Vec::new()).ok(),
+                    _ => (at + 1..line.len()).find(|close| line[*close] == b'\''),
+                };
+                let Some(close) = close else { return false };
+                // SQL and CSV double a quote to keep it.
+                if line.get(close + 1) == Some(byte) {
+                    return true;
+                }
+                (at, has_quoted) = (close, true);
+            }
+            b'=' if !has_quoted && line[word_start..].starts_with(b"--") => has_bare = false,
+            _ => has_bare = true,
+        }
+        if has_bare && has_quoted {
+            return true;
+        }
+        at += 1;
+    }
+    false
+}
+
 /// How the quotes of a line end.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Quotes {
@@ -169,6 +207,18 @@ mod tests {
         assert_eq!(words("put colour green"), ["put", "colour", "green"]);
         assert_eq!(words(r#"put 'a b' "c \"d\" \n" e\ f"#), ["put", "a b", "c \"d\" \\n", "e f"]);
         assert_eq!(words("put a'b'\"c\"d ''"), ["put", "abcd", ""]);
+    }
+
+    #[test]
+    fn quotes_and_backslashes_that_look_like_text_are_told_from_deliberate_ones() {
+        let lossy = [r#"{"port":80}"#, r#""{"a":1}""#, "['a']", r#"a="b""#, r"C:\data", "'it''s'", r"$'a\n'", r"a\.b"];
+        for word in lossy {
+            assert!(drops_text(format!("put k {word}").as_bytes()), "{word}");
+        }
+        let deliberate = [r#""a \"b\" \n""#, r"a\ b", "''", "v --expect='a b'", r#"v # {"a"}"#, r#"'it'"'"'s'"#];
+        for word in deliberate.map(str::to_owned).into_iter().chain(lossy.map(quoted)) {
+            assert!(!drops_text(format!("put k {word}").as_bytes()), "{word}");
+        }
     }
 
     #[test]

@@ -28,6 +28,7 @@ use crate::connection::status_report as status;
 use crate::targets::selection::{self, Target};
 use crate::terminal::output::{object, printable};
 use crate::text::transaction_text;
+use crate::text::words::{DROPPED_TEXT, drops_text};
 
 mod attend;
 mod command;
@@ -221,6 +222,12 @@ impl Shell<'_> {
         let parsed = command::parse(&command.text, &self.defaults);
         // The lines after an invalid `txn` are its text.
         self.skips_rest = parsed.is_err() && (command.has_doubtful_end || command::is_transaction(&command.text));
+        let has_data = matches!(parsed, Ok(ShellCommand::Write(_) | ShellCommand::Read(_) | ShellCommand::Lock(_)));
+        if has_data && drops_text(&command.text) {
+            let place =
+                if self.source.is_terminal() { String::new() } else { format!("line {}: ", command.first_line) };
+            self.context.printer.alert(format_args!("{place}{DROPPED_TEXT}"));
+        }
         match parsed? {
             ShellCommand::Nothing => {}
             ShellCommand::Quit => return Ok(Flow::Quit),

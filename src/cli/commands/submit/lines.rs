@@ -27,6 +27,7 @@ use crate::connection::requests::write::one::Write;
 use crate::connection::requests::write::parse::{LINE_BYTES_MAX, parse};
 use crate::processes::interrupt::ctrl_c;
 use crate::terminal::output::object;
+use crate::text::words::{DROPPED_TEXT, counted, drops_text};
 
 /// Default number of lines in flight.
 const IN_FLIGHT: u32 = 1_024;
@@ -93,6 +94,8 @@ struct Run<'a> {
     causes: BTreeMap<String, LineRanges>,
     /// The first line that is not UTF-8.
     first_binary: Option<u64>,
+    /// The first line that has lost quotes or backslashes, and the number of such lines.
+    altered: Option<(u64, u64)>,
     results: Results,
 }
 
@@ -135,6 +138,7 @@ impl<'a> Run<'a> {
             first_failure: None,
             causes: BTreeMap::new(),
             first_binary: None,
+            altered: None,
             results: Results::default(),
         }
     }
@@ -344,6 +348,14 @@ impl<'a> Run<'a> {
             self.ended = true;
             return write.map_err(|failure| failure.also(REST_NOT_RUN));
         }
+        if write.is_ok() && drops_text(text::trim_line(&command.text)) {
+            let (_, count) = self.altered.get_or_insert((command.first_line, 0));
+            *count += 1;
+            // The input may never end, so the first warning does not wait for the report.
+            if *count == 1 {
+                self.context.printer.alert(format_args!("line {}: {DROPPED_TEXT}", command.first_line));
+            }
+        }
         write
     }
 
@@ -381,6 +393,10 @@ impl<'a> Run<'a> {
                 "line {line} is not UTF-8 and was submitted as raw bytes; if it is text, {}",
                 TextError::FIX
             ));
+        }
+        if let Some((first, count @ 2..)) = self.altered {
+            let others = counted(count - 1, "more line");
+            printer.alert(format_args!("quotes or backslashes were also removed in {others} after line {first}"));
         }
         let next = self.next();
         let first = self.results.unconfirmed.first().or(next);

@@ -38,7 +38,7 @@ Examples:
 
 Each line contains the words that follow `submit`, with quotes and # for comments. Text in single quotes is literal.
 In double quotes, only \\\" and \\\\ are escapes. Nothing is expanded, not even $'…'.
-Lines that affect the same key are applied in order.")]
+Put JSON in single quotes, or it loses its double quotes. Lines that affect the same key are applied in order.")]
 pub struct Args {
     #[command(subcommand)]
     pub operation: Option<Operation>,
