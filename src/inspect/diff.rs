@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::committed::{MemberLog, decide};
 use super::log::{Progress, Source, watch};
 use super::tails::{CommitStatus, Tail};
+use super::unreadable::is_unreadable;
 use super::votes::Election;
 use crate::codec::entry::decode_config;
 use crate::codec::{Kind, RecordHeader};
@@ -142,7 +143,7 @@ impl LogEnds {
             commit: log.commit.max(log.snapshot.index).0,
             snapshot: (log.snapshot != LogId::ZERO).then_some(log.snapshot.index.0),
             term: log.term.map(|term| term.0),
-            damaged: !damage.is_empty(),
+            damaged: !damage.iter().all(is_unreadable),
             recovering: source.is_recovering(),
         }
     }

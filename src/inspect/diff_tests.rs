@@ -242,9 +242,9 @@ fn a_restore_takes_no_entry_of_a_deposed_leader_and_says_when_it_cannot_know() {
     let home = tempfile::tempdir().unwrap();
     let logs = [log(1, &[2; 9], 2), log(2, &[2, 3, 3], 3), log(3, &[2, 3, 3], 3)];
     let sources = logs.map(|log| log.write(&home.path().join(log.id.to_string()), 7));
-    for target in [Target::End, Target::Time { wall_ms: 5_000 }] {
-        assert_eq!(restored(&sources, target), (LogId::new(4, 3), Vec::new()));
-    }
+    assert_eq!(restored(&sources, Target::End), (LogId::new(4, 3), Vec::new()));
+    let (last, doubts) = restored(&sources, Target::Time { wall_ms: 5_000 });
+    assert!(last == LogId::new(4, 3) && matches!(doubts[..], [Doubt::EndsEarlier(_)]), "{last} {doubts:?}");
     let voters = vec!["n2".to_owned(), "n3".to_owned()];
     let doubts = vec![Doubt::MayLackWrites { voters }, Doubt::Unproved { first: Index(3), last: Index(10) }];
     assert_eq!(restored(&sources[..1], Target::End), (LogId::new(10, 2), doubts));

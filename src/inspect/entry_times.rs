@@ -97,6 +97,11 @@ pub fn time_of(source: &Source, index: Index) -> Option<u64> {
     headers_from(source, index).ok()?.next().map(|header| header.wall_ms)
 }
 
+/// The time of exactly this entry; none if the log does not have it.
+pub fn written_at(source: &Source, index: Index) -> Option<u64> {
+    headers_from(source, index).ok()?.next().filter(|header| header.id.index == index).map(|header| header.wall_ms)
+}
+
 fn headers_from(source: &Source, first: Index) -> Result<impl Iterator<Item = RecordHeader>, ReplayError> {
     Ok(source.walk()?.starting_at(first).filter_map(move |item| match item {
         Item::Record { header, .. } if header.id.index >= first => Some(header),

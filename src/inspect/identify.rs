@@ -22,6 +22,7 @@ use super::recovery_plan::Plan;
 use super::snapshot;
 use super::stat::{Counter, LogStat};
 use super::survivor::Scan;
+use super::unreadable::is_unreadable;
 use crate::codec::Kind;
 use crate::codec::entry::decode_config;
 use crate::codec::record::RECORD_VERSION;
@@ -32,7 +33,7 @@ use crate::storage::archive::{ArchiveError, INSIDE_SEPARATOR};
 use crate::storage::disk::{self, Disk, RealDisk, TEMPORARY_ENDING};
 use crate::storage::hard_state::{self, HARD_STATE_MAGIC, HARD_STATE_VERSION};
 use crate::storage::layout::{self, NodeFile, RunFile, parse_segment_name};
-use crate::storage::reader::Item;
+use crate::storage::reader::{Item, WalkError};
 use crate::storage::segment::{SEGMENT_MAGIC, SEGMENT_VERSION};
 use crate::storage::snapshot_file;
 
@@ -121,6 +122,15 @@ impl Finding {
     pub(super) fn damaged(mut self, damage: String) -> Finding {
         self.damage.push(damage);
         self
+    }
+
+    pub(super) fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> Finding {
+        Finding::new(path, "unreadable", format!("cannot read it: {error}"))
+    }
+
+    /// The first part that could not be read, and so was not checked.
+    pub fn first_unreadable(&self) -> Option<&Finding> {
+        if self.kind == "unreadable" { Some(self) } else { self.inside.iter().find_map(Finding::first_unreadable) }
     }
 
     /// Whether this or anything inside is damaged.
@@ -219,10 +229,10 @@ fn with_inside(disk: &Arc<dyn Disk>, mut finding: Finding, names: &[&str]) -> io
 }
 
 fn with_children(disk: &Arc<dyn Disk>, mut finding: Finding, folder: &Path) -> io::Result<Finding> {
-    if disk.list(folder).is_ok() {
-        for path in sorted_entries(disk, folder)? {
-            push_inside(disk, &mut finding, &path);
-        }
+    match sorted_entries(disk, folder) {
+        Ok(paths) => paths.iter().for_each(|path| push_inside(disk, &mut finding, path)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => finding.inside.push(Finding::unreadable(folder, &error)),
     }
     Ok(finding)
 }
@@ -239,6 +249,7 @@ fn with_segments(
             let drawn = overview.pictures.iter().find(|picture| Path::new(&picture.file) == path);
             match drawn {
                 Some(picture) => finding.inside.push(drawn_segment(&path, picture)),
+                None if overview.unreadable.iter().any(|listed| listed.path == path) => {}
                 None => push_inside(disk, &mut finding, &path),
             }
         }
@@ -252,9 +263,7 @@ pub(super) fn push_inside(disk: &Arc<dyn Disk>, finding: &mut Finding, path: &Pa
     finding.inside.push(match identify_on(disk, path) {
         Ok(inside) => inside,
         Err(IdentifyError::Foreign { .. }) => Finding::new(path, "foreign", "not a raftctl file or directory"),
-        Err(IdentifyError::Read { source, .. }) => {
-            Finding::new(path, "unreadable", format!("cannot read it: {source}"))
-        }
+        Err(IdentifyError::Read { source, .. }) => Finding::unreadable(path, &source),
         Err(IdentifyError::Archive(error)) => Finding::new(path, "unreadable", error.to_string()),
     });
 }
@@ -439,10 +448,12 @@ fn drawn_segment(path: &Path, picture: &SegmentPicture) -> Finding {
 }
 
 /// One pass over a log: its numbers, its damage, its picture and its newest configuration.
+#[derive(Default)]
 pub(super) struct LogOverview {
-    /// Why the log cannot be read; none if it can.
-    unreadable: Option<String>,
-    stat: LogStat,
+    /// The places that cannot be read.
+    unreadable: Vec<Finding>,
+    /// None if the pass has failed.
+    stat: Option<LogStat>,
     damage: Vec<String>,
     pictures: Vec<SegmentPicture>,
     pub(super) config: Option<ConfigView>,
@@ -469,31 +480,34 @@ fn read_log(disk: &Arc<dyn Disk>, path: &Path) -> LogOverview {
     match walk.and_then(|()| counter.finish(&source)) {
         Ok((stat, damage)) => {
             let pictures = builder.finish(Index(stat.commit), snapshot);
+            let (unreadable, damage): (Vec<_>, Vec<_>) = damage.into_iter().partition(is_unreadable);
+            let unreadable =
+                unreadable.iter().map(|place| Finding::unreadable(&place.file, &place.explanation)).collect();
             let damage = damage.iter().map(ToString::to_string).collect();
-            LogOverview { unreadable: None, stat, damage, pictures, config }
+            LogOverview { unreadable, stat: Some(stat), damage, pictures, config }
         }
-        Err(error) => LogOverview {
-            unreadable: Some(error.to_string()),
-            stat: LogStat::default(),
-            damage: Vec::new(),
-            pictures: Vec::new(),
-            config: None,
-        },
+        Err(WalkError::Io { path, source }) if source.kind() != io::ErrorKind::NotFound => {
+            LogOverview { unreadable: vec![Finding::unreadable(&path, &source)], ..LogOverview::default() }
+        }
+        Err(missing) => LogOverview { damage: vec![missing.to_string()], ..LogOverview::default() },
     }
 }
 
 impl LogOverview {
     pub(super) fn describe(&self, mut finding: Finding) -> Finding {
-        if let Some(error) = &self.unreadable {
-            return finding.damaged(error.clone());
-        }
         finding.damage.extend(self.damage.iter().cloned());
+        finding.inside.extend(self.unreadable.iter().cloned());
         finding.picture.clone_from(&self.pictures);
-        let stat = &self.stat;
+        let Some(stat) = &self.stat else { return finding };
+        let health = match (self.damage.is_empty(), self.unreadable.is_empty()) {
+            (true, true) => "whole",
+            (true, false) => "unreadable",
+            (false, _) => "damaged",
+        };
         let index = |index: Option<u64>| index.map_or(Value::Null, Value::from);
         let time = |time: &Option<String>| time.clone().map_or(Value::Null, Value::from);
         finding
-            .fact("health", if self.damage.is_empty() { "whole" } else { "damaged" })
+            .fact("health", health)
             .fact("record_version", RECORD_VERSION)
             .fact("entries", stat.entries)
             .fact("first", index(stat.first))

@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
+use super::unreadable::{drop_consequences, refuse_forbidden};
 use crate::codec::{Entry, EntryError, RECORD_HEADER_BYTES, RecordHeader, decode_entry};
 use crate::raft::{ClusterId, HardState, Index, LogId, NodeId, StorageId, Term};
 use crate::storage::before_repair::BeforeRepair;
@@ -152,6 +153,11 @@ impl Source {
             names.iter().any(|name| layout::parse_segment_name(name).is_some())
         };
         places.find(|place| has(layout::log_dir(place)) && (has(layout::hard_state_file(place)) || has_segments(place)))
+    }
+
+    /// The name of the cluster in the settings of the node; none if they are not beside the log.
+    pub fn cluster_name(&self) -> Option<String> {
+        Some(layout::NodeFile::read_on(self.disk(), self.data_dir()?.parent()?).ok()?.cluster)
     }
 
     /// Whether `redact` has written this log. Then it has the keys and indexes of the node's log, but other checksums
@@ -321,18 +327,24 @@ impl Source {
         hints.max().unwrap_or_default().max(self.commit_in_hard_state())
     }
 
-    /// Removes the damage from `found` that a running node has caused only by writing there during the walk.
+    /// Removes the damage from `found` that a running node has caused only by writing there during the walk, and the
+    /// gaps that a failed read has left.
     ///
     /// # Errors
-    /// The log is not there any more.
+    /// The log is not there any more, or this user may not read one of its files.
     pub fn confirm(&self, mut found: Vec<Damage>) -> Result<Vec<Damage>, WalkError> {
+        // A rescue of etcd goes on without such files, and lists them in its report.
+        if !self.is_of_etcd() {
+            refuse_forbidden(self.disk(), &found)?;
+        }
         for _ in 0..CONFIRMING_WALKS {
             if found.is_empty() || !self.is_running() {
-                return Ok(found);
+                break;
             }
             let again: Vec<Damage> = self.walk()?.filter_map(damage_of).collect();
             found.retain(|one| again.iter().any(|other| (&other.file, other.offset) == (&one.file, one.offset)));
         }
+        drop_consequences(&mut found);
         Ok(found)
     }
 }

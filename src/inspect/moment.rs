@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::entry_times::last_at;
-pub use super::entry_times::{check_other_clock, time_of};
+pub use super::entry_times::{check_other_clock, time_of, written_at};
 use super::log::{Progress, Source};
 use super::replay::{Begin, Replay, ReplayError};
 use super::survivor::Found;
@@ -165,6 +165,18 @@ impl FindError {
             FindError::Replay(ReplayError::BeginsLater { first }) | FindError::BeginsLater { first, .. } => {
                 Some(*first)
             }
+            _ => None,
+        }
+    }
+
+    /// The newest state that the log leads to, if the target may be newer.
+    pub fn newest(&self) -> Option<Index> {
+        match self {
+            FindError::Beyond { last } | FindError::NoTimes { last } => Some(*last),
+            FindError::Replay(ReplayError::Damaged { reached: last, .. } | ReplayError::Ends { last }) => {
+                Some(last.index)
+            }
+            FindError::Replay(ReplayError::NotUnderstood { id, .. }) => Some(id.index.prev()),
             _ => None,
         }
     }

@@ -4,7 +4,6 @@
 //! entries that have the checksum of the one before them, so damage elsewhere in the directory does not change the
 //! state. A replay that reaches the end of the log still reports it. It needs memory only for the state.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -14,13 +13,14 @@ use super::entry::concerns;
 use super::etcd_member::{EtcdMember, EtcdState, is_of_etcd};
 use super::log::{Progress, Source, StoredEntry, watch};
 use super::requests::mentions_keys;
+use super::unreadable::in_snapshot;
 use crate::codec::entry::{configure, decode_command, decode_config, decode_stamp};
 use crate::codec::record::LINK_ORIGIN;
 use crate::codec::{EntryError, Kind, Settings};
 use crate::raft::{Index, LogId};
 use crate::state_machine::{Applied, Entry, KeyRange, SessionLimits, StateMachine};
 use crate::storage::reader::{Damage, DamageKind, Item, Walk, WalkError};
-use crate::storage::snapshot_file::{self, Loaded, SnapshotError};
+use crate::storage::snapshot_file::{self, Loaded};
 
 /// Where a replay begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +108,7 @@ impl<'a> Replay<'a> {
                         return Ok(replay);
                     }
                 }
-                Err(error) => damaged = damaged.or(Some((damage_in(&snapshot.path, error), snapshot.last))),
+                Err(error) => damaged = damaged.or(Some((in_snapshot(&snapshot.path, error), snapshot.last))),
             }
         }
         match (may_be_empty, damaged, oldest) {
@@ -247,6 +247,12 @@ impl<'a> Replay<'a> {
         self.at = entry.header.id;
         self.check = entry.header.check;
         Ok(Some(Step { entry, applied }))
+    }
+
+    /// Looks again for entries after the last applied one, which a running node may have added.
+    pub(super) fn refresh(&mut self) -> Result<(), WalkError> {
+        self.items = Box::new(watch(self.source.walk()?.starting_at(self.at.index.next()), self.progress));
+        Ok(())
     }
 
     /// Whether the entry continues the chain after the last applied one.
@@ -425,15 +431,6 @@ fn will_replace_log(source: &Source, last: LogId) -> bool {
     is_known && source.newest_commit_in_log() < last.index
 }
 
-/// Why a snapshot cannot be used, as damage of its file.
-fn damage_in(path: &Path, error: SnapshotError) -> Damage {
-    let kind = DamageKind::Snapshot;
-    match error {
-        SnapshotError::Damaged(damage) | SnapshotError::Version(damage) => Damage { kind, ..damage },
-        error => Damage { file: path.into(), offset: 0, kind, explanation: error.to_string() },
-    }
-}
-
 /// The state that a snapshot holds.
 fn machine_of(loaded: Loaded) -> StateMachine {
     let mut machine = loaded.image;
@@ -444,6 +441,7 @@ fn machine_of(loaded: Loaded) -> StateMachine {
 #[cfg(test)]
 mod tests {
     use std::fs;
+    use std::path::Path;
 
     use bytes::BytesMut;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::entry::ConfigView;
+use super::entry::{ConfigView, time_text};
 use super::identify::Finding;
 use crate::codec::Settings;
 use crate::storage::disk::{Disk, TEMPORARY_ENDING};
@@ -33,7 +33,16 @@ pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str) -> Finding {
     let finding = Finding::new(path, "snapshot", "the state up to an entry");
     let (cluster, loaded) = match snapshot_file::inspect_on(disk, path) {
         Ok(found) => found,
+        Err(SnapshotError::Io { source, .. }) => return Finding::unreadable(path, &source),
         Err(error) => return unusable(disk, finding, path, &error),
+    };
+    let finding = match snapshot_file::label::read(disk, path) {
+        Ok(Some(label)) => finding
+            .fact("cluster", label.cluster)
+            .fact("saved", time_text(label.saved_ms))
+            .fact("complete_until", label.complete_until_ms.and_then(time_text)),
+        Ok(None) => finding,
+        Err(error) => return Finding::unreadable(path, &error),
     };
     let meta = &loaded.meta;
     let finding = finding
@@ -71,6 +80,7 @@ pub(super) fn backup_of_etcd(disk: &dyn Disk, path: &Path) -> io::Result<Option<
             .fact("keys", loaded.image.map().len())
             .fact("leases", loaded.image.map().leases().len())
             .fact("changes_after", loaded.image.map().history().dropped_to()),
+        Err(error) if error.is_unreadable() => Finding::unreadable(path, &error.source),
         Err(error) => finding.damaged(error.to_string()),
     }))
 }

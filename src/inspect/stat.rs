@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::entry::time_text;
 use super::log::{Progress, Source, watch};
+use super::unreadable::is_unreadable;
 use crate::codec::{Kind, RecordHeader};
 use crate::storage::reader::{Damage, Item, WalkError};
 
@@ -159,7 +160,7 @@ impl Counter {
     pub fn finish(self, source: &Source) -> Result<(LogStat, Vec<Damage>), WalkError> {
         let damage = source.confirm(self.damage)?;
         let mut stat = self.stat;
-        stat.damaged = damage.len() as u64;
+        stat.damaged = damage.iter().filter(|finding| !is_unreadable(finding)).count() as u64;
         let (first_ms, last_ms) = self.wall_ms.unzip();
         stat.first_time = first_ms.and_then(time_text);
         stat.last_time = last_ms.and_then(time_text);

@@ -4,26 +4,34 @@
 use std::cmp::max_by_key;
 use std::path::{Path, PathBuf};
 
+use super::bundle;
 use super::calls::call_in;
 use super::committed::{Completeness, Decision, MemberLog, decide};
+use super::coverage::{Coverage, Judgement, Shortfall, judge};
 use super::diff::read_log;
-use super::entry_times::last_at;
+use super::entry_times::{last_at, written_at};
 use super::log::{Progress, Source};
 use super::moment::{Cursor, EarlierState, FindError, Numbering, Search, Target, find_state, not_after_etcd_revision};
 use super::replay::{Begin, Replay, ReplayError};
 use super::rescue::Sources;
+use super::unreadable::is_unreadable;
+use crate::api::OldestState;
 use crate::raft::{ClusterId, Index, LogId};
 use crate::storage::kept_logs::oldest_state;
-use crate::storage::reader::WalkError;
+use crate::storage::reader::{Damage, WalkError};
 use crate::storage::snapshot_file::Loaded;
+use crate::storage::snapshot_file::label::BackupLabel;
 
 /// Whether these places have members or backups of etcd, and no node of raftctl.
 pub fn are_of_etcd(places: &[PathBuf]) -> bool {
     places.iter().all(|place| logs_at(place).is_empty()) && !Sources::find(places).members.is_empty()
 }
 
-/// The logs of nodes at this path: one, or one in each directory below it.
+/// The logs of nodes at this path: one, or one in each directory below it, or those of a bundle.
 pub fn logs_at(path: &Path) -> Vec<Source> {
+    if let Ok(Some(bundle)) = bundle::open(path) {
+        return bundle.named().map_or_else(|| bundle.logs(), |named| vec![named]);
+    }
     let is_log = |source: &Source| source.data_dir().is_some() && !source.is_of_etcd();
     let own = Source::at(path);
     if is_log(&own) {
@@ -42,6 +50,9 @@ pub fn logs_at(path: &Path) -> Vec<Source> {
 pub struct StoppedNodes<'a> {
     sources: &'a [Source],
     backup: Option<NamedBackup<'a>>,
+    label: Option<BackupLabel>,
+    /// The first place in each log that could not be read.
+    unreadable: Vec<Damage>,
     /// Those of the sources, and then the backup.
     logs: Vec<MemberLog>,
     decision: Decision,
@@ -58,6 +69,8 @@ pub struct FoundState {
     /// Position of the source with its last entry; none if it is the backup.
     pub source: Option<usize>,
     pub doubts: Vec<Doubt>,
+    /// The state has every write that was acknowledged before this time; none if no such time is known.
+    pub complete_until_ms: Option<u64>,
 }
 
 /// Why a state may not be the one that clients have seen.
@@ -86,6 +99,10 @@ pub enum Doubt {
     LacksCalls { kept: Index, first: Index, last: Index },
     #[error("the program has no state: its calls from entry {first} on are lost")]
     LacksAllCalls { first: Index },
+    #[error("{0}")]
+    EndsEarlier(Shortfall),
+    #[error("cannot read {}: {}", .0.file.display(), .0.explanation)]
+    Unreadable(Damage),
 }
 
 impl Doubt {
@@ -148,12 +165,15 @@ impl<'a> StoppedNodes<'a> {
         progress: &Progress<'_>,
     ) -> Result<StoppedNodes<'a>, StoppedError> {
         assert!(!sources.is_empty(), "there is a log to read");
-        let mut logs = Vec::new();
+        let (mut logs, mut unreadable) = (Vec::new(), Vec::new());
         for (source_at, source) in sources.iter().enumerate() {
             if source.is_redacted() {
                 return Err(StoppedError::Redacted { name: source.name() });
             }
-            logs.push(read_log(source, progress).map_err(|source| StoppedError::Walk { source_at, source })?.0);
+            let (log, damage) =
+                read_log(source, progress).map_err(|source| StoppedError::Walk { source_at, source })?;
+            logs.push(log);
+            unreadable.extend(damage.into_iter().find(is_unreadable));
         }
         if let Some((name, cluster, loaded)) = backup {
             let mut log = MemberLog::new(name);
@@ -166,7 +186,13 @@ impl<'a> StoppedNodes<'a> {
             let names = conflict.between.map(|at| logs[at].name.clone());
             return Err(StoppedError::Histories { names, entries: conflict.entries, groups: decision.histories() });
         }
-        Ok(StoppedNodes { sources, backup, logs, decision })
+        Ok(StoppedNodes { sources, backup, label: None, unreadable, logs, decision })
+    }
+
+    /// Adds the label of the backup, which says until when it is complete.
+    #[must_use]
+    pub fn with_label(self, label: Option<BackupLabel>) -> StoppedNodes<'a> {
+        StoppedNodes { label, ..self }
     }
 
     /// The state at a moment. `now_ms` is the present time.
@@ -190,7 +216,7 @@ impl<'a> StoppedNodes<'a> {
                     _ => Ok((find_state(&self.sources[at], target, search, progress)?, at)),
                 };
                 let (at, error) = match self.ask_each(now_ms, find) {
-                    Ok((state, at)) => return Ok(self.found(state, Some(at), false)),
+                    Ok((state, at)) => return Ok(self.found(state, Some(at), target)),
                     Err((at, error)) if error.is_ambiguous() => return Err((at, error)),
                     Err(failure) => failure,
                 };
@@ -212,15 +238,13 @@ impl<'a> StoppedNodes<'a> {
             return Err((self.ranked().next().unwrap_or(0), FindError::Beyond { last }));
         }
         let (state, source) = self.apply_up_to(index, progress)?;
-        // Only a later entry that is committed shows that nothing else was written by that time.
-        let is_at_end = index >= self.decision.proved && !matches!(target, Target::Revision { .. });
-        let mut found = self.found(state, source, is_at_end);
+        let mut found = self.found(state, source, target);
         found.doubts.extend(doubt);
         Ok(found)
     }
 
-    /// The last entry at a time. The date of a snapshot file comes from another clock than the times of entries, so it
-    /// only counts if no log reaches back that far.
+    /// The last entry at a time. The time of a backup and the date of a snapshot file come from other clocks than the
+    /// times of entries, so they only count if no log shows that time.
     fn last_at(
         &self,
         wall_ms: u64,
@@ -232,7 +256,13 @@ impl<'a> StoppedNodes<'a> {
             index if index < search.up_to || index == self.decision.last.index => Ok(index),
             index => Err(FindError::Beyond { last: index }),
         };
-        match self.ask_each(now_ms, |at, search| ask(at, &Search { oldest: None, ..*search })) {
+        let ask_from = |oldest| self.ask_each(now_ms, |at, search| ask(at, &Search { oldest, ..*search }));
+        let backup = self.labelled_backup().map(|(index, label)| OldestState::new(index, label.saved_ms));
+        let found = match ask_from(None) {
+            Err((_, error)) if !error.is_ambiguous() && backup.is_some() => ask_from(backup),
+            found => found,
+        };
+        match found {
             Err((_, error)) if !error.is_ambiguous() => self.ask_each(now_ms, |at, search| {
                 Ok((ask(at, search)?, Some(Doubt::DatedByFile { name: self.sources[at].name() })))
             }),
@@ -334,11 +364,30 @@ impl<'a> StoppedNodes<'a> {
         Err((at, error.into()))
     }
 
-    /// `wants_newest`: later writes, if there were any, may belong to the wanted state.
-    fn found(&self, state: EarlierState, source: Option<usize>, wants_newest: bool) -> FoundState {
+    /// The last entry of the backup, and its label.
+    fn labelled_backup(&self) -> Option<(Index, &BackupLabel)> {
+        self.backup.map(|(_, _, loaded)| loaded.meta.last.index).zip(self.label.as_ref())
+    }
+
+    /// What the logs and the backup prove about the state after this entry.
+    fn coverage(&self, state: Index) -> Vec<Coverage> {
+        let decision = &self.decision;
+        // Without a majority, the last entries may be those of a deposed leader, which has missed writes.
+        let end = if decision.completeness == Completeness::Complete { decision.last.index } else { decision.proved };
+        let entry = state.min(end);
+        let mut holders = self.ranked().filter(|at| decision.counts_until[*at] >= entry);
+        let written_ms = holders.find_map(|at| written_at(&self.sources[at], entry));
+        let of_backup = self.labelled_backup().map(|(last, label)| Coverage::new(last, label.complete_until_ms));
+        [Coverage::new(entry, written_ms), Coverage::new(end, None)].into_iter().chain(of_backup).collect()
+    }
+
+    fn found(&self, state: EarlierState, source: Option<usize>, target: Target) -> FoundState {
         let (decision, last) = (&self.decision, state.loaded.meta.last.index);
-        let mut doubts = Vec::new();
-        if wants_newest {
+        let Judgement { complete_until_ms, shortfall } = judge(target, last, &self.coverage(last));
+        let mut doubts: Vec<Doubt> = shortfall.map(Doubt::EndsEarlier).into_iter().collect();
+        // Later writes, if there were any, may belong to the wanted state.
+        if target == Target::End || shortfall.is_some() {
+            doubts.extend(self.unreadable.iter().cloned().map(Doubt::Unreadable));
             let voters: Vec<String> = decision.unseen.iter().map(|voter| voter.name.clone()).collect();
             doubts.extend(match decision.completeness {
                 Completeness::Complete => None,
@@ -352,7 +401,7 @@ impl<'a> StoppedNodes<'a> {
         if last > decision.proved {
             doubts.push(Doubt::Unproved { first: decision.proved.next(), last });
         }
-        FoundState { state, source, doubts }
+        FoundState { state, source, doubts, complete_until_ms }
     }
 }
 

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::etcd_member::note_in;
 use super::log::{Progress, Source, watch};
+use super::unreadable::in_snapshot;
 use crate::codec::entry::{decode_command, decode_config, decode_stamp};
 use crate::codec::{Kind, RecordHeader};
 use crate::raft::{Index, LogId};
@@ -28,7 +29,7 @@ const REDACTED: &str =
 pub struct Verification {
     pub node: Option<String>,
     pub path: String,
-    /// Whether no damage was found.
+    /// Whether everything was read, and no damage was found.
     pub whole: bool,
     pub segments: u64,
     pub entries: u64,
@@ -174,7 +175,7 @@ impl Verification {
             }
             Err(SnapshotError::Damaged(damage) | SnapshotError::Version(damage)) => Some(damage),
             Err(SnapshotError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => return None,
-            Err(error) => Some(of_snapshot(path, error.to_string())),
+            Err(error) => Some(in_snapshot(path, error)),
         };
         view.whole = damage.is_none();
         self.snapshots.push(view);

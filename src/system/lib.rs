@@ -19,6 +19,7 @@ mod linux;
 mod linux;
 pub mod memory;
 pub mod parent;
+pub mod pipes;
 mod proc_files;
 pub mod process;
 mod process_table;

@@ -71,6 +71,9 @@ struct Entry {
     time: Option<String>,
     kind: String,
     says: String,
+    /// Why the write was not carried out. The page gets it as a part of `says`.
+    #[serde(default, skip_serializing)]
+    outcome_says: Option<String>,
     payload_bytes: u64,
     /// The answer of the user's program to a call, if the node has kept it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -126,6 +129,7 @@ impl EntrySource {
         match entries.find(|entry: &Entry| entry.index == index) {
             Some(mut entry) => {
                 shorten(&mut entry.says);
+                entry.says.extend(entry.outcome_says.take().map(|outcome| format!(" [{outcome}]")));
                 // The page shows the answer of a program as text.
                 let mut answer = entry.answer.take().map(|answer| answer.to_string());
                 [&mut answer, &mut entry.error].into_iter().flatten().for_each(shorten);

@@ -13,6 +13,7 @@ use raftctl::inspect::log::Source;
 use raftctl::inspect::moment::{Search, check_other_clock};
 use raftctl::raft::Index;
 use raftctl::storage::segment::SEGMENT_HEADER_BYTES;
+use raftctl::storage::snapshot_file;
 use serde_json::Value;
 
 use crate::common::{Home, Ran, Writer, copy, has_program, raftctl, wait_for};
@@ -46,9 +47,15 @@ fn scanned(home: &Home, words: &[&str]) -> BTreeMap<String, String> {
     lines.lines().filter_map(item).collect()
 }
 
-fn etcd_endpoint(home: &Home) -> String {
+pub(super) fn etcd_endpoint(home: &Home) -> String {
     let status = home.ok(&["status"]).stdout;
     status.lines().find_map(|line| line.strip_prefix("etcd endpoints: ")).expect("it serves etcd").to_owned()
+}
+
+/// The digest of a backup without its label, which has the time of the save.
+fn state_in(backup: &Path) -> u64 {
+    let (cluster, loaded) = snapshot_file::inspect(backup).expect("it is a backup");
+    snapshot_file::write_backup(&backup.with_extension("plain"), cluster, &loaded).expect("it can be written").digest
 }
 
 fn revision(written: &Value) -> String {
@@ -114,8 +121,7 @@ fn a_moment_before_compacted_logs_becomes_a_backup_of_the_running_cluster() {
     let node = home.0.path().join("demo/nodes/n1");
     let again = home.0.path().join("again.snap");
     home.ok(&["snapshot", "save", text(&again), "--before", &deletion, "--from", text(&node)]);
-    let digest = |file: &Path| home.json(&["snapshot", "show", text(file)])["digest"].clone();
-    assert_eq!(digest(&backup), digest(&again), "both are the same state");
+    assert_eq!(state_in(&backup), state_in(&again), "both are the same state");
     let restore = ["--restore", text(&node), "--before", &deletion];
     home.ok(&[&["cluster", "up", "-d", "--nodes", "1", "--name", "before"], &restore[..]].concat());
     assert!(scanned(&home, &["prod/", "--cluster", "before"]) == keys);
@@ -136,7 +142,6 @@ fn a_backup_takes_the_place_of_snapshots_that_are_gone() {
         let from: Vec<&str> = from.iter().map(|path| text(path)).collect();
         home.run(&[&["snapshot", "save", text(&to), "--at", "180", "-o", "json", "--from"], &from[..]].concat())
     };
-    let digest = |ran: &Ran| serde_json::from_str::<Value>(&ran.stdout).map(|saved| saved["digest"].clone()).ok();
     let whole = save("whole", &[&node]);
     assert_eq!(whole.exit, 0, "{whole:?}");
     fs::rename(kept.join("00000000000000000159-00000000000000000002.snap"), &backup).expect("it is there");
@@ -144,11 +149,12 @@ fn a_backup_takes_the_place_of_snapshots_that_are_gone() {
     let refused = save("refused", &[&node]);
     assert!(refused.exit == 2 && refused.stderr.contains("E0406"), "{refused:?}");
     let continued = save("continued", &[&backup, &node]);
-    assert_eq!((continued.exit, digest(&continued)), (0, digest(&whole)), "{continued:?}");
+    assert_eq!(continued.exit, 0, "{continued:?}");
+    assert_eq!(state_in(&home.0.path().join("continued")), state_in(&home.0.path().join("whole")));
 }
 
 /// The present, once it is later than every entry so far and earlier than every further one.
-fn now() -> String {
+pub(super) fn now() -> String {
     let tick = |from: jiff::Timestamp| {
         wait_for("the clock", || {
             Some(jiff::Timestamp::now()).filter(|now| now.as_millisecond() > from.as_millisecond())

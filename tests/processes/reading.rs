@@ -209,7 +209,7 @@ fn sessions_are_a_filter_and_values_with_commas_are_quoted() {
         "{}",
         lines[1]
     );
-    assert_eq!((lines.len(), lines[0].split(',').count(), lines[2].split(',').count()), (3, 15, 15));
+    assert_eq!((lines.len(), lines[0].split(',').count(), lines[2].split(',').count()), (3, 16, 16));
     let both = home.run(&["log", "show", "n1", "--csv", "-o", "json"]);
     assert!(both.exit == 2 && both.stderr.contains("--csv"), "{}", both.stderr);
 }
@@ -504,7 +504,7 @@ fn a_compacted_log_is_read_from_its_snapshot_on() {
     let proved = home.run(&["snapshot", "verify", file.to_str().unwrap()]);
     assert!(proved.lines(0)[1].contains("intact"), "{}", proved.stdout);
     let text = home.run(&["snapshot", "show", file.to_str().unwrap()]);
-    assert!(text.lines(0).contains(&"last entry   300@2"), "{}", text.stdout);
+    assert!(text.lines(0).contains(&"last entry      300@2"), "{}", text.stdout);
 
     let snapshots = layout::snapshot_dir(&layout::data_dir(&home.node(1)));
     let snapshot = snapshots.join(layout::snapshot_name(LogId::new(300, 2)));

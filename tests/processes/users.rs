@@ -35,7 +35,7 @@ pub(super) fn post(endpoint: &str, path: &str, request: &Value, token: &str) -> 
     serde_json::from_str(body).unwrap_or_else(|_| panic!("{path}: {answer}"))
 }
 
-fn log_in(endpoint: &str, name: &str) -> String {
+pub(super) fn log_in(endpoint: &str, name: &str) -> String {
     let answer = post(endpoint, "auth/authenticate", &json!({"name": name, "password": name}), "");
     answer["token"].as_str().unwrap_or_else(|| panic!("{answer}")).to_owned()
 }
@@ -46,7 +46,7 @@ fn put(endpoint: &str, token: &str) -> Value {
 }
 
 /// Creates the users `root` and `app`, who may write the key `app`, and makes the cluster require a login.
-fn need_users(endpoint: &str) {
+pub(super) fn need_users(endpoint: &str) {
     for (path, request) in [
         ("user/add", json!({"name": "root", "password": "root"})),
         ("user/grant", json!({"user": "root", "role": "root"})),

@@ -12,6 +12,7 @@ use crate::base::failure::Failure;
 use crate::cluster::place;
 use crate::codec::text::{self, TextError};
 use crate::storage::disk::{self, Disk as _, RealDisk};
+use crate::storage::layout;
 use crate::system::disk::{sync, sync_shared_directory};
 use crate::system::files::names_open_file;
 use crate::text::words::{self, quoted_path};
@@ -69,6 +70,30 @@ pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
         }
         _ => failure.because(error),
     }
+}
+
+/// The error for a file or directory that cannot be read, with a suggestion.
+pub fn cannot_read(path: &Path, error: &io::Error) -> Failure {
+    Failure::new("E0107", format!("cannot read {}", path.display())).because(error).fix(match error.kind() {
+        ErrorKind::NotFound | ErrorKind::NotADirectory => "check the path",
+        ErrorKind::PermissionDenied => "run the command as the owner of the files, or with sudo",
+        ErrorKind::IsADirectory => "specify a file, not a directory",
+        _ => AFTER_FAILED_READ,
+    })
+}
+
+/// The next step after a read has failed for a reason outside the file.
+pub const AFTER_FAILED_READ: &str = "keep the data, which may be intact; fix the cause, and run the command again";
+
+/// Checks that a path exists, and that a directory and the data of a node in it can be listed. Otherwise, it would
+/// seem to be empty.
+///
+/// # Errors
+/// It cannot be read.
+pub fn check_readable(path: &Path) -> Result<(), Failure> {
+    fs::metadata(path).map_err(|error| cannot_read(path, &error))?;
+    let mut directories = [path.to_path_buf(), layout::data_dir(path)].into_iter().filter(|place| place.is_dir());
+    directories.try_for_each(|place| fs::read_dir(&place).map(drop).map_err(|error| cannot_read(&place, &error)))
 }
 
 /// Writes a file atomically: creates a temporary file, syncs it, and renames it.

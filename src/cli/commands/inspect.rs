@@ -6,6 +6,7 @@ use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
+use crate::base::files::{AFTER_FAILED_READ, cannot_read};
 use crate::inspect::identify::{Finding, IdentifyError, identify};
 use crate::inspect::rescue::Sources;
 use crate::targets::log_source::AFTER_DAMAGE;
@@ -69,7 +70,12 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
             _ => failure.fix(AFTER_DAMAGE),
         });
     }
-    refused.map_or(Ok(Exit::Done), Err)
+    let unchecked = findings.iter().find_map(Finding::first_unreadable).map(|part| {
+        Failure::new("E0107", format!("{} was not checked", part.path.display()))
+            .cause(part.about.clone())
+            .fix(AFTER_FAILED_READ)
+    });
+    refused.or(unchecked).map_or(Ok(Exit::Done), Err)
 }
 
 /// What is at a path. A directory that is nothing by itself stands for the members of etcd below it.
@@ -101,6 +107,9 @@ fn node_or_path(context: &Context, argument: &Path) -> PathBuf {
 
 fn refusal(error: &IdentifyError) -> Failure {
     match error {
+        IdentifyError::Read { path, source } if source.kind() != std::io::ErrorKind::NotFound => {
+            cannot_read(path, source)
+        }
         IdentifyError::Read { path, .. } => Failure::new("E0107", format!("cannot inspect {}", path.display()))
             .because(error)
             .fix(("specify a path, a node or a cluster; `", raftctl("cluster ls"), "` lists the clusters")),

@@ -2,16 +2,15 @@
 
 pub mod rescued;
 
-use std::fs::File;
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
 use crate::Context;
 use crate::api::advice::raftctl;
-use crate::api::{Consistency, NodeState};
-use crate::base::failure::Failure;
-use crate::base::files::unwritable;
+use crate::api::{Answer, Consistency, NodeState, RequestBody};
+use crate::base::failure::{Exit, Failure};
+use crate::base::files::{cannot_read, unwritable};
 use crate::base::private_file;
 use crate::client::{Aim, Cause, Client, ClientError};
 use crate::cluster::make::Backup;
@@ -19,9 +18,12 @@ use crate::codec::Settings;
 use crate::codec::etcd_backup::EtcdBackupError;
 use crate::connection::remote;
 use crate::inspect::moment::Target;
-use crate::raft::{Index, NodeId, SnapshotId};
+use crate::node::wall_ms;
+use crate::raft::{Index, NodeId, SnapshotId, SnapshotMeta};
+use crate::storage::disk::{Disk as _, RealDisk};
 use crate::storage::etcd_file::EtcdFile;
 use crate::storage::restore::ETCD_CLUSTER;
+use crate::storage::snapshot_file::label::{self, BackupLabel};
 use crate::storage::snapshot_file::{self, SnapshotError};
 use crate::system::disk::sync;
 use crate::terminal::progress::{Progress, with_spinner};
@@ -37,7 +39,7 @@ const NODES_TRIED_MAX: usize = 3;
 /// Time for one part of the file, or for a node to take the snapshot.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Saves a snapshot at `path`. Returns the id of the snapshot, the name of the node, and the id of the cluster.
+/// Saves a backup at `path`. Returns the id of its file, the name of the node, and the id of the cluster.
 pub async fn fetch(
     context: &Context,
     node: Option<&str>,
@@ -45,9 +47,11 @@ pub async fn fetch(
 ) -> Result<(SnapshotId, String, String), Failure> {
     let timeout = context.timeout_or(TIMEOUT);
     let mut client = remote::open(context, node).await?;
+    let began_ms = wall_ms();
     // The snapshot must cover all acknowledged writes. They are at or before the index of this linearizable read.
     let read = client.get("-", Consistency::Linearizable, Index(0), timeout).await;
     let at_least = read.map_err(|error| remote::failure("the backup", &error))?.at;
+    let (cluster_name, behind_ms) = name_and_clock(&mut client, timeout).await?;
     let mut tried = Vec::new();
     let mut failed: Option<(Failure, bool)> = None;
     loop {
@@ -81,9 +85,40 @@ pub async fn fetch(
             }
             last => {
                 client.close().await;
-                return last;
+                let (_, node, cluster_id) = last?;
+                // Either clock may be the wrong one, so the earlier time counts.
+                let complete_until_ms = began_ms.saturating_sub(behind_ms);
+                let meta = add_label(path, &BackupLabel::new(Some(cluster_name), wall_ms(), Some(complete_until_ms)))?;
+                return Ok((meta.id(), node, cluster_id));
             }
         }
+    }
+}
+
+/// The name of the cluster, and the time by which its clock is behind this machine's.
+async fn name_and_clock(client: &mut Client, timeout: Duration) -> Result<(String, u64), Failure> {
+    let asked_ms = wall_ms();
+    let reply = client.call(RequestBody::Status, Aim::Leader, timeout).await;
+    let Answer::Status(status) = reply.map_err(|error| remote::failure("the backup", &error))?.answer else {
+        return Err(remote::unexpected_answer("the status request"));
+    };
+    let clock_ms = client.facts().get(&status.id).and_then(|facts| facts.clock_ms);
+    Ok((status.cluster, clock_ms.map_or(0, |clock_ms| asked_ms.saturating_sub(clock_ms))))
+}
+
+/// Adds the label to an unfinished backup.
+pub fn add_label(path: &Path, label: &BackupLabel) -> Result<SnapshotMeta, Failure> {
+    label::add(path, label).map_err(|error| match &error {
+        SnapshotError::Io { source, .. } => unwritable(path, source),
+        _ => refused(&error).fix("check this disk, and save the backup again"),
+    })
+}
+
+/// The label of a backup; none for a file without one, such as a backup of etcd.
+pub fn read_label(file: &Path) -> Result<Option<BackupLabel>, Failure> {
+    match open_etcd(file)? {
+        Some(_) => Ok(None),
+        None => label::read(&RealDisk, file).map_err(|error| refused(&error)),
     }
 }
 
@@ -132,7 +167,10 @@ pub async fn fetch_from(
 
 /// Checks that the received file is the announced snapshot. Returns the id of its cluster.
 pub fn verify_received(path: &Path, id: SnapshotId) -> Result<String, Failure> {
-    let (cluster, meta) = snapshot_file::verify(path).map_err(|error| not_as_announced(error.to_string()))?;
+    let (cluster, meta) = snapshot_file::verify(path).map_err(|error| match error {
+        SnapshotError::Io { .. } => refused(&error),
+        _ => not_as_announced(error.to_string()),
+    })?;
     match meta.id() == id {
         true => Ok(cluster.to_string()),
         false => Err(not_as_announced(format!("its digest is {:016x}, not {:016x}", meta.digest, id.digest))),
@@ -169,7 +207,10 @@ pub fn read_for_cluster(context: &Context, file: &Path, settings: &Settings) -> 
     }
     match open_etcd(file)? {
         Some(etcd) => read_etcd(context, file, &etcd, settings),
-        None => read_snapshot(context, file).map_err(|failure| failure.fix("use another backup; nothing was changed")),
+        None => read_snapshot(context, file).map_err(|failure| match failure.exit {
+            Exit::Corrupt => failure.fix("use another backup; nothing was changed"),
+            _ => failure,
+        }),
     }
 }
 
@@ -187,10 +228,9 @@ fn read_snapshot(context: &Context, file: &Path) -> Result<Backup, Failure> {
     Ok(Backup { cluster_id, loaded })
 }
 
-/// Opens a backup of etcd. Returns none for other files, and for files that cannot be read: the caller then tries to
-/// read a snapshot of raftctl, and reports the error.
-fn open_etcd(file: &Path) -> Result<Option<EtcdFile>, Failure> {
-    let found = EtcdFile::open(file).ok().flatten();
+/// Opens a backup of etcd. Returns none for other files.
+pub fn open_etcd(file: &Path) -> Result<Option<EtcdFile>, Failure> {
+    let found = EtcdFile::open(file).map_err(|error| cannot_read(file, &error))?;
     if found.is_none() {
         refuse_compressed(file)?;
     }
@@ -198,10 +238,9 @@ fn open_etcd(file: &Path) -> Result<Option<EtcdFile>, Failure> {
 }
 
 /// Refuses a compressed file, as scheduled backups often are. Otherwise, it would be reported as damaged.
-pub fn refuse_compressed(file: &Path) -> Result<(), Failure> {
-    let mut start = Vec::new();
-    // If the file cannot be read, the caller reports that when it reads the backup.
-    let _ = File::open(file).and_then(|file| file.take(8).read_to_end(&mut start));
+fn refuse_compressed(file: &Path) -> Result<(), Failure> {
+    let mut start = [0; 8];
+    RealDisk.open(file).and_then(|file| file.read_at(&mut start, 0)).map_err(|error| cannot_read(file, &error))?;
     match COMPRESSED_FORMATS.iter().find(|(first, _)| start.starts_with(first)) {
         Some((_, program)) => Err(Failure::new("E0404", format!("{} is compressed", file.display()))
             .fix(format!("unpack it first: {program} {}", quoted_path(file)))),
@@ -222,8 +261,7 @@ fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Setting
         progress.advance(part.len() as u64);
     });
     drop(progress);
-    let digest =
-        read.map_err(|error| Failure::new("E0107", format!("cannot read {}", path.display())).because(&error))?;
+    let digest = read.map_err(|error| cannot_read(path, &error))?;
     if file.sha256().is_some_and(|stated| stated != sha256.finish().as_ref()) {
         return Err(damaged("its content does not match the SHA-256 checksum at its end".to_owned()));
     }
@@ -234,6 +272,7 @@ fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Setting
         EtcdBackupError::TooLong { .. } => Failure::new("E0505", format!("{} cannot be restored", path.display()))
             .because(&error.source)
             .fix("delete this key in etcd, then save the backup again"),
+        source if error.is_unreadable() => cannot_read(path, &std::io::Error::other(source.to_string())),
         source => damaged(source.to_string()),
     })?;
     if file.sha256().is_none() {
@@ -250,9 +289,7 @@ fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Setting
 
 pub fn refused(error: &SnapshotError) -> Failure {
     match error {
-        SnapshotError::Io { path, .. } => {
-            Failure::new("E0107", format!("cannot read {}", path.display())).because(error)
-        }
+        SnapshotError::Io { path, source } => cannot_read(path, source),
         SnapshotError::Version(_) => Failure::new("E0407", "the snapshot was written by a newer version of raftctl")
             .because(error)
             .fix("upgrade raftctl on this machine, then try again"),
@@ -291,6 +328,6 @@ mod tests {
         std::fs::write(packed.path(), b"\x1f\x8b\x08").expect("it can be written");
         let refused = refuse_compressed(packed.path()).expect_err("it is compressed");
         assert!(refused.code == "E0404" && refused.fix_text().contains("gunzip "), "{refused:?}");
-        assert_eq!(refuse_compressed(Path::new("none")), Ok(()));
+        assert_eq!(refuse_compressed(Path::new("none")).expect_err("it is missing").code, "E0107");
     }
 }

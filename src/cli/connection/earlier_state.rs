@@ -5,29 +5,34 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::Context;
-use crate::api::advice::raftctl;
+use crate::api::advice::{Advice, raftctl};
 use crate::api::{Answer, Consistency, NodeState, NodeStatus, OldestState, Query, RequestBody};
 use crate::base::arguments::past_instant;
 use crate::base::failure::Failure;
+use crate::base::files::check_readable;
 use crate::client::{Aim, Client};
 use crate::cluster::make::Backup;
 use crate::codec::Settings;
 use crate::connection::backup::rescued::{may_have_members, read_as_backup};
-use crate::connection::backup::{STATUS_TIMEOUT, TIMEOUT, read_for_cluster};
+use crate::connection::backup::{STATUS_TIMEOUT, TIMEOUT, read_for_cluster, read_label};
 use crate::connection::remote;
 use crate::connection::remote_log::RemoteLog;
+use crate::inspect::bundle;
+use crate::inspect::coverage::{Coverage, judge};
+use crate::inspect::entry::time_text;
 use crate::inspect::log::Source;
 use crate::inspect::moment::{
-    EarlierState, FindError, NodeClock, Numbering, Search, Target, check_node_clocks, find_state,
+    EarlierState, FindError, NodeClock, Numbering, Search, Target, check_node_clocks, find_state, written_at,
 };
 use crate::inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
 use crate::node::wall_ms;
 use crate::raft::{Index, NodeId, Term};
 use crate::storage::restore::ETCD_CLUSTER;
-use crate::targets::log_source::{replay_failure, walk_failure};
+use crate::storage::snapshot_file::label::BackupLabel;
+use crate::targets::log_source::{archive_failure, logs_in_bundle, replay_failure, walk_failure};
 use crate::targets::program_calls::complete_program;
 use crate::terminal::progress::{Progress, with_spinner};
-use crate::text::words::quoted_path;
+use crate::text::words::{quoted, quoted_path};
 
 /// The options with which a user names a moment.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -91,14 +96,17 @@ pub fn backup_for_new(
     settings: &Settings,
     program: Option<&str>,
 ) -> Result<Backup, Failure> {
-    if !earlier.is_used() && (!place.is_dir() || logs_at(place).is_empty() && may_have_members(place)) {
-        return read_for_cluster(context, place, settings);
+    if !earlier.is_used() && (is_backup_file(place) || logs_at(place).is_empty() && may_have_members(place)) {
+        let backup = read_for_cluster(context, place, settings)?;
+        let label = if backup.is_of_etcd() { None } else { read_label(place)? };
+        note_completeness(context, label.and_then(|label| label.complete_until_ms));
+        return Ok(backup);
     }
     let places: Vec<PathBuf> = [place.to_path_buf()].into_iter().chain(earlier.logs.iter().cloned()).collect();
     if are_of_etcd(&places) {
         return read_as_backup(context, &places, earlier.moment.moment().unwrap_or(Target::End), settings);
     }
-    if place.is_file() && earlier.logs.is_empty() {
+    if is_backup_file(place) && place.exists() && earlier.logs.is_empty() {
         return Err(Failure::new("E0101", format!("{} contains the state of a single point in time", place.display()))
             .fix("add the directory of a node whose log continues it: --logs DIR"));
     }
@@ -106,6 +114,11 @@ pub fn backup_for_new(
     context.printer.note(format_args!("the state after {}, from {}", found.position(), found.from));
     found.warn(context);
     Ok(found.into_backup())
+}
+
+/// Whether a place is to be read as a backup: it is a file or a pipe, and no bundle.
+pub fn is_backup_file(place: &Path) -> bool {
+    !place.is_dir() && matches!(bundle::open(place), Ok(None))
 }
 
 /// Reads a moment for any command. A number is a revision, perhaps after `index:` or `etcd:`; all else is a time.
@@ -164,11 +177,15 @@ pub struct Found {
     pub doubts: Vec<Doubt>,
     /// A time by which the state existed, by the clock of its cluster.
     pub since_ms: Option<u64>,
+    /// The state has every write that was acknowledged before this time; none if no such time is known.
+    pub complete_until_ms: Option<u64>,
+    pub cluster_name: Option<String>,
 }
 
 impl Found {
-    /// Prints the doubts, and returns them for the field `warnings` of a document.
+    /// Prints until when the state is complete, and the doubts. Returns them for the field `warnings` of a document.
     pub fn warn(&self, context: &Context) -> Vec<String> {
+        note_completeness(context, self.complete_until_ms);
         self.doubts.iter().for_each(|doubt| context.printer.alert(doubt));
         self.doubts.iter().map(Doubt::to_string).collect()
     }
@@ -188,14 +205,18 @@ impl Found {
     }
 }
 
-fn time_text(wall_ms: u64) -> Option<String> {
-    Some(jiff::Timestamp::from_millisecond(i64::try_from(wall_ms).ok()?).ok()?.to_string())
+fn note_completeness(context: &Context, until_ms: Option<u64>) {
+    match until_ms.and_then(time_text) {
+        Some(time) => context.printer.note(format_args!("this state is complete until {time}")),
+        None => context.printer.note("the source does not record until when this state is complete"),
+    }
 }
 
 /// A node from which the state may come.
 struct Candidate {
     id: NodeId,
     name: String,
+    cluster_name: String,
     oldest: Option<OldestState>,
     /// Its term, if it is the leader.
     leads: Option<Term>,
@@ -216,6 +237,7 @@ pub fn in_cluster(
 ) -> Result<Found, Failure> {
     let timeout = context.timeout_or(TIMEOUT);
     let runtime = remote::runtime()?;
+    let began_ms = wall_ms();
     let (client, candidates, committed) = runtime.block_on(async {
         let mut client = remote::open(context, node).await?;
         let read = client.get("-", Consistency::Linearizable, Index(0), timeout).await;
@@ -230,7 +252,7 @@ pub fn in_cluster(
     })?;
     let first = candidates.first().map(|one| one.id).unwrap_or_default();
     let log = RemoteLog::new(runtime, client, first, timeout);
-    let found = search(context, &log, &candidates, (moment, committed), program);
+    let found = search(context, &log, &candidates, moment, (committed, began_ms), program);
     log.close();
     found
 }
@@ -273,7 +295,14 @@ async fn candidates(client: &mut Client, is_pinned: bool) -> Vec<Candidate> {
     let oldest = |id| facts.get(&id).and_then(|facts| facts.oldest_state);
     let candidate = |status: NodeStatus| {
         let leads = status.is_leader().then_some(status.term);
-        Candidate { id: status.id, oldest: oldest(status.id), name: status.name, leads, ahead_ms: None }
+        Candidate {
+            id: status.id,
+            oldest: oldest(status.id),
+            name: status.name,
+            cluster_name: status.cluster,
+            leads,
+            ahead_ms: None,
+        }
     };
     known.into_iter().map(candidate).collect()
 }
@@ -304,11 +333,13 @@ fn check_clocks(
     })
 }
 
+/// `committed` is the result of a linearizable read that began at `began_ms`.
 fn search(
     context: &Context,
     log: &RemoteLog,
     candidates: &[Candidate],
-    (moment, committed): (Target, Index),
+    moment: Target,
+    (committed, began_ms): (Index, u64),
     program: ProgramUse<'_>,
 ) -> Result<Found, Failure> {
     let mut best: Option<(Index, Failure)> = None;
@@ -316,7 +347,7 @@ fn search(
     let has_file = |one: &&Candidate| matches!((moment, one.oldest), (Target::Time { wall_ms }, Some(oldest)) if oldest.wall_ms <= wall_ms);
     let by_file = candidates.iter().filter(has_file).map(|one| (one, true));
     let attempts = candidates.iter().map(|one| (one, false)).chain(by_file);
-    for (at, (Candidate { id, name, oldest, .. }, is_by_file)) in attempts.enumerate() {
+    for (at, (Candidate { id, name, cluster_name, oldest, .. }, is_by_file)) in attempts.enumerate() {
         let log = log.of(*id);
         let query = Query::Get { key: b"-".to_vec() };
         let read = RequestBody::Read { query, consistency: Consistency::Stale, at_least: committed };
@@ -345,10 +376,17 @@ fn search(
                     context.printer.alert("the clocks were not compared: the nodes do not report theirs");
                 }
                 let dated = is_by_file.then(|| Doubt::DatedByFile { name: name.clone() });
-                let doubts = program.complete(context, &source, &mut state, None)?.into_iter().chain(dated).collect();
+                let last = state.loaded.meta.last.index;
+                let written_ms = state.wall_ms.or_else(|| written_at(&source, last));
+                let judged =
+                    judge(moment, last, &[Coverage::new(last, written_ms), Coverage::new(committed, Some(began_ms))]);
+                let of_program = program.complete(context, &source, &mut state, None)?;
+                let doubts =
+                    [of_program, dated, judged.shortfall.map(Doubt::EndsEarlier)].into_iter().flatten().collect();
+                let (complete_until_ms, cluster_name) = (judged.complete_until_ms, Some(cluster_name.clone()));
                 let promised = oldest.filter(|oldest| oldest.index >= state.loaded.meta.last.index);
                 let since_ms = state.since_ms(&source).or(promised.map(|oldest| oldest.wall_ms));
-                return Ok(Found { state, from: name.clone(), doubts, since_ms });
+                return Ok(Found { state, from: name.clone(), doubts, since_ms, complete_until_ms, cluster_name });
             }
             Err(error) if error.is_ambiguous() => return Err(moment_failure(&source, moment, &error)),
             Err(error) => {
@@ -368,7 +406,7 @@ fn search(
 ///
 /// # Errors
 /// The moment is ambiguous, or the log does not reach it.
-pub fn index_in(source: &Source, target: Target) -> Result<u64, Failure> {
+pub fn index_in(context: &Context, source: &Source, target: Target) -> Result<u64, Failure> {
     match target {
         Target::Revision { number, numbering, .. } if numbering != Numbering::Etcd => return Ok(number),
         _ if source.is_of_etcd() => {
@@ -380,7 +418,11 @@ pub fn index_in(source: &Source, target: Target) -> Result<u64, Failure> {
     let entries = source.entries().map_err(|error| walk_failure(source, &error))?;
     let last = entries.flatten().last().map_or_else(|| source.commit_beside(), |entry| entry.header.id.index);
     let found = find_state(source, target, &Search::new(last, wall_ms()), &|_| {});
-    Ok(found.map_err(|error| moment_failure(source, target, &error))?.loaded.meta.last.index.0)
+    let index = found.map_err(|error| moment_failure(source, target, &error))?.loaded.meta.last.index;
+    if let Some(shortfall) = judge(target, index, &[Coverage::new(last, written_at(source, last))]).shortfall {
+        context.printer.alert(shortfall);
+    }
+    Ok(index.0)
 }
 
 /// The state in directories of nodes at a moment, or at their end. One of the places may be a backup, for a moment from
@@ -394,11 +436,8 @@ pub fn in_directories(
     moment: Option<Target>,
     program: ProgramUse<'_>,
 ) -> Result<Found, Failure> {
-    for place in places {
-        let unread = |error| Failure::new("E0107", format!("cannot read {}", place.display())).because(&error);
-        std::fs::metadata(place).map_err(|error| unread(error).fix("check the path"))?;
-    }
-    let (files, directories): (Vec<_>, Vec<_>) = places.iter().partition(|place| place.is_file());
+    let (files, directories): (Vec<_>, Vec<_>) = places.iter().partition(|place| is_backup_file(place));
+    files.iter().try_for_each(|file| check_readable(file))?;
     if let [one, other, ..] = files.as_slice() {
         return Err(Failure::new("E0101", format!("{} and {} are both backups", one.display(), other.display()))
             .fix("specify only one: the newest from before that point in time"));
@@ -407,12 +446,8 @@ pub fn in_directories(
         return Err(Failure::new("E0101", format!("{} contains the state of a single point in time", file.display()))
             .fix("omit --at and --before, or add to --from the directory of a node whose log continues it"));
     }
-    if let Some(place) = directories.iter().find(|place| logs_at(place).is_empty()) {
-        return Err(Failure::new("E0404", format!("there is no node log in {}", place.display()))
-            .fix("specify node directories, such as ~/.local/state/raftctl/demo/nodes/n1"));
-    }
     let mut sources = Vec::new();
-    for source in directories.iter().flat_map(|place| logs_at(place)) {
+    for source in directories.iter().map(|place| logs_in(place)).collect::<Result<Vec<_>, _>>()?.concat() {
         let mut next = Some(source);
         while let Some(source) = next {
             next = source.before_repair().map_err(|error| walk_failure(&source, &error))?;
@@ -420,22 +455,56 @@ pub fn in_directories(
         }
     }
     let backup = files.first().map(|file| read_for_cluster(context, file, &Settings::default())).transpose()?;
+    let label = files.first().map(|file| read_label(file)).transpose()?.flatten();
     let name = files.first().map(|file| file.display().to_string()).unwrap_or_default();
     let backup = backup.as_ref().map(|backup| (name.as_str(), backup.cluster_id, &backup.loaded));
     let progress = Progress::new(context, "comparing the logs", sources.iter().map(Source::length_bytes).sum());
     let nodes = StoppedNodes::read(&sources, backup, &|bytes| progress.advance(bytes))
-        .map_err(|error| unusable_together(&sources, &files, &error))?;
+        .map_err(|error| unusable_together(&sources, &files, &error))?
+        .with_label(label.clone());
     drop(progress);
     let target = moment.unwrap_or(Target::End);
-    let mut found = with_spinner(context, "applying the log", || nodes.state(target, wall_ms(), &|_| {}))
-        .map_err(|(at, error)| moment_failure(&sources[at], target, &error))?;
+    let backup_last = backup.map(|(_, _, loaded)| loaded.meta.last.index);
+    let failed = |(at, error): (usize, FindError)| {
+        let failure = moment_failure(&sources[at], target, &error);
+        match backup_last.filter(|last| error.newest().is_some_and(|newest| newest < *last)) {
+            Some(last) => failure.fix(advice_to_use_backup(&name, last, label.as_ref())),
+            None => failure,
+        }
+    };
+    let mut found =
+        with_spinner(context, "applying the log", || nodes.state(target, wall_ms(), &|_| {})).map_err(failed)?;
     let source = found.source.map(|at| &sources[at]);
     if let Some(source) = source {
-        let backup = backup.map(|(_, _, loaded)| loaded.meta.last.index);
-        found.doubts.extend(program.complete(context, source, &mut found.state, backup)?);
+        found.doubts.extend(program.complete(context, source, &mut found.state, backup_last)?);
     }
     let since_ms = sources.iter().filter_map(|source| found.state.since_ms(source)).min();
-    Ok(Found { state: found.state, from: source.map_or(name.clone(), Source::name), doubts: found.doubts, since_ms })
+    Ok(Found {
+        state: found.state,
+        from: source.map_or(name.clone(), Source::name),
+        doubts: found.doubts,
+        since_ms,
+        complete_until_ms: found.complete_until_ms,
+        cluster_name: sources.iter().find_map(Source::cluster_name).or(label.and_then(|label| label.cluster)),
+    })
+}
+
+/// The logs in a directory or a bundle; there is at least one.
+fn logs_in(place: &Path) -> Result<Vec<Source>, Failure> {
+    if let Some(bundle) = bundle::open(place).map_err(|error| archive_failure(&error))? {
+        return logs_in_bundle(&bundle);
+    }
+    check_readable(place)?;
+    Some(logs_at(place)).filter(|logs| !logs.is_empty()).ok_or_else(|| {
+        Failure::new("E0404", format!("there is no node log in {}", place.display()))
+            .fix("specify node directories, such as ~/.local/state/raftctl/demo/nodes/n1")
+    })
+}
+
+/// The advice when the logs end before the backup does. Their last state would lack writes that the user already has.
+fn advice_to_use_backup(name: &str, last: Index, label: Option<&BackupLabel>) -> String {
+    let saved = label.and_then(|label| time_text(label.saved_ms)).unwrap_or_else(|| "an unknown time".to_owned());
+    format!("add the log of another node, or use --at index:{last} for the newer state in {name}, saved at {saved}")
 }
 
 fn unusable_together(sources: &[Source], files: &[&PathBuf], error: &StoppedError) -> Failure {
@@ -479,7 +548,7 @@ fn moment_failure(source: &Source, target: Target, error: &FindError) -> Failure
             let time = time_text(*wall_ms).unwrap_or_default();
             Failure::new("E0406", format!("the log of {name} does not reach back to that time"))
                 .cause(format!("its oldest entry, {first}, was written at {time}"))
-                .fix("use a later time, or an older backup; the log of another node may start earlier")
+                .fix(advice_for_earlier_time(&name, *first))
         }
         FindError::NoTimes { last } => {
             Failure::new("E0406", format!("the log of {name} does not reach back to that time"))
@@ -495,6 +564,17 @@ fn moment_failure(source: &Source, target: Target, error: &FindError) -> Failure
             .because(error)
             .fix("use a time or a later revision; for one from before a move from etcd, give `get` and `scan` the plain number, and `restore` --from BACKUP"),
     }
+}
+
+/// The advice for a time before `first`, the oldest entry of a log.
+fn advice_for_earlier_time(log: &str, first: Index) -> Advice {
+    let others = match first {
+        Index(1) => "the cluster did not exist yet, so use a later time",
+        _ => "use a later time, an older backup, or the log of another node",
+    };
+    let find = raftctl("log show").with(quoted(log)).with("--tail 20");
+    (format!("{others}; to undo a write, find its index with `"), find, "`, and restore with --before index:INDEX")
+        .into()
 }
 
 #[cfg(test)]

@@ -10,10 +10,12 @@ use std::path::{Path, PathBuf};
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
+use crate::base::files::{cannot_read, check_readable};
 use crate::inspect::bundle::{self, Bundle};
 use crate::inspect::log::Source;
 use crate::inspect::replay::ReplayError;
 use crate::inspect::rescue::Sources;
+use crate::inspect::unreadable::is_unreadable;
 use crate::storage::archive::ArchiveError;
 use crate::storage::reader::{Damage, DamageKind, WalkError};
 use crate::targets::selection;
@@ -85,7 +87,7 @@ fn bundle_in(argument: &OsString) -> Result<Option<Bundle>, Failure> {
 }
 
 /// The logs of a bundle: the one that the user named, or all.
-fn logs_in_bundle(bundle: &Bundle) -> Result<Vec<Source>, Failure> {
+pub fn logs_in_bundle(bundle: &Bundle) -> Result<Vec<Source>, Failure> {
     let file = bundle.path().display();
     if let Some(named) = bundle.named().filter(|_| !bundle.logs().is_empty()) {
         let is_there = named.disk().exists(&named.path).unwrap_or(false);
@@ -128,8 +130,7 @@ fn is_path(argument: &OsString) -> bool {
 fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, Failure> {
     if is_path(argument) {
         let path = PathBuf::from(argument);
-        std::fs::metadata(&path)
-            .map_err(|error| Failure::new("E0107", format!("cannot read {}", path.display())).because(&error))?;
+        check_readable(&path)?;
         return Ok(Source::with_part_at(&path).unwrap_or_else(|| Source::at(path)));
     }
     let node = node_named(context, &argument.to_string_lossy());
@@ -151,11 +152,6 @@ fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, F
 
 fn node_named(context: &Context, name: &str) -> Result<Source, Failure> {
     let (cluster, _) = selection::local_cluster(context)?;
-    if name == "leader" {
-        return Err(Failure::new("E0204", "files do not show which node is the leader")
-            .cause("this command reads files, and does not ask the nodes")
-            .fix(("use the name of the node; ", raftctl("status"), " shows the leader")));
-    }
     let node = selection::node_named(&cluster, name).map_err(|failure| match failure.code {
         "E0204" => failure.fix(format!("use one of these names, or a path such as ./{name}")),
         _ => failure,
@@ -187,22 +183,30 @@ pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
         WalkError::NotALog { .. } => Failure::new("E0404", format!("{} does not contain a log", source.name()))
             .because(error)
             .fix("specify a node, its data directory or a segment"),
-        WalkError::Io { .. } => {
-            Failure::new("E0107", format!("cannot read the log of {}", source.name())).because(error)
-        }
+        WalkError::Io { path, source } => cannot_read(path, source),
     }
 }
 
 /// The result of a command that has printed everything it could read.
 pub fn damage_failure(context: &Context, damage: &[Damage]) -> Result<Exit, Failure> {
-    let Some((first, others)) = damage.split_first() else { return Ok(Exit::Done) };
-    for one in others {
-        context.printer.warning(one);
+    let Some(worst) = worst(damage) else { return Ok(Exit::Done) };
+    for other in damage.iter().filter(|finding| *finding != worst) {
+        context.printer.warning(other);
     }
-    Err(damaged(first))
+    Err(damaged(worst))
 }
 
+/// The finding that decides the exit code: the first damage, or else the first failed read.
+pub fn worst(findings: &[Damage]) -> Option<&Damage> {
+    findings.iter().min_by_key(|finding| is_unreadable(finding))
+}
+
+/// The error for a place that is damaged, or that cannot be read.
 pub fn damaged(first: &Damage) -> Failure {
+    if is_unreadable(first) {
+        let cause = format!("at byte {}: {}", first.offset, first.explanation);
+        return cannot_read(&first.file, &std::io::Error::other(cause));
+    }
     Failure::new("E0401", format!("damaged data in {}", first.file.display()))
         .cause(first.to_string())
         .fix(AFTER_DAMAGE)
@@ -217,6 +221,9 @@ pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {
     let name = source.name();
     match error {
         ReplayError::Walk(error) => walk_failure(source, error),
+        ReplayError::Damaged { damage, reached } if is_unreadable(damage) => damaged(damage)
+            .also(&format!("the states after entry {} depend on it", reached.index))
+            .fix("fix the cause, or use the log of another node; keep this one, which may be intact"),
         ReplayError::Damaged { damage, .. } if damage.kind == DamageKind::Snapshot => {
             Failure::new("E0401", format!("the snapshot that {name} needs for that state is damaged"))
                 .cause(damage.to_string())

@@ -31,8 +31,9 @@ mod transaction;
 mod user_change;
 
 pub use config::{
-    ENTRY_VERSION_OF_MARKS, OfSnapshot, config_length, configure, decode_config, decode_config_of_snapshot,
-    decode_members, encode_config, encode_config_of_snapshot, encode_members, members_bytes, settings_as_stored,
+    BackupLabel, ENTRY_VERSION_OF_MARKS, OfSnapshot, append_label, config_length, configure, decode_config,
+    decode_config_of_snapshot, decode_label, decode_members, encode_config, encode_config_of_snapshot, encode_members,
+    members_bytes, settings_as_stored,
 };
 
 pub use request::encode_store_request;

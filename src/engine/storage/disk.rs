@@ -48,7 +48,7 @@ impl Disk for RealDisk {
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
-        Ok(Arc::new(File::open(path)?))
+        Ok(system::pipes::open_seekable(path)?)
     }
 
     fn open_for_writing(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {

@@ -45,6 +45,13 @@ pub struct EtcdFileError {
     pub source: EtcdBackupError,
 }
 
+impl EtcdFileError {
+    /// Whether a read has failed, so that the file may be intact.
+    pub fn is_unreadable(&self) -> bool {
+        matches!(self.source, EtcdBackupError::File(BoltError::Io(_)))
+    }
+}
+
 /// What a backup of etcd contains.
 #[derive(Debug)]
 #[non_exhaustive]

@@ -13,6 +13,8 @@
 //! a reader needs memory for only the header and one block, whatever a file claims. An image is used only if it has the
 //! length that the trailer states. `snapshot` knows where the files are and which of them count.
 
+pub mod label;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -160,6 +162,7 @@ pub(super) struct Scan {
     pub(super) head: SnapshotHead,
     /// What its header has besides the metadata.
     extra: OfSnapshot,
+    header: Vec<u8>,
     position: u64,
     digest: Xxh3,
     image_bytes: u64,
@@ -247,12 +250,7 @@ impl Writer<'_> {
 
     fn finish(mut self) -> io::Result<(u64, u64)> {
         let digest = self.digest.digest();
-        let mut trailer = [0; SNAPSHOT_TRAILER_BYTES];
-        trailer[16..24].copy_from_slice(&self.image_bytes.to_le_bytes());
-        trailer[24..32].copy_from_slice(&digest.to_le_bytes());
-        let check = crc32fast::hash(&trailer[CHECK_BYTES..]);
-        trailer[..CHECK_BYTES].copy_from_slice(&check.to_le_bytes());
-        self.put(&trailer)?;
+        self.put(&encode_trailer(self.image_bytes, digest))?;
         Ok((self.position, digest))
     }
 
@@ -281,7 +279,7 @@ impl Scan {
         let position = header.len() as u64;
         let path = Arc::from(path);
         let (stored, raw) = (Vec::new(), Vec::new());
-        Ok(Scan { file, path, cluster, head, extra, position, digest, image_bytes: 0, stored, raw })
+        Ok(Scan { file, path, cluster, head, extra, header, position, digest, image_bytes: 0, stored, raw })
     }
 
     /// Offset after the last intact block.
@@ -374,9 +372,19 @@ impl Scan {
     }
 }
 
-/// A file of which the disk cannot read a part is damaged. Another snapshot may take its place, or a peer's.
+/// A node treats a snapshot with an unreadable part like a damaged one: another snapshot takes its place, or a peer's.
 fn unreadable(path: &Path, offset: u64, source: &io::Error) -> SnapshotError {
     SnapshotError::Damaged(Damage::new(path, offset, DamageKind::Unreadable, source.to_string()))
+}
+
+/// Turns a failed read back into an I/O error. Users must not discard a file whose bytes may well be right.
+fn for_users(error: SnapshotError) -> SnapshotError {
+    match error {
+        SnapshotError::Damaged(Damage { file, kind: DamageKind::Unreadable, explanation, .. }) => {
+            SnapshotError::Io { path: file.to_path_buf(), source: io::Error::other(explanation) }
+        }
+        error => error,
+    }
 }
 
 /// Verifies every byte of a file of this cluster without unpacking it.
@@ -400,7 +408,7 @@ pub fn inspect(path: &Path) -> Result<(ClusterId, Loaded), SnapshotError> {
 
 /// `inspect` on any disk.
 pub fn inspect_on(disk: &dyn Disk, path: &Path) -> Result<(ClusterId, Loaded), SnapshotError> {
-    load(Scan::open(disk, path)?).map(|(cluster, loaded, _)| (cluster, loaded))
+    Scan::open(disk, path).and_then(load).map(|(cluster, loaded, _)| (cluster, loaded)).map_err(for_users)
 }
 
 /// Verifies every byte of a file of any cluster without unpacking it.
@@ -410,9 +418,9 @@ pub fn verify(path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
 
 /// `verify` on any disk.
 pub fn verify_on(disk: &dyn Disk, path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
-    let mut scan = Scan::open(disk, path)?;
+    let mut scan = Scan::open(disk, path).map_err(for_users)?;
     loop {
-        if let Step::End { size_bytes, digest } = scan.step()? {
+        if let Step::End { size_bytes, digest } = scan.step().map_err(for_users)? {
             return Ok((scan.cluster, scan.head.meta(size_bytes, digest)));
         }
     }
@@ -425,7 +433,14 @@ pub fn read_head(path: &Path) -> Result<(ClusterId, SnapshotHead), SnapshotError
 
 /// `read_head` on any disk.
 pub fn read_head_on(disk: &dyn Disk, path: &Path) -> Result<(ClusterId, SnapshotHead), SnapshotError> {
-    Scan::open(disk, path).map(|scan| (scan.cluster, scan.head))
+    Scan::open(disk, path).map(|scan| (scan.cluster, scan.head)).map_err(for_users)
+}
+
+/// The unpacked size of a snapshot as its trailer states it, without any verification.
+pub fn stated_image_bytes(file: &dyn DiskFile) -> io::Result<u64> {
+    let mut trailer = [0; SNAPSHOT_TRAILER_BYTES];
+    file.read_at(&mut trailer, file.length_bytes()?.saturating_sub(SNAPSHOT_TRAILER_BYTES as u64))?;
+    Ok(u64_at(&trailer, 16))
 }
 
 /// Verifies and reads a file of this cluster. The second value says why its state is wrong, if a program has written it
@@ -514,6 +529,15 @@ fn encode_header(cluster: ClusterId, head: &SnapshotHead, sections: Vec<u8>) -> 
     header[72..72 + config.len()].copy_from_slice(&config);
     seal_block(&mut header);
     header
+}
+
+fn encode_trailer(image_bytes: u64, digest: u64) -> [u8; SNAPSHOT_TRAILER_BYTES] {
+    let mut trailer = [0; SNAPSHOT_TRAILER_BYTES];
+    trailer[16..24].copy_from_slice(&image_bytes.to_le_bytes());
+    trailer[24..32].copy_from_slice(&digest.to_le_bytes());
+    let check = crc32fast::hash(&trailer[CHECK_BYTES..]);
+    trailer[..CHECK_BYTES].copy_from_slice(&check.to_le_bytes());
+    trailer
 }
 
 /// Length of the header, as its first bytes state it; its checksum is not verified yet.
@@ -614,6 +638,23 @@ mod tests {
         assert_eq!((&loaded.meta, &loaded.settings), (&meta, &head.settings));
         assert_eq!(loaded.image.map().facts(), image.map().facts());
         assert_eq!(verify_file(&RealDisk, &path, OWN).unwrap().0, meta);
+    }
+
+    #[test]
+    fn a_label_changes_nothing_else_in_a_file_of_many_blocks() {
+        let folder = tempfile::tempdir().unwrap();
+        let (head, mut image) = sample(1, 1);
+        let noise = (0..100_000_u64).flat_map(|number| xxhash_rust::xxh3::xxh3_64(&number.to_le_bytes()).to_le_bytes());
+        image.put(2, 1, b"noise", &noise.collect::<Vec<u8>>());
+        let (path, plain) = written(folder.path(), &SnapshotHead { last: LogId::new(2, 1), ..head }, &image);
+        assert!(plain.size_bytes > 2 * SNAPSHOT_BLOCK_BYTES as u64);
+        assert_eq!(label::read(&RealDisk, &path).unwrap(), None);
+        let given = label::BackupLabel::new(Some("shop".to_owned()), 7, None);
+        let labelled = label::add(&path, &given).unwrap();
+        assert_eq!(label::read(&RealDisk, &path).unwrap(), Some(given));
+        let (_, loaded) = inspect(&path).unwrap();
+        assert_eq!((&loaded.meta, loaded.image.map().facts()), (&labelled, image.map().facts()));
+        assert_eq!(SnapshotMeta { size_bytes: plain.size_bytes, digest: plain.digest, ..labelled }, plain);
     }
 
     /// Writes a file with valid checksums whose block claims another length than it has, so that only unpacking shows

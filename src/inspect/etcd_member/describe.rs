@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::super::entry::ConfigView;
 use super::super::identify::{Finding, LogOverview};
+use super::super::unreadable::{is_unreadable, kind_of_problem};
 use super::EtcdMember;
 use crate::codec::etcd_log::{Field, Fields, crc32c};
 use crate::raft::{LogId, NodeId};
@@ -54,8 +55,12 @@ impl EtcdMember {
             Ok(revision) => (revision, None),
             Err(problem) => (None, Some(problem)),
         };
-        let of_file =
-            |explanation| Damage { file: Arc::from(path), offset: 0, kind: DamageKind::Snapshot, explanation };
+        let of_file = |explanation| Damage {
+            file: Arc::from(path),
+            offset: 0,
+            kind: kind_of_problem(self.disk.as_ref(), path),
+            explanation,
+        };
         CheckedFile { path, last, file_bytes, revision, damage: problem.map(of_file) }
     }
 
@@ -116,6 +121,10 @@ impl EtcdMember {
         }
         let mut finding = log.describe(finding);
         for checked in self.check_files() {
+            if let Some(failed) = checked.damage.as_ref().filter(|found| is_unreadable(found)) {
+                finding.inside.push(Finding::unreadable(checked.path, &failed.explanation));
+                continue;
+            }
             let (kind, about) = match checked.path.extension().is_some_and(|ending| ending == "snap") {
                 true => ("etcd-snapshot", "names the last entry of a snapshot; the keys are in the database"),
                 false => ("etcd-backup", "the database with the keys, for `raftctl cluster up --restore`"),

@@ -160,7 +160,9 @@ impl EtcdState {
         let (session, serial) = (SessionId::for_etcd_clients(0), header.id.index.0);
         let write =
             StoreWrite::new(mirrored, Some(SessionTag { session, serial, awaited_from: serial, opened_ms: 0 }), 0);
-        Ok(Some(machine.apply_request(machine.applied() + 1, header.id.term.0, &write, |_| Outcome::Written)))
+        let outcome =
+            if effect.has_failed_condition { Outcome::ConditionFailed { current: None } } else { Outcome::Written };
+        Ok(Some(machine.apply_request(machine.applied() + 1, header.id.term.0, &write, |_| outcome)))
     }
 }
 

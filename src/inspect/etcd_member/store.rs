@@ -52,6 +52,8 @@ pub struct Store {
 pub struct Effect {
     pub rows: Vec<Row>,
     pub is_refused: bool,
+    /// Whether a comparison has failed, so that the other branch ran.
+    pub has_failed_condition: bool,
 }
 
 impl Default for Store {
@@ -179,13 +181,14 @@ impl Store {
         let (is_admitted, _) = self.admits(request);
         // A token names the revision that etcd had counted.
         self.may_miscount &= request.auth_revision != self.users.revision();
-        let mut effect = Effect { rows: Vec::new(), is_refused: !is_admitted };
+        let mut effect = Effect { rows: Vec::new(), is_refused: !is_admitted, has_failed_condition: false };
         if !is_admitted {
             return effect;
         }
         let revision = self.revision + 1;
         match &request.action {
             Action::Write { txn, .. } => {
+                effect.has_failed_condition = !txn.compares.iter().all(|compare| self.holds(compare));
                 for (op, _) in self.path(txn, true) {
                     match op {
                         Op::Put(put) => self.put(revision, put, &mut effect.rows),

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{Ran, raftctl, wait_for};
+use super::{Ran, Reader, raftctl, wait_for};
 
 /// Options for a test that needs one leader throughout. With the default, a stall of a busy machine causes an election.
 pub const STEADY_LEADER: &[&str] = &["--set", "raft.election_timeout=5s"];
@@ -67,6 +67,15 @@ impl Home {
         let mut shell = Command::new("sh");
         shell.args(["-ec", line]).env("RAFTCTL_HOME", self.0.path()).env("PATH", path);
         Ran::from(shell.output().expect("there is a shell"))
+    }
+
+    /// A reader of the manual whose shell uses this home, in a folder of it.
+    pub fn reader(&self) -> Reader {
+        let folder = self.0.path().join(".work");
+        fs::create_dir_all(&folder).expect("the home can be written");
+        let mut bash = Command::new("bash");
+        bash.env("RAFTCTL_HOME", self.0.path()).env("TZ", "UTC");
+        Reader::new(bash, &folder)
     }
 
     pub fn json(&self, words: &[&str]) -> serde_json::Value {

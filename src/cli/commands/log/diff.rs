@@ -11,6 +11,7 @@ use crate::inspect::diff::{Diff, DiffError, Difference, LogEnds, Verdict, diff};
 use crate::inspect::log::Source;
 use crate::inspect::tails::Tail;
 use crate::inspect::votes::{Election, Outcome};
+use crate::storage::reader::Damage;
 use crate::targets::log_source::{damage_failure, sources, walk_failure};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::Progress;
@@ -48,7 +49,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     // A log that was read before its node wrote the last entries only seems to lack them.
     let losses = if is_running { Vec::new() } else { possible_losses(&diff) };
     match context.printer.is_table() {
-        true => print(context, &diff, &losses)?,
+        true => print(context, &diff, &losses, &damage)?,
         false => context.printer.document("raftctl.log-diff/v1", &diff)?,
     }
     if is_running {
@@ -109,7 +110,7 @@ fn possible_losses(diff: &Diff) -> Vec<String> {
 }
 
 /// The verdict, then the ends of the logs, then the elections.
-fn print(context: &Context, diff: &Diff, losses: &[String]) -> Result<(), Failure> {
+fn print(context: &Context, diff: &Diff, losses: &[String], damage: &[Damage]) -> Result<(), Failure> {
     let printer = &context.printer;
     let damaged = diff.logs.iter().filter(|log| log.damaged);
     let mut findings: Vec<String> = damaged
@@ -126,14 +127,14 @@ fn print(context: &Context, diff: &Diff, losses: &[String]) -> Result<(), Failur
     findings.extend(diff.tails.iter().map(verdict));
     findings.iter().chain(losses).try_for_each(|line| printer.line_with("", line))?;
     printer.line("")?;
-    printer.table(&ends(&diff.logs))?;
+    printer.table(&ends(&diff.logs, damage))?;
     if !diff.elections.is_empty() {
         printer.line("")?;
     }
     elections(&diff.elections).iter().try_for_each(|line| printer.line_with("", line))
 }
 
-fn ends(logs: &[LogEnds]) -> Table {
+fn ends(logs: &[LogEnds], damage: &[Damage]) -> Table {
     let mut table = Table::new(&["LOG", ">FIRST", ">LAST", ">LAST TERM", ">COMMIT", ">SNAPSHOT", ">TERM", "STATE"]);
     for log in logs {
         table.row([
@@ -144,7 +145,7 @@ fn ends(logs: &[LogEnds]) -> Table {
             Cell::from(log.commit.to_string()),
             Cell::known(log.snapshot),
             Cell::known(log.term),
-            Cell::from(state(log)),
+            Cell::from(state(log, damage)),
         ]);
     }
     table
@@ -171,9 +172,10 @@ fn elections(all: &[Election]) -> Vec<String> {
     all.iter().filter_map(line).collect()
 }
 
-fn state(log: &LogEnds) -> &'static str {
+fn state(log: &LogEnds, damage: &[Damage]) -> &'static str {
     match (log.damaged, log.recovering) {
         (true, _) => "damaged",
+        _ if damage.iter().any(|finding| finding.file.starts_with(&log.path)) => "not fully read",
         (false, true) => "recovering",
         (false, false) => "intact",
     }

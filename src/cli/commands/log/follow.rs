@@ -106,6 +106,9 @@ impl LogTailer<'_> {
             match item {
                 Item::Segment(segment) if segment.header.sequence > self.sequence => {
                     self.sequence = segment.header.sequence;
+                    if matches!(segment.header.cause, Cause::Truncated | Cause::Reset) {
+                        self.show.outcomes.forget();
+                    }
                     match segment.header.cause {
                         Cause::Truncated => self.truncate(segment.header.first),
                         Cause::Reset => self.installed(segment.header.first, segment.header.term_before)?,

@@ -2,10 +2,11 @@
 //! comma-separated values.
 //!
 //! Memory is limited however long the log is: forwards it keeps no entries, backwards only the offsets of entries in
-//! one segment, up to a maximum. Segments are not read if their indexes show that they contain no wanted entry.
+//! one segment, up to a maximum. Segments without a wanted entry are read only to find the outcomes of later writes.
 
-use super::calls::{Call, KeptAnswers};
+use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
+use super::outcomes::Outcomes;
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::codec::{Kind, RecordHeader};
@@ -23,7 +24,10 @@ use crate::terminal::progress::Progress;
 /// passes when the newest are printed first.
 const PLACES_MAX: usize = 500_000;
 
-const CSV_HEADING: &str = "node,index,term,time,kind,says,op,key,value,base64,session,serial,payload_bytes,file,offset";
+const CSV_HEADING: &str =
+    "node,index,term,time,kind,says,op,key,value,base64,session,serial,payload_bytes,file,offset,outcome";
+
+const SCHEMA: &str = "raftctl.entry/v1";
 
 /// The wanted entries, and how to print them.
 pub(super) struct Show<'a> {
@@ -35,6 +39,7 @@ pub(super) struct Show<'a> {
     shorten: bool,
     configs: ConfigChanges<'a>,
     answers: KeptAnswers<'a>,
+    pub(super) outcomes: Outcomes<'a>,
 }
 
 /// The result of printing.
@@ -87,6 +92,7 @@ impl<'a> Show<'a> {
             shorten,
             configs: ConfigChanges::of(source),
             answers: KeptAnswers::of(source),
+            outcomes: Outcomes::new(source),
         }
     }
 
@@ -276,38 +282,31 @@ impl<'a> Show<'a> {
             self.progress.clear();
         }
         let view = entry.view(self.source.node.as_deref(), self.shorten);
+        let outcome = self.outcomes.of(self.context, entry);
         if self.csv {
-            return printer.data_line(csv_line(&view));
+            return printer.data_line(format!("{},{}", csv_line(&view), outcome.word().unwrap_or_default()));
         }
-        if let Some(call) = self.answers.call(entry) {
-            return self.call(&view, &call);
-        }
+        let call = self.answers.call(entry);
         let change = (entry.header.kind == Kind::Config).then(|| self.configs.at(entry.header.id));
         if !printer.is_table() {
-            return match &change {
-                Some(change) => printer.item("raftctl.entry/v1", &EntryWithChanges::new(&view, change)),
-                None => printer.item("raftctl.entry/v1", &view),
+            return match (&call, &change) {
+                (Some(call), _) => printer.item(SCHEMA, &outcome.with(call.with_entry(&view))),
+                (_, Some(change)) => printer.item(SCHEMA, &outcome.with(EntryWithChanges::new(&view, change))),
+                (None, None) => printer.item(SCHEMA, &outcome.with(&view)),
             };
         }
-        // Most entries are simple commands, which have only one wording.
-        if view.command.is_some() {
-            return self.line(&view, &view.says);
-        }
-        let mut parts = vec![entry.text_beside_kind(self.shorten)];
-        parts.extend(change.iter().flat_map(changes));
-        self.line(&view, &parts.join("; "))
-    }
-
-    fn call(&self, view: &EntryView, call: &Call) -> Result<(), Failure> {
-        match self.context.printer.is_table() {
-            true => self.line(view, &call.text(view, self.shorten)),
-            false => self.context.printer.item("raftctl.entry/v1", &call.with_entry(view)),
-        }
-    }
-
-    fn line(&self, view: &EntryView, says: &str) -> Result<(), Failure> {
+        let says = match &call {
+            Some(call) => call.text(&view, self.shorten),
+            // Most entries are simple commands, which have only one wording.
+            None if view.command.is_some() => view.says.as_str().into(),
+            None => {
+                let mut parts = vec![entry.text_beside_kind(self.shorten)];
+                parts.extend(change.iter().flat_map(changes));
+                parts.join("; ").into()
+            }
+        };
         let time = view.time.as_deref().unwrap_or("–");
-        self.context.printer.line_with(&front(&view.index.to_string(), &view.term.to_string(), time, view.kind), says)
+        printer.line_with(&front(&view.index.to_string(), &view.term.to_string(), time, view.kind), &outcome.mark(says))
     }
 
     /// Prints an event in the log's files that is no entry. With comma-separated values it is a note on stderr.

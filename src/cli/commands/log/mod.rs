@@ -10,6 +10,7 @@ pub mod export;
 pub mod follow;
 pub mod import;
 mod listing;
+mod outcomes;
 mod program;
 pub mod show;
 pub mod stat;

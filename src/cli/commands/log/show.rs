@@ -34,7 +34,9 @@ Examples:
 
 An argument with `/` or `.` is a path; any other is the name of a node in the selected cluster. Nodes may be running. A
 TIME is 2026-12-18, '2026-12-18 10:00', 10:00 (today), RFC 3339, or 10m for ten minutes ago. Times without a zone are
-UTC.")]
+UTC.
+
+An entry is a request. A write that was not carried out is marked, as in [refused: permission denied].")]
 pub struct Args {
     /// Nodes, data directories, segment files or bundles [default: the node with the highest commit index]
     #[arg(value_name = "NODE|PATH")]

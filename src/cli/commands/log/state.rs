@@ -13,12 +13,13 @@ use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::codec::Kind;
 use crate::connection::earlier_state::{index_in, moment};
+use crate::inspect::effects::Effect;
 use crate::inspect::entry::EntryView;
 use crate::inspect::log::Source;
 use crate::inspect::moment::Target;
 use crate::inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes};
 use crate::raft::Index;
-use crate::state_machine::{Applied, Entry, Outcome, StateMachine, TransactionRejection};
+use crate::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
 use crate::targets::log_source::{replay_failure, source};
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::Progress;
@@ -92,6 +93,8 @@ struct Written {
     text: String,
     /// The effect of the write, in one sentence.
     effect: String,
+    /// The effect as one of the words of `log show`; null if the entry is no write.
+    outcome: Option<&'static str>,
     /// The key after the write; null when it does not exist.
     after: Option<ItemView>,
 }
@@ -108,7 +111,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let source = source(context, &arguments.source)?;
     let progress = Progress::new(context, format!("applying {}", source.name()), source.length_bytes());
     let advance = |bytes| progress.advance(bytes);
-    let index = |moment: Option<Target>| moment.map(|moment| index_in(&source, moment)).transpose();
+    let index = |moment: Option<Target>| moment.map(|moment| index_in(context, &source, moment)).transpose();
     let at = index(arguments.at)?;
     match index(arguments.diff)? {
         Some(to) => difference(context, &arguments, &source, (at, to), &advance),
@@ -284,14 +287,23 @@ impl Written {
     fn new(source: &Source, machine: &StateMachine, step: &Step, key: &[u8]) -> Written {
         let after = machine.map().get(key);
         let entry = step.entry.view(source.node.as_deref(), false);
-        let effect = match step.has_vanished(key, machine) {
+        let outcome = Effect::of(step, machine);
+        // A lease can end at the very entry whose write is refused.
+        let is_refused = !step.is_of_etcd() && matches!(outcome, Some(Effect::Refused(_)));
+        let effect = match step.has_vanished(key, machine) || is_refused && has_changed(machine, key) {
             true if matches!(step.entry.header.kind, Kind::Unknown(_)) => effect(step, after),
             true => "deleted: its lease had expired or was revoked".to_owned(),
             false if step.is_of_etcd() && step.applied.is_some() && !has_changed(machine, key) => UNCHANGED.to_owned(),
             false if step.applied.is_some() && after.is_none() && has_changed(machine, key) => "deleted".to_owned(),
             false => effect(step, after),
         };
-        Written { effect, after: after.map(|after| view(source, machine, after)), entry, text: step.entry.text(false) }
+        Written {
+            effect,
+            outcome: outcome.as_ref().map(Effect::word),
+            after: after.map(|after| view(source, machine, after)),
+            entry,
+            text: step.entry.text(false),
+        }
     }
 }
 
@@ -331,31 +343,30 @@ pub(super) fn effect(step: &Step, after: Option<&Entry>) -> String {
     if step.is_of_etcd() {
         return effect_in_etcd(step, after);
     }
-    let written = match &step.applied {
-        None => return "nothing".to_owned(),
-        Some(Applied::Discarded) => return "nothing: the session had abandoned this write".to_owned(),
-        Some(Applied::SessionExpired) => return "nothing: the session had expired".to_owned(),
-        Some(Applied::Written(written)) => written,
+    let (effect, written) = match (Effect::in_raftctl(step), &step.applied) {
+        (Some(Effect::Nothing(reason)), _) => return format!("nothing: {reason}"),
+        (Some(effect), Some(Applied::Written(written))) => (effect, written),
+        _ => return "nothing".to_owned(),
     };
-    if written.revision != step.entry.header.id.index.0 {
-        return format!("nothing: duplicate of entry {}", written.revision);
-    }
     match &written.outcome {
         Outcome::Written | Outcome::Incremented { .. } => match after {
             Some(entry) => format!("version {}: {}", entry.version(), printable(entry.value(), true)),
             None => "written".to_owned(),
         },
-        Outcome::Deleted { found: true } => "deleted".to_owned(),
-        Outcome::Deleted { found: false } => "nothing: the key did not exist".to_owned(),
+        Outcome::Deleted { .. } => "deleted".to_owned(),
         Outcome::ConditionFailed { .. } => "nothing: the condition did not hold".to_owned(),
         Outcome::Rejected { .. } => "nothing: it was rejected".to_owned(),
-        Outcome::Leased { found: true } => "leased".to_owned(),
-        Outcome::Leased { found: false } => "nothing: the key did not exist".to_owned(),
-        Outcome::Transaction(transaction) => {
+        Outcome::Leased { .. } => "leased".to_owned(),
+        Outcome::Transaction(_) => {
+            let branch = match effect {
+                Effect::Refused(_) => return format!("nothing: {effect}"),
+                Effect::ConditionFailed => Branch::Otherwise,
+                _ => Branch::Then,
+            };
             let changed = after.filter(|entry| entry.revision() == written.revision);
             let value =
                 changed.map(|entry| format!(": version {}: {}", entry.version(), printable(entry.value(), true)));
-            format!("took its {} branch{}", transaction.branch.word(), value.unwrap_or_default())
+            format!("took its {} branch{}", branch.word(), value.unwrap_or_default())
         }
         Outcome::TransactionRejected(rejection) => rejected(rejection),
     }
@@ -369,7 +380,7 @@ fn rejected(rejection: &TransactionRejection) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state_machine::{Branch, Rejection};
+    use crate::state_machine::Rejection;
 
     #[test]
     fn the_first_step_of_a_transaction_is_step_1() {

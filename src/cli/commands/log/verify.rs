@@ -7,8 +7,9 @@ use super::name;
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::inspect::verify::{Verification, verify};
-use crate::targets::log_source::{damaged, sources, walk_failure};
+use crate::inspect::verify::{DamageView, Verification, verify};
+use crate::storage::reader::DamageKind;
+use crate::targets::log_source::{damaged, sources, walk_failure, worst};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;
 use crate::text::words::counted;
@@ -48,7 +49,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         true => print(context, &logs)?,
         false => context.printer.document("raftctl.log-verify/v1", &object! { logs })?,
     }
-    damage.first().map_or(Ok(Exit::Done), |first| Err(damaged(first)))
+    worst(&damage).map_or(Ok(Exit::Done), |first| Err(damaged(first)))
 }
 
 fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
@@ -56,8 +57,9 @@ fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
     let mut table =
         Table::new(&["LOG", "VERDICT", ">ENTRIES", ">FIRST", ">LAST", ">COMMIT", ">SEGMENTS", ">SNAPSHOTS", ">BYTES"]);
     for log in logs {
-        let verdict = match log.damage.len() {
-            0 => "intact".to_owned(),
+        let verdict = match log.damage.iter().filter(|finding| is_damage(finding)).count() {
+            0 if log.whole => "intact".to_owned(),
+            0 => "not fully read".to_owned(),
             places => format!("DAMAGED in {}", counted(places, "place")),
         };
         table.row([
@@ -77,7 +79,8 @@ fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
         let red = anstyle::Style::new().fg_color(Some(anstyle::AnsiColor::Red.into()));
         for damage in &log.damage {
             let place = format!("{} at byte {}", damage.file, damage.offset);
-            printer.line(format_args!("{red}DAMAGE{red:#} {place}: {}: {}", damage.kind, damage.explanation))?;
+            let label = if is_damage(damage) { "DAMAGE" } else { "NOT READ" };
+            printer.line(format_args!("{red}{label}{red:#} {place}: {}: {}", damage.kind, damage.explanation))?;
         }
         for note in &log.notes {
             let is_common = logs.iter().all(|other| other.notes.contains(note));
@@ -96,4 +99,8 @@ fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+fn is_damage(finding: &DamageView) -> bool {
+    finding.kind != DamageKind::Unreadable.word()
 }

@@ -21,9 +21,11 @@ use crate::base::files::{self, check_output_file, write_file};
 use crate::cluster::spec::NAME_LENGTH_MAX;
 use crate::inspect::log::Source;
 use crate::inspect::recovery_plan::Plan;
+use crate::inspect::replay::ReplayError;
 use crate::inspect::survivor::{MemberIds, Scan, Survivor, SurvivorError, survivor};
+use crate::inspect::unreadable::is_unreadable;
 use crate::storage::disk::{self, RealDisk};
-use crate::targets::log_source::{source, walk_failure};
+use crate::targets::log_source::{damaged, source, walk_failure};
 use crate::terminal::progress::Progress;
 
 /// Maximum size of a scan or plan.
@@ -198,7 +200,8 @@ fn refused(source: &Source, error: &SurvivorError) -> Failure {
         SurvivorError::Redacted { .. } => Failure::new("E0416", format!("cannot recover from {}", source.name()))
             .because(error)
             .fix("scan the node's own directory, or a bundle created without --redact-values"),
-        SurvivorError::Walk(walk) => walk_failure(source, walk),
+        SurvivorError::Walk(walk) | SurvivorError::Replay(ReplayError::Walk(walk)) => walk_failure(source, walk),
+        SurvivorError::Replay(ReplayError::Damaged { damage, .. }) if is_unreadable(damage) => damaged(damage),
         SurvivorError::NoNode { .. } | SurvivorError::File(_) => {
             Failure::new("E0601", format!("cannot recover from {}", source.name())).because(error).fix((
                 "specify the directory that contains node.yaml and data/; for etcd: ",

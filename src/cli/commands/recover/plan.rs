@@ -202,7 +202,7 @@ pub(super) fn print(context: &Context, plan: &Plan) -> Result<(), Failure> {
     for scan in &plan.survivors {
         let state = match (&scan.damage, scan.recovering) {
             (Some(_), _) if scan.term == 0 => "hard state damaged",
-            (Some(_), _) => "damaged after that",
+            (Some(_), _) => "damaged or unreadable after that",
             (None, true) => "recovering",
             (None, false) => "intact",
         };

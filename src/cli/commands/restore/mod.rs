@@ -20,11 +20,12 @@ use crate::base::threads;
 use crate::codec::Settings;
 use crate::codec::text::values::encode_base64;
 use crate::connection::backup::rescued::read_with_warnings;
-use crate::connection::backup::{read_for_cluster, warning_for_database};
+use crate::connection::backup::{read_for_cluster, read_label, warning_for_database};
 use crate::connection::earlier_state::{
-    Found, MomentArgs, ProgramUse, in_cluster, in_directories, since_ms_in_cluster,
+    Found, MomentArgs, ProgramUse, in_cluster, in_directories, is_backup_file, since_ms_in_cluster,
 };
 use crate::connection::remote;
+use crate::inspect::entry::time_text;
 use crate::inspect::moment::{EarlierState, Target};
 use crate::inspect::restore_plan::{Action, KeyPlan, LeasePlan};
 use crate::inspect::stopped_nodes::are_of_etcd;
@@ -116,6 +117,7 @@ const EMPTY_KEY_ADVICE: &str =
 /// The moment to which the keys go back, for the output.
 struct AsOf {
     position: String,
+    complete_until: Option<String>,
     warnings: Vec<String>,
 }
 
@@ -127,7 +129,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     selection::print_cluster_unless_named(context);
     context.printer.note(format_args!("as of {}, from {}", found.position(), found.from));
     warnings.extend(found.warn(context));
-    let mut as_of = AsOf { position: found.position(), warnings };
+    let mut as_of =
+        AsOf { position: found.position(), complete_until: found.complete_until_ms.and_then(time_text), warnings };
     let (mut since_ms, saved_ms) = (found.since_ms, saved_at_ms(&arguments.from, &found.from));
     // The file of a backup may be much newer than its state.
     if since_ms.is_none() && !found.state.loaded.image.map().leases().is_empty() {
@@ -229,11 +232,15 @@ fn listen(context: &Context) -> Result<(Interrupt, Arc<Mutex<bool>>), Failure> {
     Ok((interrupt, is_writing))
 }
 
-/// When the backup among these places was written, unless a log has led to a later state. A copy may be newer, so its
-/// keys may only last longer.
+/// When the backup among these places was written, unless a log has led to a later state. Without a label, the date
+/// of the file counts. That of a copy may be newer, so its keys may only last longer.
 fn saved_at_ms(places: &[PathBuf], state_from: &str) -> Option<u64> {
     let has_state = |place: &&PathBuf| places.len() == 1 || place.display().to_string() == state_from;
-    let changed = places.iter().filter(has_state).find(|place| place.is_file())?.metadata().ok()?.modified().ok()?;
+    let file = places.iter().filter(has_state).find(|place| is_backup_file(place))?;
+    if let Ok(Some(label)) = read_label(file) {
+        return Some(label.saved_ms);
+    }
+    let changed = file.metadata().ok()?.modified().ok()?;
     u64::try_from(changed.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
 }
 
@@ -267,12 +274,15 @@ fn wanted(arguments: &Args) -> Result<KeyRange, Failure> {
 
 /// The state that the user names. `warnings` gets those of a rescue.
 fn earlier_state(context: &Context, arguments: &Args, warnings: &mut Vec<String>) -> Result<Found, Failure> {
+    let mut label = None;
     let backup = match (arguments.from.as_slice(), arguments.moment.moment()) {
         ([], Some(moment)) => return in_cluster(context, arguments.node.as_deref(), moment, ProgramUse::Ignored),
         ([], None) => return Err(no_moment(arguments)),
-        ([file], None) if file.is_file() => {
+        ([file], None) if is_backup_file(file) => {
             warnings.extend(warning_for_database(file)?);
-            read_for_cluster(context, file, &Settings::default())?
+            let backup = read_for_cluster(context, file, &Settings::default())?;
+            label = read_label(file)?;
+            backup
         }
         (places, moment) if are_of_etcd(places) => {
             let (backup, reasons) =
@@ -285,7 +295,9 @@ fn earlier_state(context: &Context, arguments: &Args, warnings: &mut Vec<String>
     let state =
         EarlierState { cluster_id: backup.cluster_id, loaded: backup.loaded, wall_ms: None, lacks_calls: false };
     let from = arguments.from.iter().map(|place| quoted_path(place)).collect::<Vec<_>>().join(" ");
-    Ok(Found { state, from, doubts: Vec::new(), since_ms: None })
+    let (complete_until_ms, cluster_name) =
+        label.map(|label| (label.complete_until_ms, label.cluster)).unwrap_or_default();
+    Ok(Found { state, from, doubts: Vec::new(), since_ms: None, complete_until_ms, cluster_name })
 }
 
 fn no_moment(arguments: &Args) -> Failure {
@@ -323,10 +335,10 @@ fn preview(context: &Context, arguments: &Args, plan: &[KeyPlan], as_of: AsOf) -
             object! { key: text(one.key()), step: name(one).0, then, now, keeps_lease }
         };
         let items: Vec<_> = plan.iter().map(item).collect();
-        let AsOf { position: as_of, warnings } = as_of;
+        let AsOf { complete_until, position: as_of, warnings } = as_of;
         printer.document(
             "raftctl.restore-plan/v1",
-            &object! { as_of, put, change, remove, newer, expired, renewed, locks, items, warnings },
+            &object! { as_of, complete_until, put, change, remove, newer, expired, renewed, locks, items, warnings },
         )?;
         return Ok(Exit::Done);
     }
@@ -376,6 +388,7 @@ fn report(context: &Context, outcome: &Outcome, as_of: AsOf) -> Result<Exit, Fai
     if !printer.is_table() {
         let done = object! {
             as_of: as_of.position,
+            complete_until: as_of.complete_until,
             put,
             changed,
             removed,

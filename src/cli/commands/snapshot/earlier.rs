@@ -5,8 +5,11 @@ use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, check_output_file, unwritable};
+use crate::connection::backup::add_label;
 use crate::connection::earlier_state::{ProgramUse, in_cluster, in_directories};
 use crate::inspect::moment::Target;
+use crate::node::wall_ms;
+use crate::storage::snapshot_file::label::BackupLabel;
 use crate::storage::snapshot_file::write_backup;
 use crate::terminal::output::object;
 use crate::terminal::progress::with_spinner;
@@ -27,10 +30,12 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
         places => in_directories(context, places, Some(moment), program)?,
     };
     let (position, from, warnings) = (found.position(), found.from.clone(), found.warn(context));
+    let label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);
     let backup = found.into_backup();
     let temporary = Temporary::beside(place);
     let write = || write_backup(temporary.path(), backup.cluster_id, &backup.loaded);
-    let meta = with_spinner(context, "writing the backup", write).map_err(|error| unwritable(place, &error))?;
+    with_spinner(context, "writing the backup", write).map_err(|error| unwritable(place, &error))?;
+    let meta = add_label(temporary.path(), &label)?;
     let keys = backup.loaded.image.map().len();
     if to_stdout {
         print_file(temporary.path())?;

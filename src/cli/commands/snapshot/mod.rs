@@ -6,6 +6,7 @@ mod keep;
 mod restore;
 mod save;
 
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
@@ -14,14 +15,14 @@ use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::cluster::make::Backup;
-use crate::connection::backup::{read_any, refuse_compressed, refused};
-use crate::inspect::entry::{ConfigView, MemberView};
+use crate::connection::backup::{open_etcd, read_any, read_label, refused};
+use crate::inspect::entry::{ConfigView, MemberView, time_text};
 use crate::inspect::moment::Target;
 use crate::inspect::stopped_nodes::{are_of_etcd, logs_at};
 use crate::raft::SnapshotMeta;
-use crate::storage::etcd_file::EtcdFile;
 use crate::storage::snapshot_file;
-use crate::terminal::output::{Cell, Table, object};
+use crate::system::pipes::STDIN;
+use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::with_spinner;
 use crate::terminal::values::{self, ItemView};
 
@@ -58,7 +59,7 @@ Examples:
   raftctl snapshot show backup.snap --items -o json
   raftctl snapshot show etcd-snapshot.db")]
 pub struct ShowArgs {
-    /// Snapshot file, or an etcd backup
+    /// Snapshot file, or an etcd backup; `-` is stdin
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub file: PathBuf,
 
@@ -75,9 +76,10 @@ Examples:
   raftctl snapshot verify *.snap -o json
 
 Verifies the checksum of every block and the digest of the whole file, without unpacking anything. An etcd backup is
-read with all its keys.")]
+read with all its keys. A backup contains every write that was acknowledged before the time under COMPLETE UNTIL.
+A pipe such as <(zcat backup.snap.gz) works like a file.")]
 pub struct VerifyArgs {
-    /// Snapshot files, or etcd backups
+    /// Snapshot files, or etcd backups; `-` is stdin
     #[arg(value_name = "FILE", required = true, value_hint = clap::ValueHint::FilePath)]
     pub files: Vec<PathBuf>,
 }
@@ -90,6 +92,8 @@ struct Snapshot {
     format: &'static str,
     /// Null for a backup of etcd.
     cluster_id: Option<String>,
+    #[serde(flatten)]
+    label: LabelView,
     /// The last entry that it covers, or the last revision of etcd.
     last: u64,
     last_term: u64,
@@ -122,6 +126,18 @@ struct Verified {
     last_term: Option<u64>,
     file_bytes: Option<u64>,
     digest: Option<String>,
+    #[serde(flatten)]
+    label: LabelView,
+}
+
+/// The label of a backup. What the file does not record is null.
+#[derive(Default, Serialize)]
+struct LabelView {
+    cluster: Option<String>,
+    /// RFC 3339, UTC.
+    saved: Option<String>,
+    /// The backup contains every write that was acknowledged before this time.
+    complete_until: Option<String>,
 }
 
 pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
@@ -154,9 +170,10 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
 }
 
 fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
-    let backup = read_any(context, &arguments.file)?;
+    let file = input(&arguments.file)?;
+    let backup = read_any(context, file)?;
     let loaded = &backup.loaded;
-    let snapshot = Snapshot::new(arguments, &backup);
+    let snapshot = Snapshot::new(arguments, &backup, LabelView::read(file)?);
     let printer = &context.printer;
     if !printer.is_table() {
         printer.document("raftctl.snapshot/v1", &snapshot)?;
@@ -183,25 +200,34 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
             ("file", file),
         ],
     };
-    for (name, value) in facts {
-        printer.line(format_args!("{name:<12} {value}"))?;
+    let LabelView { cluster, saved, complete_until } = &snapshot.label;
+    let label = [("cluster", cluster), ("saved", saved), ("complete until", complete_until)];
+    for (name, value) in label.map(|(name, value)| (name, or_unknown(value.as_deref()))).into_iter().chain(facts) {
+        printer.line(format_args!("{name:<15} {value}"))?;
     }
     let Some(items) = &snapshot.items else { return Ok(Exit::Done) };
     printer.table(&values::table(items, printer.stdout_is_terminal()))?;
     Ok(Exit::Done)
 }
 
-/// Checks a snapshot without unpacking it, or a backup of etcd with everything in it. An error comes with its cause.
-fn check(context: &Context, file: &Path) -> Result<SnapshotMeta, (Failure, String)> {
-    if matches!(EtcdFile::open(file), Ok(Some(_))) {
-        let problem = |failure: Failure| failure.cause.clone().unwrap_or_else(|| failure.what.clone());
-        return read_any(context, file)
-            .map(|backup| backup.loaded.meta)
-            .map_err(|failure| (failure.clone(), problem(failure)));
+/// The file that an argument names; `-` is stdin.
+fn input(argument: &Path) -> Result<&Path, Failure> {
+    match argument == Path::new("-") {
+        true if std::io::stdin().is_terminal() => {
+            Err(Failure::new("E0101", "stdin is a terminal").fix("pipe the backup into this command, or name its file"))
+        }
+        true => Ok(Path::new(STDIN)),
+        false => Ok(argument),
     }
-    refuse_compressed(file).map_err(|failure| (failure.clone(), failure.what.clone()))?;
+}
+
+/// Checks a snapshot without unpacking it, or a backup of etcd with everything in it.
+fn check(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Failure> {
+    if open_etcd(file)?.is_some() {
+        return Ok((read_any(context, file)?.loaded.meta, LabelView::default()));
+    }
     let verified = with_spinner(context, &format!("verifying {}", file.display()), || snapshot_file::verify(file));
-    verified.map(|(_, meta)| meta).map_err(|error| (refused(&error), error.to_string()))
+    Ok((verified.map_err(|error| refused(&error))?.1, LabelView::read(file)?))
 }
 
 fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
@@ -209,9 +235,10 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
     let mut worst: Option<Failure> = None;
     for file in &arguments.files {
         let path = file.display().to_string();
-        snapshots.push(match check(context, file) {
-            Ok(meta) => Verified::intact(path, &meta),
-            Err((failure, problem)) => {
+        snapshots.push(match check(context, input(file)?) {
+            Ok((meta, label)) => Verified::intact(path, &meta, label),
+            Err(failure) => {
+                let problem = failure.cause.clone().unwrap_or_else(|| failure.what.clone());
                 let is_damaged = failure.exit == Exit::Corrupt;
                 worst = worst.filter(|before| before.exit == Exit::Corrupt).or(Some(failure));
                 Verified::broken(path, problem, is_damaged)
@@ -220,7 +247,8 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
     }
     match context.printer.is_table() {
         true => {
-            let mut table = Table::new(&["SNAPSHOT", "VERDICT", ">LAST", ">TERM", ">BYTES", "DIGEST"]);
+            let mut table =
+                Table::new(&["SNAPSHOT", "VERDICT", ">LAST", ">TERM", ">BYTES", "DIGEST", "CLUSTER", "COMPLETE UNTIL"]);
             for one in &snapshots {
                 table.row([
                     Cell::from(one.path.clone()),
@@ -233,6 +261,8 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
                     Cell::known(one.last_term),
                     Cell::known(one.file_bytes),
                     Cell::known(one.digest.clone()),
+                    Cell::from(or_unknown(one.label.cluster.as_deref())),
+                    Cell::from(or_unknown(one.label.complete_until.as_deref())),
                 ]);
             }
             context.printer.table(&table)?;
@@ -242,8 +272,22 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
     worst.map_or(Ok(Exit::Done), Err)
 }
 
+fn or_unknown(text: Option<&str>) -> String {
+    printable(text.unwrap_or("unknown").as_bytes(), false)
+}
+
+impl LabelView {
+    fn read(file: &Path) -> Result<LabelView, Failure> {
+        Ok(read_label(file)?.map_or_else(LabelView::default, |label| LabelView {
+            cluster: label.cluster,
+            saved: time_text(label.saved_ms),
+            complete_until: label.complete_until_ms.and_then(time_text),
+        }))
+    }
+}
+
 impl Snapshot {
-    fn new(arguments: &ShowArgs, backup: &Backup) -> Snapshot {
+    fn new(arguments: &ShowArgs, backup: &Backup, label: LabelView) -> Snapshot {
         let (loaded, is_of_etcd) = (&backup.loaded, backup.is_of_etcd());
         let meta = &loaded.meta;
         let map = loaded.image.map();
@@ -251,6 +295,7 @@ impl Snapshot {
             path: arguments.file.display().to_string(),
             format: if is_of_etcd { "etcd" } else { "raftctl" },
             cluster_id: (!is_of_etcd).then(|| backup.cluster_id.to_string()),
+            label,
             last: meta.last.index.0,
             last_term: meta.last.term.0,
             last_check: format!("{:08x}", meta.link),
@@ -268,7 +313,7 @@ impl Snapshot {
 }
 
 impl Verified {
-    fn intact(path: String, meta: &SnapshotMeta) -> Verified {
+    fn intact(path: String, meta: &SnapshotMeta, label: LabelView) -> Verified {
         Verified {
             path,
             whole: true,
@@ -278,12 +323,23 @@ impl Verified {
             last_term: Some(meta.last.term.0),
             file_bytes: Some(meta.size_bytes),
             digest: Some(format!("{:016x}", meta.digest)),
+            label,
         }
     }
 
     fn broken(path: String, problem: String, is_damaged: bool) -> Verified {
         let (last, last_term, file_bytes, digest) = (None, None, None, None);
-        Verified { path, whole: false, is_damaged, problem: Some(problem), last, last_term, file_bytes, digest }
+        Verified {
+            path,
+            whole: false,
+            is_damaged,
+            problem: Some(problem),
+            last,
+            last_term,
+            file_bytes,
+            digest,
+            label: LabelView::default(),
+        }
     }
 }
 
@@ -297,8 +353,8 @@ mod tests {
         let context = Context::new(GlobalArguments::default(), Environment::default());
         let packed = tempfile::NamedTempFile::new().expect("a file can be made");
         std::fs::write(packed.path(), b"\x1f\x8b\x08").expect("it can be written");
-        let (failure, problem) = check(&context, packed.path()).expect_err("it is compressed");
+        let failure = check(&context, packed.path()).map(drop).expect_err("it is compressed");
         assert!(failure.code == "E0404" && failure.exit != Exit::Corrupt, "{failure:?}");
-        assert!(problem.ends_with("is compressed"), "{problem}");
+        assert!(failure.what.ends_with("is compressed"), "{failure:?}");
     }
 }

@@ -36,7 +36,7 @@ Examples:
   raftctl snapshot save old.snap --at 10m --from ./old-n1 ./old-n2  from stopped nodes
   raftctl snapshot save rescued.db --from ./etcd-1 ./etcd-2 ./etcd-3
   # on a server, with your own hosts and paths:
-  raftctl snapshot save - | ssh store 'cat > backup.snap'
+  raftctl snapshot save - | ssh store 'umask 077; cat > backup.snap'
   raftctl snapshot save /var/backups/raftctl --keep 7
 
 The backup contains everything acknowledged before it started. The file appears only once it is verified and durable,
@@ -77,8 +77,8 @@ pub struct SaveArgs {
     #[arg(long, value_name = "COMMAND", value_hint = clap::ValueHint::CommandString)]
     pub program: Option<String>,
 
-    /// Create the backup offline, from the data directories of broken etcd members, or from node directories and
-    /// optionally an older backup
+    /// Create the backup offline, from the data directories of broken etcd members, or from node directories or a
+    /// bundle, and optionally an older backup
     #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = ["node", "keep"],
         value_hint = clap::ValueHint::DirPath)]
     pub from: Vec<PathBuf>,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::Context;
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
+use crate::base::files::check_readable;
 use crate::cluster::make::Backup;
 use crate::codec::Settings;
 use crate::inspect::log::Source;
@@ -29,8 +30,7 @@ const SHOWN_MAX: usize = 20;
 /// One of the paths has no member.
 pub fn members_at(paths: &[PathBuf]) -> Result<Sources, Failure> {
     for path in paths {
-        std::fs::metadata(path)
-            .map_err(|error| Failure::new("E0107", format!("cannot read {}", path.display())).because(&error))?;
+        check_readable(path)?;
         let found = Sources::find(std::slice::from_ref(path));
         if found.members.is_empty() {
             let failure = Failure::new("E0404", format!("{} contains no etcd files", path.display()));

@@ -48,6 +48,43 @@ pub fn decode_config_of_snapshot(payload: &[u8]) -> Result<(Config, Settings, Of
     decode_config(payload).map(|(config, settings)| (config, settings, OfSnapshot { applied_version, sections }))
 }
 
+/// What a backup says about itself. The snapshots of nodes have no label. Times are in milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BackupLabel {
+    /// Name of the cluster; none if the source of the backup did not have it.
+    pub cluster: Option<String>,
+    /// When the backup was saved. It contains no later write.
+    pub saved_ms: u64,
+    /// The backup contains every write that was acknowledged before this time; none if no such time is known.
+    pub complete_until_ms: Option<u64>,
+}
+
+impl BackupLabel {
+    pub fn new(cluster: Option<String>, saved_ms: u64, complete_until_ms: Option<u64>) -> BackupLabel {
+        BackupLabel { cluster, saved_ms, complete_until_ms }
+    }
+}
+
+/// Appends a label to an encoded configuration. It becomes one more field, which older versions skip.
+pub fn append_label(label: &BackupLabel, out: &mut Vec<u8>) {
+    let label = Some(LabelMessage {
+        cluster: label.cluster.clone().unwrap_or_default(),
+        saved_ms: label.saved_ms,
+        complete_until_ms: label.complete_until_ms.unwrap_or_default(),
+    });
+    out.extend(ConfigMessage { label, ..ConfigMessage::default() }.encode_to_vec());
+}
+
+/// Reads the label in an encoded configuration, if it has one.
+pub fn decode_label(payload: &[u8]) -> Result<Option<BackupLabel>, EntryError> {
+    Ok(ConfigMessage::decode(payload).map_err(malformed)?.label.map(|label| BackupLabel {
+        cluster: Some(label.cluster).filter(|name| !name.is_empty()),
+        saved_ms: label.saved_ms,
+        complete_until_ms: Some(label.complete_until_ms).filter(|time| *time > 0),
+    }))
+}
+
 /// Length of the record of any configuration that has these settings, for the leader's core.
 pub fn config_length(settings: &Settings) -> ConfigLength {
     let settings = ConfigMessage { settings: Some(settings.clone().to_message()), ..ConfigMessage::default() };
@@ -89,6 +126,7 @@ fn config_to_message(config: &Config) -> ConfigMessage {
         sections: Vec::new(),
         witness: config.witness().unwrap_or_default().to_owned(),
         witness_id: config.witness_id().0,
+        label: None,
     }
 }
 
@@ -263,6 +301,14 @@ message! { ConfigMessage {
     witness: string = 15,
     /// Id of the witness; zero for one without an id.
     witness_id: uint64 = 16,
+    /// Only in the header of a backup.
+    label: message optional<LabelMessage> = 32,
+} }
+
+message! { LabelMessage {
+    cluster: string = 1,
+    saved_ms: uint64 = 2,
+    complete_until_ms: uint64 = 3,
 } }
 
 message! { SettingsRevisionMessage {
