@@ -6,4 +6,4 @@ nodes:
   - {name: n2, host: ops@n2.example.com}
   - {name: n3, host: ops@n3.example.com, data_dir: /srv/raft}
 # Metrics for Prometheus, on every address of each host.
-http: 0.0.0.0:9100
+http: 0.0.0.0:7180

@@ -21,7 +21,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
 
     $completions = @(switch ($command) {
         'raftctl' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -105,7 +105,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--peer', '--peer', [CompletionResultType]::ParameterName, 'Current address of a node that moved while there was no leader, or with --secret of each node; repeatable [env: RAFTCTL_NODE_PEER]')
             [CompletionResult]::new('--die-with-parent', '--die-with-parent', [CompletionResultType]::ParameterName, 'Exit when this process, the supervisor, exits')
             [CompletionResult]::new('--speaks', '--speaks', [CompletionResultType]::ParameterName, 'Support log entries only up to this version, like an older binary')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -127,7 +127,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;generate' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -150,7 +150,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--data-dir', '--data-dir', [CompletionResultType]::ParameterName, 'Directory of the node')
             [CompletionResult]::new('--name', '--name', [CompletionResultType]::ParameterName, 'Name of the unit, without `.service` [default: raftctl-CLUSTER-NODE, with --local raftctl-clusters]')
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Write to this directory instead of stdout')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -169,7 +169,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;generate;compose' {
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Write to this directory instead of stdout')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -190,7 +190,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--image', '--image', [CompletionResultType]::ParameterName, 'Image that contains raftctl, such as one from packaging/image.sh')
             [CompletionResult]::new('--secret', '--secret', [CompletionResultType]::ParameterName, 'Name of your own Secret, whose key `secret` has at least 32 random characters [default: a generated one]')
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Write to this directory instead of stdout')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -209,7 +209,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;generate;prometheus' {
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Write to this directory instead of stdout')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -230,7 +230,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--file', '--file', [CompletionResultType]::ParameterName, 'File with one command per line; `-` is stdin')
             [CompletionResult]::new('--in-flight', '--in-flight', [CompletionResultType]::ParameterName, 'Maximum requests in flight [default: 1024]')
             [CompletionResult]::new('--from-line', '--from-line', [CompletionResultType]::ParameterName, 'Skip the lines before this one, to resume an earlier run [default: 1]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -259,7 +259,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'TTL: delete the key after this time, unless it is written or leased again')
             [CompletionResult]::new('--lease', '--lease', [CompletionResultType]::ParameterName, 'Delete the key when this lease expires or is revoked (see `raftctl leases`)')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -281,7 +281,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Delete all keys from this one on; for one that begins with a hyphen, write --from=KEY')
             [CompletionResult]::new('--to', '--to', [CompletionResultType]::ParameterName, 'Delete all keys before this one')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -304,7 +304,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('-f', '-f', [CompletionResultType]::ParameterName, 'Read the value from this file, byte for byte; `-` is stdin')
             [CompletionResult]::new('--file', '--file', [CompletionResultType]::ParameterName, 'Read the value from this file, byte for byte; `-` is stdin')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -323,7 +323,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;submit;incr' {
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -347,7 +347,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--revision', '--revision', [CompletionResultType]::ParameterName, 'Set only if the key was last changed at this revision')
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'TTL: delete the key after this time, unless it is written or leased again')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -369,7 +369,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('-f', '-f', [CompletionResultType]::ParameterName, 'Read the transaction from this file; `-` is stdin')
             [CompletionResult]::new('--file', '--file', [CompletionResultType]::ParameterName, 'Read the transaction from this file; `-` is stdin')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -389,7 +389,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;submit;lease' {
             [CompletionResult]::new('--revision', '--revision', [CompletionResultType]::ParameterName, 'Only if the key was last changed at this revision')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -411,7 +411,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--consistency', '--consistency', [CompletionResultType]::ParameterName, 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has')
             [CompletionResult]::new('--at-least', '--at-least', [CompletionResultType]::ParameterName, 'Wait until the node has applied this revision')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Read from this node only (a name, or `leader`)')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -437,7 +437,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--consistency', '--consistency', [CompletionResultType]::ParameterName, 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has')
             [CompletionResult]::new('--at-least', '--at-least', [CompletionResultType]::ParameterName, 'Wait until the node has applied this revision')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Read from this node only (a name, or `leader`)')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -464,7 +464,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--consistency', '--consistency', [CompletionResultType]::ParameterName, 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has')
             [CompletionResult]::new('--at-least', '--at-least', [CompletionResultType]::ParameterName, 'Wait until the node has applied this revision')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Read from this node only (a name, or `leader`)')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -486,7 +486,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--consistency', '--consistency', [CompletionResultType]::ParameterName, 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has')
             [CompletionResult]::new('--at-least', '--at-least', [CompletionResultType]::ParameterName, 'Wait until the node has applied this revision')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Read from this node only (a name, or `leader`)')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -504,7 +504,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;shell' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -522,7 +522,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;pipe' {
             [CompletionResult]::new('--in-flight', '--in-flight', [CompletionResultType]::ParameterName, 'Maximum requests in flight; beyond that, stdin is not read')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send all requests to this node instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -542,7 +542,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'Lease TTL: the time until the lock is free if this process is killed or cut off')
             [CompletionResult]::new('--wait', '--wait', [CompletionResultType]::ParameterName, 'Maximum time to wait for the lock; `0s` to not wait [default: no limit]')
             [CompletionResult]::new('--child-of', '--child-of', [CompletionResultType]::ParameterName, 'The process that runs the command, which must exit with it')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -560,7 +560,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;elect' {
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'Lease TTL: the time until another candidate can lead if this process is killed or cut off')
             [CompletionResult]::new('--wait', '--wait', [CompletionResultType]::ParameterName, 'Maximum time to wait for leadership [default: no limit]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -577,7 +577,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leases' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -599,7 +599,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;leases;grant' {
             [CompletionResult]::new('--id', '--id', [CompletionResultType]::ParameterName, 'Use this ID [default: a random one]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -615,7 +615,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leases;keep-alive' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -632,7 +632,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leases;revoke' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -648,7 +648,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leases;list' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -664,7 +664,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leases;show' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -681,7 +681,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;status' {
             [CompletionResult]::new('--wait', '--wait', [CompletionResultType]::ParameterName, 'Wait for this state until --timeout, and exit with 5 if it is not reached')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -698,7 +698,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leader' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -716,7 +716,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;leader;transfer' {
             [CompletionResult]::new('--to', '--to', [CompletionResultType]::ParameterName, 'Node to become the leader [default: the most up-to-date voter]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -738,7 +738,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--count', '--count', [CompletionResultType]::ParameterName, 'Show only the last N events; with --follow, exit after N new ones')
             [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Wait for an event: its name, and conditions on term, index and node')
             [CompletionResult]::new('--story', '--story', [CompletionResultType]::ParameterName, 'Also save everything in this file, for `raftctl view`')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -758,7 +758,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;top' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -783,7 +783,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--nodes', '--nodes', [CompletionResultType]::ParameterName, 'Number of nodes, 1 to 7 [default: chosen by the seed]')
             [CompletionResult]::new('--quiet-until', '--quiet-until', [CompletionResultType]::ParameterName, 'No faults before this time')
             [CompletionResult]::new('--break', '--break', [CompletionResultType]::ParameterName, 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -805,7 +805,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;metrics' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -823,7 +823,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;explain' {
             [CompletionResult]::new('--at', '--at', [CompletionResultType]::ParameterName, 'With `leader` or `vote`: explain the one nearest to this time, such as 14:02Z or 10m [default: the last one]')
             [CompletionResult]::new('--in', '--in', [CompletionResultType]::ParameterName, 'With `leader`, `term` or `vote`: read a support bundle, or a directory or file of logs; repeatable')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -841,7 +841,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;doctor' {
             [CompletionResult]::new('--data-dir', '--data-dir', [CompletionResultType]::ParameterName, 'Directory whose disk to check [default: that of this machine''s nodes]')
             [CompletionResult]::new('--witness', '--witness', [CompletionResultType]::ParameterName, 'Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the cluster''s witness, if the cluster is on this machine]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -857,7 +857,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;member' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -878,7 +878,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;member;list' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -894,7 +894,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;member;remove' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -913,7 +913,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;member;promote' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -931,7 +931,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;member;demote' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -951,7 +951,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;member;allow-stop' {
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'Time after which the permit expires; stop the node before then')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -969,7 +969,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;token' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -991,7 +991,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'Time until the token expires')
             [CompletionResult]::new('--name', '--name', [CompletionResultType]::ParameterName, 'Only allow a node with this name [default: any]')
             [CompletionResult]::new('--replace', '--replace', [CompletionResultType]::ParameterName, 'Member to replace, in a single step')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1008,7 +1008,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;token;list' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1024,7 +1024,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;token;revoke' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1047,7 +1047,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--http', '--http', [CompletionResultType]::ParameterName, 'IP address and TCP port for health checks and metrics, or `off`, as for `raftctl node`')
             [CompletionResult]::new('--etcd', '--etcd', [CompletionResultType]::ParameterName, 'IP address and TCP port for the etcd v3 API, as for `raftctl node`')
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'Command that runs your own program, the same as on the other nodes, for `raftctl call`')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1065,7 +1065,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;leave' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1084,7 +1084,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cert' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1107,7 +1107,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;cert;show' {
             [CompletionResult]::new('--within', '--within', [CompletionResultType]::ParameterName, 'Exit with 5 if a certificate expires within this time')
             [CompletionResult]::new('--pretend-date', '--pretend-date', [CompletionResultType]::ParameterName, 'Check expiry as of the end of this day, or as of this time (UTC)')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1128,7 +1128,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME')
             [CompletionResult]::new('--days', '--days', [CompletionResultType]::ParameterName, 'Validity period in days')
             [CompletionResult]::new('--ca', '--ca', [CompletionResultType]::ParameterName, 'Sign with the CA in this directory, without contacting a cluster')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1146,7 +1146,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cert;revoke' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1163,8 +1163,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cert;rotate' {
             [CompletionResult]::new('--ca', '--ca', [CompletionResultType]::ParameterName, 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR')
-            [CompletionResult]::new('--new-secret', '--new-secret', [CompletionResultType]::ParameterName, 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1185,7 +1184,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cert;sign' {
             [CompletionResult]::new('--ca', '--ca', [CompletionResultType]::ParameterName, 'Directory with the CA: ca.pem and ca-key.pem')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1203,7 +1202,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;snapshot' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1228,8 +1227,8 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--at', '--at', [CompletionResultType]::ParameterName, 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)')
             [CompletionResult]::new('--before', '--before', [CompletionResultType]::ParameterName, 'Go back to the state before this time or revision, such as the entry that `log bisect` found')
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'With --at or --before, if the log has program calls: the command of the program that replays them, or `off`')
-            [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Create the backup offline, from the data directories of broken etcd members, or from node directories and optionally an older backup')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Create the backup offline, from the data directories of broken etcd members, or from node directories or a bundle, and optionally an older backup')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1255,7 +1254,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--listen', '--listen', [CompletionResultType]::ParameterName, 'Address to listen on')
             [CompletionResult]::new('--advertise', '--advertise', [CompletionResultType]::ParameterName, 'Address for other nodes and clients [default: the listen address]')
             [CompletionResult]::new('--new-cluster', '--new-cluster', [CompletionResultType]::ParameterName, 'Name of the new cluster')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1271,7 +1270,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;snapshot;show' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1288,7 +1287,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;snapshot;verify' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1309,7 +1308,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--before', '--before', [CompletionResultType]::ParameterName, 'Go back to the state before this time or revision, such as the entry that `log bisect` found')
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Take the keys from a backup, or from the directories of stopped nodes [default: the running nodes]')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Node whose log to read [default: a follower]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1331,7 +1330,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;recover' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1352,7 +1351,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;recover;scan' {
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Output file [default: stdout]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1371,7 +1370,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;recover;plan' {
             [CompletionResult]::new('--lost', '--lost', [CompletionResultType]::ParameterName, 'Members that are lost for good, comma-separated')
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Output file for the plan')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1392,7 +1391,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--new-cluster', '--new-cluster', [CompletionResultType]::ParameterName, 'Name of the new cluster [default: the old name with -recovered appended]')
             [CompletionResult]::new('--new-data-dir', '--new-data-dir', [CompletionResultType]::ParameterName, 'Directory to create for the new cluster''s node [default: one in the state directory]')
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'Command of the program, or `off` to discard its calls since the last snapshot [default: the one saved in the node''s directory]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1410,7 +1409,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;recover;report' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1426,7 +1425,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;log' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1462,7 +1461,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--text', '--text', [CompletionResultType]::ParameterName, 'Show only entries that contain this text in the key, the value, the call or the member change')
             [CompletionResult]::new('--limit', '--limit', [CompletionResultType]::ParameterName, 'Stop after this many entries')
             [CompletionResult]::new('--tail', '--tail', [CompletionResultType]::ParameterName, 'Show only the last N matching entries')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1482,7 +1481,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;log;verify' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1498,7 +1497,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;log;diff' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1514,7 +1513,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;log;stat' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1536,7 +1535,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'Show only keys with this prefix')
             [CompletionResult]::new('--read', '--read', [CompletionResultType]::ParameterName, 'Send this read request to your program after each replayed call, as `raftctl call --read` does')
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'Command of the program [default: the one saved in the node''s directory]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1555,7 +1554,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Condition to search for, as in ''key=colour value=green'', or ''< 0'' with --read')
             [CompletionResult]::new('--read', '--read', [CompletionResultType]::ParameterName, 'Send this read request to your program after each replayed call, as `raftctl call --read` does')
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'Command of the program [default: the one saved in the node''s directory]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1572,7 +1571,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;log;export' {
             [CompletionResult]::new('--index', '--index', [CompletionResultType]::ParameterName, 'Export only these indexes (inclusive): A..B, A.., ..B or A')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1589,7 +1588,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;log;import' {
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Directory to create; it must not exist')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1605,7 +1604,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;inspect' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1621,7 +1620,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;bundle' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1657,7 +1656,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--count', '--count', [CompletionResultType]::ParameterName, 'Measure this many requests instead of a fixed duration')
             [CompletionResult]::new('--warm-up', '--warm-up', [CompletionResultType]::ParameterName, 'Warm-up time before measuring [default: 2s, or none with --count]')
             [CompletionResult]::new('--threads', '--threads', [CompletionResultType]::ParameterName, 'Number of client threads; use more only if the client''s CPU is the bottleneck')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1675,7 +1674,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;check' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1705,7 +1704,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--record', '--record', [CompletionResultType]::ParameterName, 'Save the history as JSON Lines')
             [CompletionResult]::new('--search-time', '--search-time', [CompletionResultType]::ParameterName, 'Time limit for the search for a valid order of the operations')
             [CompletionResult]::new('--history', '--history', [CompletionResultType]::ParameterName, 'Check a recorded history instead of a cluster')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1728,7 +1727,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;sim' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1751,7 +1750,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--nodes', '--nodes', [CompletionResultType]::ParameterName, 'Number of nodes, 1 to 7 [default: chosen by the seed]')
             [CompletionResult]::new('--quiet-until', '--quiet-until', [CompletionResultType]::ParameterName, 'No faults before this time')
             [CompletionResult]::new('--break', '--break', [CompletionResultType]::ParameterName, 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1780,7 +1779,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--break', '--break', [CompletionResultType]::ParameterName, 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it')
             [CompletionResult]::new('--resume', '--resume', [CompletionResultType]::ParameterName, 'Save the progress in this file, and resume from it')
             [CompletionResult]::new('--save', '--save', [CompletionResultType]::ParameterName, 'Save the first failure, reduced to a minimal case, as a script')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1800,7 +1799,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;learn' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1821,7 +1820,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;hunt' {
             [CompletionResult]::new('--dir', '--dir', [CompletionResultType]::ParameterName, 'Directory for the nodes [default: hunt-RIDDLE]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1850,7 +1849,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--save', '--save', [CompletionResultType]::ParameterName, 'Save the failing run in this file, for `raftctl view`')
             [CompletionResult]::new('--child-of', '--child-of', [CompletionResultType]::ParameterName, 'Process ID of the judge; the node exits when the judge does')
             [CompletionResult]::new('--open-files', '--open-files', [CompletionResultType]::ParameterName, 'Open file limit for the command')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1870,7 +1869,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;program' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1893,7 +1892,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--reads', '--reads', [CompletionResultType]::ParameterName, 'File with example reads, as for `call --read` [default: the calls, which must then change nothing]')
             [CompletionResult]::new('--count', '--count', [CompletionResultType]::ParameterName, 'Number of calls that each copy gets')
             [CompletionResult]::new('--seed', '--seed', [CompletionResultType]::ParameterName, 'Random seed that selects the calls')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1909,7 +1908,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;program;serve' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1925,7 +1924,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;context' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1945,7 +1944,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;context;add' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1961,7 +1960,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;context;use' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1978,7 +1977,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;context;ls' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -1994,7 +1993,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;context;rm' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2010,7 +2009,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;config' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2036,7 +2035,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;config;init' {
             [CompletionResult]::new('--nodes', '--nodes', [CompletionResultType]::ParameterName, 'Number of nodes')
             [CompletionResult]::new('--name', '--name', [CompletionResultType]::ParameterName, 'Name of the cluster')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2053,7 +2052,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;config;check' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2069,7 +2068,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;config;schema' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2089,7 +2088,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--file', '--file', [CompletionResultType]::ParameterName, 'Include the values of this cluster file, with defaults for missing keys; `-` is stdin')
             [CompletionResult]::new('--set', '--set', [CompletionResultType]::ParameterName, 'Override a key of the file; repeatable')
             [CompletionResult]::new('--name', '--name', [CompletionResultType]::ParameterName, 'Show only the settings of this node of the file')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2106,7 +2105,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;config;set' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2124,7 +2123,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;config;apply' {
             [CompletionResult]::new('--revision', '--revision', [CompletionResultType]::ParameterName, 'Go back to the settings of this revision, as `config history` lists them')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2141,7 +2140,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;config;export' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2157,7 +2156,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;config;history' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2173,7 +2172,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;completions' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2191,7 +2190,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;man' {
             [CompletionResult]::new('--out', '--out', [CompletionResultType]::ParameterName, 'Write the man pages of all commands to this directory')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2208,7 +2207,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;version' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2224,7 +2223,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;host' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2245,7 +2244,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'TTL: delete the key after this time, unless it is written or leased again')
             [CompletionResult]::new('--lease', '--lease', [CompletionResultType]::ParameterName, 'Delete the key when this lease expires or is revoked (see `raftctl leases`)')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2267,7 +2266,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Delete all keys from this one on; for one that begins with a hyphen, write --from=KEY')
             [CompletionResult]::new('--to', '--to', [CompletionResultType]::ParameterName, 'Delete all keys before this one')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2290,7 +2289,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('-f', '-f', [CompletionResultType]::ParameterName, 'Read the value from this file, byte for byte; `-` is stdin')
             [CompletionResult]::new('--file', '--file', [CompletionResultType]::ParameterName, 'Read the value from this file, byte for byte; `-` is stdin')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2309,7 +2308,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;incr' {
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2333,7 +2332,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--revision', '--revision', [CompletionResultType]::ParameterName, 'Set only if the key was last changed at this revision')
             [CompletionResult]::new('--ttl', '--ttl', [CompletionResultType]::ParameterName, 'TTL: delete the key after this time, unless it is written or leased again')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2355,7 +2354,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('-f', '-f', [CompletionResultType]::ParameterName, 'Read the transaction from this file; `-` is stdin')
             [CompletionResult]::new('--file', '--file', [CompletionResultType]::ParameterName, 'Read the transaction from this file; `-` is stdin')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2375,7 +2374,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;lease' {
             [CompletionResult]::new('--revision', '--revision', [CompletionResultType]::ParameterName, 'Only if the key was last changed at this revision')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Send it to this node only, instead of following the leader')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2393,7 +2392,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2438,7 +2437,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--before', '--before', [CompletionResultType]::ParameterName, 'Go back to the state before this time or revision, such as the entry that `log bisect` found')
             [CompletionResult]::new('--logs', '--logs', [CompletionResultType]::ParameterName, 'Directory of a node whose log continues the backup; repeatable')
             [CompletionResult]::new('--binary', '--binary', [CompletionResultType]::ParameterName, 'Binary for the hosts of a new cluster, if they cannot run this one; repeatable [default: this one]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2465,7 +2464,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;down' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2485,7 +2484,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;start' {
             [CompletionResult]::new('--wait', '--wait', [CompletionResultType]::ParameterName, 'Wait for this state until --timeout, and exit with 5 if it is not reached [default: healthy]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2501,7 +2500,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;stop' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2518,7 +2517,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;restart' {
             [CompletionResult]::new('--wait', '--wait', [CompletionResultType]::ParameterName, 'Wait for this state until --timeout, and exit with 5 if it is not reached [default: healthy]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2537,7 +2536,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;cluster;upgrade' {
             [CompletionResult]::new('--binary', '--binary', [CompletionResultType]::ParameterName, 'Binary to install; repeat it for hosts with different architectures [default: this one]')
             [CompletionResult]::new('--backup', '--backup', [CompletionResultType]::ParameterName, 'File for the backup [default: CLUSTER-before-upgrade-TIME.snap]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2557,7 +2556,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;scale' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2583,7 +2582,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'Command that runs your own program on each node, for `raftctl call`')
             [CompletionResult]::new('--keep', '--keep', [CompletionResultType]::ParameterName, 'When to keep data and logs')
             [CompletionResult]::new('--story', '--story', [CompletionResultType]::ParameterName, 'Record what happens in the cluster to this file, for `raftctl view`')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2600,7 +2599,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;ls' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2617,7 +2616,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;status' {
             [CompletionResult]::new('--wait', '--wait', [CompletionResultType]::ParameterName, 'Wait for this state until --timeout, and exit with 5 if it is not reached')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2635,7 +2634,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;diff' {
             [CompletionResult]::new('--set', '--set', [CompletionResultType]::ParameterName, 'Override a key of the file; repeatable')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2657,7 +2656,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('-n', '-n', [CompletionResultType]::ParameterName, 'Show only the last N matching lines of all nodes together')
             [CompletionResult]::new('--lines', '--lines', [CompletionResultType]::ParameterName, 'Show only the last N matching lines of all nodes together')
             [CompletionResult]::new('--tail', '--tail', [CompletionResultType]::ParameterName, 'Show only the last N matching lines of each node')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2676,7 +2675,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;kill' {
             [CompletionResult]::new('--signal', '--signal', [CompletionResultType]::ParameterName, 'Signal to send, with or without SIG')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2692,7 +2691,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;pause' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2708,7 +2707,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;resume' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2726,7 +2725,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;cluster;isolate' {
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Cut only the links to this node, or to several as in n3,n4 [default: to all others]')
             [CompletionResult]::new('--for', '--for', [CompletionResultType]::ParameterName, 'Restore the links after this time [default: on `cluster heal`, or when the node stops]')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2751,7 +2750,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--disk-delay', '--disk-delay', [CompletionResultType]::ParameterName, 'Latency to add to each disk write, at most 2s')
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Affect only the link to this node [default: the links to all other nodes]')
             [CompletionResult]::new('--for', '--for', [CompletionResultType]::ParameterName, 'Duration of the faults, at most 10m')
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
@@ -2769,7 +2768,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;heal' {
-            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster or context to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
             [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')

@@ -18,7 +18,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
     }
     var completions = [
         &'raftctl'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -101,7 +101,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --peer 'Current address of a node that moved while there was no leader, or with --secret of each node; repeatable [env: RAFTCTL_NODE_PEER]'
             cand --die-with-parent 'Exit when this process, the supervisor, exits'
             cand --speaks 'Support log entries only up to this version, like an older binary'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -122,7 +122,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;generate'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -144,7 +144,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --data-dir 'Directory of the node'
             cand --name 'Name of the unit, without `.service` [default: raftctl-CLUSTER-NODE, with --local raftctl-clusters]'
             cand --out 'Write to this directory instead of stdout'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -162,7 +162,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;generate;compose'= {
             cand --out 'Write to this directory instead of stdout'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -182,7 +182,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --image 'Image that contains raftctl, such as one from packaging/image.sh'
             cand --secret 'Name of your own Secret, whose key `secret` has at least 32 random characters [default: a generated one]'
             cand --out 'Write to this directory instead of stdout'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -200,7 +200,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;generate;prometheus'= {
             cand --out 'Write to this directory instead of stdout'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -220,7 +220,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --file 'File with one command per line; `-` is stdin'
             cand --in-flight 'Maximum requests in flight [default: 1024]'
             cand --from-line 'Skip the lines before this one, to resume an earlier run [default: 1]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -248,7 +248,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --ttl 'TTL: delete the key after this time, unless it is written or leased again'
             cand --lease 'Delete the key when this lease expires or is revoked (see `raftctl leases`)'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -269,7 +269,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --from 'Delete all keys from this one on; for one that begins with a hyphen, write --from=KEY'
             cand --to 'Delete all keys before this one'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -291,7 +291,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand -f 'Read the value from this file, byte for byte; `-` is stdin'
             cand --file 'Read the value from this file, byte for byte; `-` is stdin'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -309,7 +309,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;submit;incr'= {
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -332,7 +332,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --revision 'Set only if the key was last changed at this revision'
             cand --ttl 'TTL: delete the key after this time, unless it is written or leased again'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -353,7 +353,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand -f 'Read the transaction from this file; `-` is stdin'
             cand --file 'Read the transaction from this file; `-` is stdin'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -372,7 +372,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;submit;lease'= {
             cand --revision 'Only if the key was last changed at this revision'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -393,7 +393,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --consistency 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has'
             cand --at-least 'Wait until the node has applied this revision'
             cand --node 'Read from this node only (a name, or `leader`)'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -418,7 +418,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --consistency 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has'
             cand --at-least 'Wait until the node has applied this revision'
             cand --node 'Read from this node only (a name, or `leader`)'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -444,7 +444,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --consistency 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has'
             cand --at-least 'Wait until the node has applied this revision'
             cand --node 'Read from this node only (a name, or `leader`)'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -465,7 +465,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --consistency 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has'
             cand --at-least 'Wait until the node has applied this revision'
             cand --node 'Read from this node only (a name, or `leader`)'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -482,7 +482,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;shell'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -499,7 +499,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;pipe'= {
             cand --in-flight 'Maximum requests in flight; beyond that, stdin is not read'
             cand --node 'Send all requests to this node instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -518,7 +518,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --ttl 'Lease TTL: the time until the lock is free if this process is killed or cut off'
             cand --wait 'Maximum time to wait for the lock; `0s` to not wait [default: no limit]'
             cand --child-of 'The process that runs the command, which must exit with it'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -535,7 +535,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;elect'= {
             cand --ttl 'Lease TTL: the time until another candidate can lead if this process is killed or cut off'
             cand --wait 'Maximum time to wait for leadership [default: no limit]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -551,7 +551,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leases'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -572,7 +572,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;leases;grant'= {
             cand --id 'Use this ID [default: a random one]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -587,7 +587,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leases;keep-alive'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -603,7 +603,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leases;revoke'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -618,7 +618,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leases;list'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -633,7 +633,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leases;show'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -649,7 +649,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;status'= {
             cand --wait 'Wait for this state until --timeout, and exit with 5 if it is not reached'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -665,7 +665,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leader'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -682,7 +682,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;leader;transfer'= {
             cand --to 'Node to become the leader [default: the most up-to-date voter]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -703,7 +703,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --count 'Show only the last N events; with --follow, exit after N new ones'
             cand --until 'Wait for an event: its name, and conditions on term, index and node'
             cand --story 'Also save everything in this file, for `raftctl view`'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -722,7 +722,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;top'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -746,7 +746,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --nodes 'Number of nodes, 1 to 7 [default: chosen by the seed]'
             cand --quiet-until 'No faults before this time'
             cand --break 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -767,7 +767,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;metrics'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -784,7 +784,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;explain'= {
             cand --at 'With `leader` or `vote`: explain the one nearest to this time, such as 14:02Z or 10m [default: the last one]'
             cand --in 'With `leader`, `term` or `vote`: read a support bundle, or a directory or file of logs; repeatable'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -801,7 +801,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;doctor'= {
             cand --data-dir 'Directory whose disk to check [default: that of this machine''s nodes]'
             cand --witness 'Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the cluster''s witness, if the cluster is on this machine]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -816,7 +816,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;member'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -836,7 +836,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand allow-stop 'Get the cluster''s permit to stop a node, for example before a reboot'
         }
         &'raftctl;member;list'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -851,7 +851,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;member;remove'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -869,7 +869,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;member;promote'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -886,7 +886,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;member;demote'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -905,7 +905,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;member;allow-stop'= {
             cand --ttl 'Time after which the permit expires; stop the node before then'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -922,7 +922,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;token'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -943,7 +943,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --ttl 'Time until the token expires'
             cand --name 'Only allow a node with this name [default: any]'
             cand --replace 'Member to replace, in a single step'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -959,7 +959,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;token;list'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -974,7 +974,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;token;revoke'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -996,7 +996,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --http 'IP address and TCP port for health checks and metrics, or `off`, as for `raftctl node`'
             cand --etcd 'IP address and TCP port for the etcd v3 API, as for `raftctl node`'
             cand --program 'Command that runs your own program, the same as on the other nodes, for `raftctl call`'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1013,7 +1013,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;leave'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1031,7 +1031,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cert'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1053,7 +1053,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;cert;show'= {
             cand --within 'Exit with 5 if a certificate expires within this time'
             cand --pretend-date 'Check expiry as of the end of this day, or as of this time (UTC)'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1073,7 +1073,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --out 'Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME'
             cand --days 'Validity period in days'
             cand --ca 'Sign with the CA in this directory, without contacting a cluster'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1090,7 +1090,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cert;revoke'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1106,8 +1106,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cert;rotate'= {
             cand --ca 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR'
-            cand --new-secret 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1127,7 +1126,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cert;sign'= {
             cand --ca 'Directory with the CA: ca.pem and ca-key.pem'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1144,7 +1143,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;snapshot'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1168,8 +1167,8 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --at 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)'
             cand --before 'Go back to the state before this time or revision, such as the entry that `log bisect` found'
             cand --program 'With --at or --before, if the log has program calls: the command of the program that replays them, or `off`'
-            cand --from 'Create the backup offline, from the data directories of broken etcd members, or from node directories and optionally an older backup'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --from 'Create the backup offline, from the data directories of broken etcd members, or from node directories or a bundle, and optionally an older backup'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1194,7 +1193,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --listen 'Address to listen on'
             cand --advertise 'Address for other nodes and clients [default: the listen address]'
             cand --new-cluster 'Name of the new cluster'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1209,7 +1208,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;snapshot;show'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1225,7 +1224,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;snapshot;verify'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1245,7 +1244,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --before 'Go back to the state before this time or revision, such as the entry that `log bisect` found'
             cand --from 'Take the keys from a backup, or from the directories of stopped nodes [default: the running nodes]'
             cand --node 'Node whose log to read [default: a follower]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1266,7 +1265,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;recover'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1286,7 +1285,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;recover;scan'= {
             cand --out 'Output file [default: stdout]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1304,7 +1303,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;recover;plan'= {
             cand --lost 'Members that are lost for good, comma-separated'
             cand --out 'Output file for the plan'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1324,7 +1323,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --new-cluster 'Name of the new cluster [default: the old name with -recovered appended]'
             cand --new-data-dir 'Directory to create for the new cluster''s node [default: one in the state directory]'
             cand --program 'Command of the program, or `off` to discard its calls since the last snapshot [default: the one saved in the node''s directory]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1341,7 +1340,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;recover;report'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1356,7 +1355,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;log'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1391,7 +1390,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --text 'Show only entries that contain this text in the key, the value, the call or the member change'
             cand --limit 'Stop after this many entries'
             cand --tail 'Show only the last N matching entries'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1410,7 +1409,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;log;verify'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1425,7 +1424,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;log;diff'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1440,7 +1439,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;log;stat'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1461,7 +1460,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --prefix 'Show only keys with this prefix'
             cand --read 'Send this read request to your program after each replayed call, as `raftctl call --read` does'
             cand --program 'Command of the program [default: the one saved in the node''s directory]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1479,7 +1478,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --until 'Condition to search for, as in ''key=colour value=green'', or ''< 0'' with --read'
             cand --read 'Send this read request to your program after each replayed call, as `raftctl call --read` does'
             cand --program 'Command of the program [default: the one saved in the node''s directory]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1495,7 +1494,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;log;export'= {
             cand --index 'Export only these indexes (inclusive): A..B, A.., ..B or A'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1511,7 +1510,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;log;import'= {
             cand --out 'Directory to create; it must not exist'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1526,7 +1525,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;inspect'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1541,7 +1540,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;bundle'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1576,7 +1575,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --count 'Measure this many requests instead of a fixed duration'
             cand --warm-up 'Warm-up time before measuring [default: 2s, or none with --count]'
             cand --threads 'Number of client threads; use more only if the client''s CPU is the bottleneck'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1593,7 +1592,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;check'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1622,7 +1621,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --record 'Save the history as JSON Lines'
             cand --search-time 'Time limit for the search for a valid order of the operations'
             cand --history 'Check a recorded history instead of a cluster'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1644,7 +1643,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;sim'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1666,7 +1665,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --nodes 'Number of nodes, 1 to 7 [default: chosen by the seed]'
             cand --quiet-until 'No faults before this time'
             cand --break 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1694,7 +1693,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --break 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it'
             cand --resume 'Save the progress in this file, and resume from it'
             cand --save 'Save the first failure, reduced to a minimal case, as a script'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1713,7 +1712,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;learn'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1733,7 +1732,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;hunt'= {
             cand --dir 'Directory for the nodes [default: hunt-RIDDLE]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1761,7 +1760,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --save 'Save the failing run in this file, for `raftctl view`'
             cand --child-of 'Process ID of the judge; the node exits when the judge does'
             cand --open-files 'Open file limit for the command'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1780,7 +1779,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;program'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1802,7 +1801,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --reads 'File with example reads, as for `call --read` [default: the calls, which must then change nothing]'
             cand --count 'Number of calls that each copy gets'
             cand --seed 'Random seed that selects the calls'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1817,7 +1816,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;program;serve'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1832,7 +1831,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;context'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1851,7 +1850,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand rm 'Delete a context and its copy of the identity'
         }
         &'raftctl;context;add'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1866,7 +1865,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;context;use'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1882,7 +1881,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;context;ls'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1897,7 +1896,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;context;rm'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1912,7 +1911,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;config'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1937,7 +1936,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;config;init'= {
             cand --nodes 'Number of nodes'
             cand --name 'Name of the cluster'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1953,7 +1952,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;config;check'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1968,7 +1967,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;config;schema'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -1987,7 +1986,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --file 'Include the values of this cluster file, with defaults for missing keys; `-` is stdin'
             cand --set 'Override a key of the file; repeatable'
             cand --name 'Show only the settings of this node of the file'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2003,7 +2002,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;config;set'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2020,7 +2019,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;config;apply'= {
             cand --revision 'Go back to the settings of this revision, as `config history` lists them'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2036,7 +2035,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;config;export'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2051,7 +2050,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;config;history'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2066,7 +2065,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;completions'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2083,7 +2082,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;man'= {
             cand --out 'Write the man pages of all commands to this directory'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2099,7 +2098,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;version'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2114,7 +2113,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;host'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2134,7 +2133,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --ttl 'TTL: delete the key after this time, unless it is written or leased again'
             cand --lease 'Delete the key when this lease expires or is revoked (see `raftctl leases`)'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2155,7 +2154,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --from 'Delete all keys from this one on; for one that begins with a hyphen, write --from=KEY'
             cand --to 'Delete all keys before this one'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2177,7 +2176,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand -f 'Read the value from this file, byte for byte; `-` is stdin'
             cand --file 'Read the value from this file, byte for byte; `-` is stdin'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2195,7 +2194,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;incr'= {
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2218,7 +2217,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --revision 'Set only if the key was last changed at this revision'
             cand --ttl 'TTL: delete the key after this time, unless it is written or leased again'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2239,7 +2238,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand -f 'Read the transaction from this file; `-` is stdin'
             cand --file 'Read the transaction from this file; `-` is stdin'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2258,7 +2257,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;lease'= {
             cand --revision 'Only if the key was last changed at this revision'
             cand --node 'Send it to this node only, instead of following the leader'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2275,7 +2274,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2319,7 +2318,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --before 'Go back to the state before this time or revision, such as the entry that `log bisect` found'
             cand --logs 'Directory of a node whose log continues the backup; repeatable'
             cand --binary 'Binary for the hosts of a new cluster, if they cannot run this one; repeatable [default: this one]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2345,7 +2344,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;down'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2364,7 +2363,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;start'= {
             cand --wait 'Wait for this state until --timeout, and exit with 5 if it is not reached [default: healthy]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2379,7 +2378,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;stop'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2395,7 +2394,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;restart'= {
             cand --wait 'Wait for this state until --timeout, and exit with 5 if it is not reached [default: healthy]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2413,7 +2412,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;cluster;upgrade'= {
             cand --binary 'Binary to install; repeat it for hosts with different architectures [default: this one]'
             cand --backup 'File for the backup [default: CLUSTER-before-upgrade-TIME.snap]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2432,7 +2431,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;scale'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2457,7 +2456,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --program 'Command that runs your own program on each node, for `raftctl call`'
             cand --keep 'When to keep data and logs'
             cand --story 'Record what happens in the cluster to this file, for `raftctl view`'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2473,7 +2472,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;ls'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2489,7 +2488,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;status'= {
             cand --wait 'Wait for this state until --timeout, and exit with 5 if it is not reached'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2506,7 +2505,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;diff'= {
             cand --set 'Override a key of the file; repeatable'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2527,7 +2526,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand -n 'Show only the last N matching lines of all nodes together'
             cand --lines 'Show only the last N matching lines of all nodes together'
             cand --tail 'Show only the last N matching lines of each node'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2545,7 +2544,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;kill'= {
             cand --signal 'Signal to send, with or without SIG'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2560,7 +2559,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;pause'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2575,7 +2574,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;resume'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2592,7 +2591,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;cluster;isolate'= {
             cand --from 'Cut only the links to this node, or to several as in n3,n4 [default: to all others]'
             cand --for 'Restore the links after this time [default: on `cluster heal`, or when the node stops]'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2616,7 +2615,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --disk-delay 'Latency to add to each disk write, at most 2s'
             cand --from 'Affect only the link to this node [default: the links to all other nodes]'
             cand --for 'Duration of the faults, at most 10m'
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
@@ -2633,7 +2632,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;heal'= {
-            cand --cluster 'Local cluster or context to use [env: RAFTCTL_CLUSTER]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
             cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'

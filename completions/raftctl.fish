@@ -24,7 +24,7 @@ function __fish_raftctl_using_subcommand
     contains -- $cmd[1] $argv
 end
 
-complete -c raftctl -n "__fish_raftctl_needs_command" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_needs_command" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_needs_command" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_needs_command" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_needs_command" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -104,7 +104,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l etcd-name -d 'A
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l peer -d 'Current address of a node that moved while there was no leader, or with --secret of each node; repeatable [env: RAFTCTL_NODE_PEER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l die-with-parent -d 'Exit when this process, the supervisor, exits' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l speaks -d 'Support log entries only up to this version, like an older binary' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -123,7 +123,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l detached -d 'De
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -143,7 +143,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l data-dir -d 'Directory of the node' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l name -d 'Name of the unit, without `.service` [default: raftctl-CLUSTER-NODE, with --local raftctl-clusters]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l out -d 'Write to this directory instead of stdout' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -159,7 +159,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from systemd" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from compose" -l out -d 'Write to this directory instead of stdout' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from compose" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from compose" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from compose" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from compose" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from compose" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -177,7 +177,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l image -d 'Image that contains raftctl, such as one from packaging/image.sh' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l secret -d 'Name of your own Secret, whose key `secret` has at least 32 random characters [default: a generated one]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l out -d 'Write to this directory instead of stdout' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -193,7 +193,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -l out -d 'Write to this directory instead of stdout' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -210,7 +210,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s f -l file -d 'File with one command per line; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l in-flight -d 'Maximum requests in flight [default: 1024]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l from-line -d 'Skip the lines before this one, to resume an earlier run [default: 1]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -235,7 +235,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l ttl -d 'TTL: delete the key after this time, unless it is written or leased again' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l lease -d 'Delete the key when this lease expires or is revoked (see `raftctl leases`)' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from put" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -254,7 +254,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l from -d 'Delete all keys from this one on; for one that begins with a hyphen, write --from=KEY' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l to -d 'Delete all keys before this one' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -273,7 +273,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from delete" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -s f -l file -d 'Read the value from this file, byte for byte; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -289,7 +289,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from append" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from incr" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from incr" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from incr" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from incr" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from incr" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from incr" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -309,7 +309,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l revision -d 'Set only if the key was last changed at this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l ttl -d 'TTL: delete the key after this time, unless it is written or leased again' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -327,7 +327,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from cas" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -s f -l file -d 'Read the transaction from this file; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -344,7 +344,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from txn" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -l revision -d 'Only if the key was last changed at this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and __fish_seen_subcommand_from lease" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -363,7 +363,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l at -d 'Print the
 complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l consistency -d 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l at-least -d 'Wait until the node has applied this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l node -d 'Read from this node only (a name, or `leader`)' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand get" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand get" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -386,7 +386,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l limit -d 'Maxim
 complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l consistency -d 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l at-least -d 'Wait until the node has applied this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l node -d 'Read from this node only (a name, or `leader`)' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand scan" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -410,7 +410,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l count -d 'Exit
 complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l consistency -d 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l at-least -d 'Wait until the node has applied this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l node -d 'Read from this node only (a name, or `leader`)' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -429,7 +429,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand watch" -s h -l help -d '
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l consistency -d 'Read consistency: linearizable sees all acknowledged writes; lease does too, without a network round trip if raft.lease_reads is on; stale returns what the node has' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l at-least -d 'Wait until the node has applied this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l node -d 'Read from this node only (a name, or `leader`)' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -444,7 +444,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand call" -l text -d 'Pass t
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand call" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -459,7 +459,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -s v -l verbose -
 complete -c raftctl -n "__fish_raftctl_using_subcommand shell" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -l in-flight -d 'Maximum requests in flight; beyond that, stdin is not read' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -l node -d 'Send all requests to this node instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -476,7 +476,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand pipe" -s h -l help -d 'P
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l ttl -d 'Lease TTL: the time until the lock is free if this process is killed or cut off' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l wait -d 'Maximum time to wait for the lock; `0s` to not wait [default: no limit]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l child-of -d 'The process that runs the command, which must exit with it' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -491,7 +491,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -s v -l verbose -d
 complete -c raftctl -n "__fish_raftctl_using_subcommand lock" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l ttl -d 'Lease TTL: the time until another candidate can lead if this process is killed or cut off' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l wait -d 'Maximum time to wait for leadership [default: no limit]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -505,7 +505,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -l observe -d 'Pr
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand elect" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -524,7 +524,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -f -a "list" -d 'List all leases'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and not __fish_seen_subcommand_from grant keep-alive revoke list show" -f -a "show" -d 'Show a lease and its keys'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -l id -d 'Use this ID [default: a random one]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -537,7 +537,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from grant" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -551,7 +551,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from keep-alive" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -564,7 +564,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from revoke" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -577,7 +577,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from list" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -592,7 +592,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand leases; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -l wait -d 'Wait for this state until --timeout, and exit with 5 if it is not reached' -r -f -a "writable\t'The cluster accepts writes: there is a leader with disk space, and a majority keeps up with it'
 healthy\t'Writable, all members are connected and caught up, joining voters have been promoted, and there are no errors'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand status" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand status" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -606,7 +606,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand status" -l check -d 'Exi
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand status" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -621,7 +621,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and not __fish_seen_subcommand_from transfer" -f -a "transfer" -d 'Transfer leadership to another node, and print its name'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -l to -d 'Node to become the leader [default: the most up-to-date voter]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -640,7 +640,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l what -d 'Show
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l count -d 'Show only the last N events; with --follow, exit after N new ones' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l until -d 'Wait for an event: its name, and conditions on term, index and node' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l story -d 'Also save everything in this file, for `raftctl view`' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -656,7 +656,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l force -d 'Ove
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand top" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand top" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand top" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand top" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand top" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -678,7 +678,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l without -d 'Fau
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l nodes -d 'Number of nodes, 1 to 7 [default: chosen by the seed]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l quiet-until -d 'No faults before this time' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l break -d 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -697,7 +697,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l witness -d 'Sim
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -712,7 +712,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -s v -l verbose
 complete -c raftctl -n "__fish_raftctl_using_subcommand metrics" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -l at -d 'With `leader` or `vote`: explain the one nearest to this time, such as 14:02Z or 10m [default: the last one]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -l in -d 'With `leader`, `term` or `vote`: read a support bundle, or a directory or file of logs; repeatable' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -727,7 +727,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -s v -l verbose
 complete -c raftctl -n "__fish_raftctl_using_subcommand explain" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l data-dir -d 'Directory whose disk to check [default: that of this machine\'s nodes]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l witness -d 'Test this witness store: a directory, or an address that begins with s3://, etcd:// or etcds:// [default: the cluster\'s witness, if the cluster is on this machine]' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -740,7 +740,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand doctor" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -758,7 +758,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -f -a "promote" -d 'Turn a learner into a voter'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -f -a "demote" -d 'Turn a voter into a learner'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and not __fish_seen_subcommand_from list remove promote demote allow-stop" -f -a "allow-stop" -d 'Get the cluster\'s permit to stop a node, for example before a reboot'
-complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -771,7 +771,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from list" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -786,7 +786,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from remove" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -800,7 +800,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from promote" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -816,7 +816,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from demote" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l ttl -d 'Time after which the permit expires; stop the node before then' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -831,7 +831,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand member; and __fish_seen_subcommand_from allow-stop" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand token; and not __fish_seen_subcommand_from create list revoke" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand token; and not __fish_seen_subcommand_from create list revoke" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and not __fish_seen_subcommand_from create list revoke" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and not __fish_seen_subcommand_from create list revoke" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and not __fish_seen_subcommand_from create list revoke" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -850,7 +850,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand token; and not __fish_se
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l ttl -d 'Time until the token expires' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l name -d 'Only allow a node with this name [default: any]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l replace -d 'Member to replace, in a single step' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -864,7 +864,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from create" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -877,7 +877,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from list" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -897,7 +897,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l data-dir -d 'Di
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l http -d 'IP address and TCP port for health checks and metrics, or `off`, as for `raftctl node`' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l etcd -d 'IP address and TCP port for the etcd v3 API, as for `raftctl node`' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l program -d 'Command that runs your own program, the same as on the other nodes, for `raftctl call`' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -912,7 +912,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l prepare -d 'Cre
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -927,7 +927,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l yes -d 'Skip t
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_seen_subcommand_from show issue revoke rotate sign" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_seen_subcommand_from show issue revoke rotate sign" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_seen_subcommand_from show issue revoke rotate sign" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_seen_subcommand_from show issue revoke rotate sign" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_seen_subcommand_from show issue revoke rotate sign" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -947,7 +947,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and not __fish_seen_subcommand_from show issue revoke rotate sign" -f -a "sign" -d 'Sign the certificate requests of nodes, for clusters with an external CA (`cluster up --external-ca`)'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l within -d 'Exit with 5 if a certificate expires within this time' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l pretend-date -d 'Check expiry as of the end of this day, or as of this time (UTC)' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -967,7 +967,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l out -d 'Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l days -d 'Validity period in days' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l ca -d 'Sign with the CA in this directory, without contacting a cluster' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -982,7 +982,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -996,8 +996,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l ca -d 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l new-secret -d 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1015,7 +1014,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -l ca -d 'Directory with the CA: ca.pem and ca-key.pem' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1030,7 +1029,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1052,8 +1051,8 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l at -d 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l before -d 'Go back to the state before this time or revision, such as the entry that `log bisect` found' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l program -d 'With --at or --before, if the log has program calls: the command of the program that replays them, or `off`' -r -f -a "(__fish_complete_command)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l from -d 'Create the backup offline, from the data directories of broken etcd members, or from node directories and optionally an older backup' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l from -d 'Create the backup offline, from the data directories of broken etcd members, or from node directories or a bundle, and optionally an older backup' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1076,7 +1075,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l listen -d 'Address to listen on' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l advertise -d 'Address for other nodes and clients [default: the listen address]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l new-cluster -d 'Name of the new cluster' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1089,7 +1088,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1103,7 +1102,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from verify" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from verify" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from verify" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from verify" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from verify" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1121,7 +1120,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l at -d 'Go ba
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l before -d 'Go back to the state before this time or revision, such as the entry that `log bisect` found' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l from -d 'Take the keys from a backup, or from the directories of stopped nodes [default: the running nodes]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l node -d 'Node whose log to read [default: a follower]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1140,7 +1139,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l base64 -d 'R
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1158,7 +1157,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -f -a "apply" -d 'Create a new single-node cluster from the chosen node (asks for confirmation)'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -f -a "report" -d 'Print a plan, and verify that it was not changed'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -l out -d 'Output file [default: stdout]' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1174,7 +1173,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from scan" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -l lost -d 'Members that are lost for good, comma-separated' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -l out -d 'Output file for the plan' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from plan" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1192,7 +1191,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l new-cluster -d 'Name of the new cluster [default: the old name with -recovered appended]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l new-data-dir -d 'Directory to create for the new cluster\'s node [default: one in the state directory]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l program -d 'Command of the program, or `off` to discard its calls since the last snapshot [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1207,7 +1206,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1220,7 +1219,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1256,7 +1255,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l limit -d 'Stop after this many entries' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l tail -d 'Show only the last N matching entries' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1272,7 +1271,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1285,7 +1284,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1298,7 +1297,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1317,7 +1316,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l prefix -d 'Show only keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l read -d 'Send this read request to your program after each replayed call, as `raftctl call --read` does' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l program -d 'Command of the program [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1333,7 +1332,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l until -d 'Condition to search for, as in \'key=colour value=green\', or \'< 0\' with --read' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l read -d 'Send this read request to your program after each replayed call, as `raftctl call --read` does' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l program -d 'Command of the program [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1347,7 +1346,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l index -d 'Export only these indexes (inclusive): A..B, A.., ..B or A' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1361,7 +1360,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l out -d 'Directory to create; it must not exist' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1374,7 +1373,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1387,7 +1386,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1422,7 +1421,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l duration -d 'M
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l count -d 'Measure this many requests instead of a fixed duration' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l warm-up -d 'Warm-up time before measuring [default: 2s, or none with --count]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l threads -d 'Number of client threads; use more only if the client\'s CPU is the bottleneck' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1437,7 +1436,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l clean -d 'Dele
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand check; and not __fish_seen_subcommand_from linearizable" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand check; and not __fish_seen_subcommand_from linearizable" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and not __fish_seen_subcommand_from linearizable" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and not __fish_seen_subcommand_from linearizable" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and not __fish_seen_subcommand_from linearizable" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1464,7 +1463,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l record -d 'Save the history as JSON Lines' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l search-time -d 'Time limit for the search for a valid order of the operations' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l history -d 'Check a recorded history instead of a cluster' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1484,7 +1483,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand check; and __fish_seen_subcommand_from linearizable" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and not __fish_seen_subcommand_from run swarm" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and not __fish_seen_subcommand_from run swarm" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and not __fish_seen_subcommand_from run swarm" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and not __fish_seen_subcommand_from run swarm" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and not __fish_seen_subcommand_from run swarm" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1504,7 +1503,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l nodes -d 'Number of nodes, 1 to 7 [default: chosen by the seed]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l quiet-until -d 'No faults before this time' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l break -d 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from run" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1530,7 +1529,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l break -d 'Rules that the nodes violate, comma-separated, such as R47,R20; the checks must detect it' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l resume -d 'Save the progress in this file, and resume from it' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l save -d 'Save the first failure, reduced to a minimal case, as a script' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1547,7 +1546,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand sim; and __fish_seen_subcommand_from swarm" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1565,7 +1564,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -s q -l quiet -d 
 complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand learn" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -l dir -d 'Directory for the nodes [default: hunt-RIDDLE]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1591,7 +1590,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l jobs -d 'With 
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l save -d 'Save the failing run in this file, for `raftctl view`' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l child-of -d 'Process ID of the judge; the node exits when the judge does' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l open-files -d 'Open file limit for the command' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1608,7 +1607,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l skeleton -d 'P
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand program; and not __fish_seen_subcommand_from check serve" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand program; and not __fish_seen_subcommand_from check serve" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and not __fish_seen_subcommand_from check serve" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and not __fish_seen_subcommand_from check serve" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and not __fish_seen_subcommand_from check serve" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1629,7 +1628,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l reads -d 'File with example reads, as for `call --read` [default: the calls, which must then change nothing]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l count -d 'Number of calls that each copy gets' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l seed -d 'Random seed that selects the calls' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1642,7 +1641,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from check" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1655,7 +1654,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand program; and __fish_seen_subcommand_from serve" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1672,7 +1671,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -f -a "use" -d 'Select the default cluster: a context, or a local cluster'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -f -a "ls" -d 'List contexts'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and not __fish_seen_subcommand_from add use ls rm" -f -a "rm" -d 'Delete a context and its copy of the identity'
-complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1685,7 +1684,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from add" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1699,7 +1698,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from use" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1712,7 +1711,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from ls" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1725,7 +1724,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand context; and __fish_seen_subcommand_from rm" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1748,7 +1747,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -f -a "history" -d 'Show who changed which cluster-wide setting, and when'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l nodes -d 'Number of nodes' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l name -d 'Name of the cluster' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1762,7 +1761,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1775,7 +1774,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from check" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from schema" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from schema" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from schema" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from schema" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from schema" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1792,7 +1791,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l file -d 'Include the values of this cluster file, with defaults for missing keys; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l set -d 'Override a key of the file; repeatable' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l name -d 'Show only the settings of this node of the file' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1806,7 +1805,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from view" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1821,7 +1820,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l revision -d 'Go back to the settings of this revision, as `config history` lists them' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1835,7 +1834,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1848,7 +1847,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from export" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1861,7 +1860,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from history" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1876,7 +1875,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -s q -l qui
 complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand completions" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -l out -d 'Write the man pages of all commands to this directory' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand man" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand man" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1890,7 +1889,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand man" -l force -d 'Overwr
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand man" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand version" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand version" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand version" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand version" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand version" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1903,7 +1902,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand version" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand version" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand version" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand host" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand host" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand host" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand host" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand host" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1920,7 +1919,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand put" -s f -l file -d 'Re
 complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l ttl -d 'TTL: delete the key after this time, unless it is written or leased again' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l lease -d 'Delete the key when this lease expires or is revoked (see `raftctl leases`)' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand put" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand put" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1939,7 +1938,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l prefix -d 'De
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l from -d 'Delete all keys from this one on; for one that begins with a hyphen, write --from=KEY' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l to -d 'Delete all keys before this one' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1958,7 +1957,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -s v -l verbose 
 complete -c raftctl -n "__fish_raftctl_using_subcommand delete" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -s f -l file -d 'Read the value from this file, byte for byte; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand append" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand append" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1974,7 +1973,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand append" -s q -l quiet -d
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand append" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand incr" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand incr" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand incr" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand incr" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand incr" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand incr" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -1994,7 +1993,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l expect -d 'Set o
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l revision -d 'Set only if the key was last changed at this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l ttl -d 'TTL: delete the key after this time, unless it is written or leased again' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2012,7 +2011,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -s v -l verbose -d 
 complete -c raftctl -n "__fish_raftctl_using_subcommand cas" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -s f -l file -d 'Read the transaction from this file; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2029,7 +2028,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -s v -l verbose -d 
 complete -c raftctl -n "__fish_raftctl_using_subcommand txn" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l revision -d 'Only if the key was last changed at this revision' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l node -d 'Send it to this node only, instead of following the leader' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2044,7 +2043,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -l receipt -d 'Pr
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand lease" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and not __fish_seen_subcommand_from up down start stop restart upgrade scale run ls status diff logs kill pause resume isolate fault heal" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and not __fish_seen_subcommand_from up down start stop restart upgrade scale run ls status diff logs kill pause resume isolate fault heal" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and not __fish_seen_subcommand_from up down start stop restart upgrade scale run ls status diff logs kill pause resume isolate fault heal" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and not __fish_seen_subcommand_from up down start stop restart upgrade scale run ls status diff logs kill pause resume isolate fault heal" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and not __fish_seen_subcommand_from up down start stop restart upgrade scale run ls status diff logs kill pause resume isolate fault heal" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2086,7 +2085,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l before -d 'Go back to the state before this time or revision, such as the entry that `log bisect` found' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l logs -d 'Directory of a node whose log continues the backup; repeatable' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l binary -d 'Binary for the hosts of a new cluster, if they cannot run this one; repeatable [default: this one]' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2109,7 +2108,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2127,7 +2126,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -l wait -d 'Wait for this state until --timeout, and exit with 5 if it is not reached [default: healthy]' -r -f -a "writable\t'The cluster accepts writes: there is a leader with disk space, and a majority keeps up with it'
 healthy\t'Writable, all members are connected and caught up, joining voters have been promoted, and there are no errors'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2140,7 +2139,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from start" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from stop" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from stop" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from stop" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from stop" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from stop" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2155,7 +2154,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from stop" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -l wait -d 'Wait for this state until --timeout, and exit with 5 if it is not reached [default: healthy]' -r -f -a "writable\t'The cluster accepts writes: there is a leader with disk space, and a majority keeps up with it'
 healthy\t'Writable, all members are connected and caught up, joining voters have been promoted, and there are no errors'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2171,7 +2170,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l binary -d 'Binary to install; repeat it for hosts with different architectures [default: this one]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l backup -d 'File for the backup [default: CLUSTER-before-upgrade-TIME.snap]' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2188,7 +2187,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from scale" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from scale" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from scale" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from scale" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from scale" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2212,7 +2211,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 never\t''
 always\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -l story -d 'Record what happens in the cluster to this file, for `raftctl view`' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2226,7 +2225,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from run" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from ls" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from ls" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from ls" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from ls" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from ls" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2241,7 +2240,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from ls" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -l wait -d 'Wait for this state until --timeout, and exit with 5 if it is not reached' -r -f -a "writable\t'The cluster accepts writes: there is a leader with disk space, and a majority keeps up with it'
 healthy\t'Writable, all members are connected and caught up, joining voters have been promoted, and there are no errors'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2256,7 +2255,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l set -d 'Override a key of the file; repeatable' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2274,7 +2273,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l level -d 'Minimum level: error, warn, info or debug' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -s n -l lines -d 'Show only the last N matching lines of all nodes together' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l tail -d 'Show only the last N matching lines of each node' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2289,7 +2288,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -l signal -d 'Signal to send, with or without SIG' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2302,7 +2301,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from kill" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2315,7 +2314,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from pause" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from resume" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from resume" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from resume" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from resume" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from resume" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2330,7 +2329,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from resume" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -l from -d 'Cut only the links to this node, or to several as in n3,n4 [default: to all others]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -l for -d 'Restore the links after this time [default: on `cluster heal`, or when the node stops]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from isolate" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2350,7 +2349,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l slow-disk -l disk-delay -d 'Latency to add to each disk write, at most 2s' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l from -d 'Affect only the link to this node [default: the links to all other nodes]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l for -d 'Duration of the faults, at most 10m' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
@@ -2365,7 +2364,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from fault" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from heal" -l cluster -d 'Local cluster or context to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from heal" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from heal" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from heal" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from heal" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'

@@ -73,7 +73,6 @@ fn a_line_of_another_tool_runs_only_where_and_as_it_would_there() {
         ("move-leader n2", "raftctl leader transfer --to n2"),
         ("get --from-key a", "raftctl scan --from a"),
         ("config set-context shop", "raftctl context use shop"),
-        ("cluster down raftctl.yaml", "raftctl cluster down shop"),
         ("lock job --ttl 9s ls -l", "raftctl lock job --ttl 9s -- ls -l"),
     ] {
         says(line, 2, advice);
@@ -189,7 +188,7 @@ fn compose_commands_leave_the_cluster_of_another_directory_alone() {
     assert!(refused.exit != 0 && refused.stderr.contains(".a/raftctl.yaml"), "{refused:?}");
     assert!(run("cd .b; raftctl up -d --fresh --yes").stderr.contains("E0208"));
     assert!(run("cd .b; raftctl cluster up raftctl.yaml --fresh --dry-run -q").stderr.contains(".a/raftctl.yaml"));
-    assert!(!run("cd .b; raftctl cluster down raftctl.yaml --purge --yes").stderr.contains("down shop"));
+    assert!(run("cd .b; raftctl cluster down raftctl.yaml --purge --yes").stderr.contains("E0208"));
     let second = run("cd .b; raftctl up --name shop-2 --dry-run");
     assert!(second.stderr.contains("--dry-run raftctl.yaml"), "{second:?}");
     assert!(run("cd .b; mv raftctl.yaml raftctl.yml; raftctl down").stderr.contains("mv raftctl.yml"));

@@ -27,6 +27,7 @@ mod events;
 mod examples;
 mod explain;
 mod files;
+mod first_steps;
 mod formats;
 mod forming;
 mod habits;

@@ -24,7 +24,7 @@ use crate::transport::identity::{host_of, is_for_others};
 /// Options that every command takes.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct GlobalArguments {
-    /// Local cluster or context to use [env: RAFTCTL_CLUSTER]
+    /// Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]
     #[arg(long, global = true, value_name = "NAME", help_heading = "Global options",
         add = facts::Offer::Clusters)]
     pub cluster: Option<String>,
@@ -311,6 +311,17 @@ pub fn client_name(text: &str) -> Result<String, String> {
 
 pub fn cluster_name(text: &str) -> Result<String, String> {
     name(text, "cluster")
+}
+
+/// The name of a cluster, or its file. `entry::names` replaces a file with the name before the command runs.
+pub fn cluster_name_or_file(text: &str) -> Result<String, String> {
+    if is_cluster_file(text) { Ok(text.to_owned()) } else { cluster_name(text) }
+}
+
+/// Whether a word in the place of a cluster's name is meant as its file. A valid name is never a file.
+pub fn is_cluster_file(word: &str) -> bool {
+    let has_extension = [".yaml", ".yml", ".json"].iter().any(|extension| word.ends_with(extension));
+    cluster_name(word).is_err() && (has_extension || std::path::Path::new(word).is_file())
 }
 
 fn name(text: &str, kind: &str) -> Result<String, String> {

@@ -53,10 +53,11 @@ pub enum Offer {
     /// The nodes of the selected cluster, and `leader`.
     Nodes,
     Keys,
-    LocalClusters,
     Contexts,
     /// Local clusters and contexts.
     Clusters,
+    /// Local clusters, contexts and cluster files.
+    ClustersAndFiles,
 }
 
 impl ArgExt for Offer {}

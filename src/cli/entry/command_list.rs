@@ -28,7 +28,7 @@ use submit::Operation;
 #[command(after_help = "\
 Examples:
   raftctl cluster up -d                           start three nodes
-  raftctl submit put colour green                 write a value
+  raftctl put colour green                        write a value
   raftctl get colour                              read it back
   raftctl cluster kill leader                     another node takes over
   raftctl log show n1                             show the Raft log on disk
@@ -36,8 +36,8 @@ Examples:
 Exit codes: 0 done, 1 failed, 2 usage, 3 no such key, 4 unavailable, 5 a condition does not hold,
 6 outcome unknown, 7 corruption, 130 interrupted. `raftctl explain E0201` explains a code.
 
-With -o json, an error is one JSON document on stderr. Notes and warnings are hidden, even if the
-command succeeds; with -v they are printed before it.")]
+With -o json, an error is one JSON document on stderr. Notes and most warnings are hidden, unless you add -v. A
+warning that data may be missing or altered is always printed.")]
 pub struct Cli {
     #[command(flatten)]
     pub global: GlobalArguments,

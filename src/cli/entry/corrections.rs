@@ -8,7 +8,6 @@ use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts;
 use crate::entry::habits::{command_places, refusal_of, translated};
 use crate::entry::help;
-use crate::entry::surroundings::cluster_of_file;
 use crate::targets::selection;
 use crate::text::typed_line::TypedLine;
 use crate::text::words::quoted;
@@ -59,9 +58,6 @@ pub fn advice(line: &TypedLine, selection: &[String]) -> Option<Advice> {
             let (key, node) = (with(line, 1, &["submit", "delete"])?, with(line, 1, &["member", "remove"])?);
             Some(("for a key: ", key, "\nfor a node: ", node).into())
         }
-        ["cluster", "down", file, ..] if Path::new(file).is_file() => {
-            for_file(file, |name| with(line, 3, &["cluster", "down", name]))
-        }
         ["cluster", "rm" | "remove" | "delete" | "destroy" | "purge", name, ..] => {
             let global = GlobalArguments { cluster: value_of(selection, "--cluster"), ..GlobalArguments::default() };
             selection::cluster_with_node(&global, &Environment::read(), name).map(|_| stop_or_remove(name))
@@ -74,14 +70,6 @@ pub fn advice(line: &TypedLine, selection: &[String]) -> Option<Advice> {
             Some(("end the holder's process with Ctrl-C or `kill`; its key is the first in: ", queue).into())
         }
         _ => None,
-    }
-}
-
-/// The advice for the cluster of a file. A cluster of the same name may belong to another file.
-fn for_file(file: &str, advice: impl Fn(&str) -> Option<Advice>) -> Option<Advice> {
-    match cluster_of_file(file, &Environment::read()) {
-        Ok(name) => advice(&name),
-        Err(_) => Some(("use the name of the cluster; `", raftctl("cluster ls"), "` lists them").into()),
     }
 }
 

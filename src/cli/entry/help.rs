@@ -8,6 +8,31 @@ use crate::Cli;
 use crate::base::facts::{self, Heading};
 use crate::terminal::output::{terminal_width, wrapped};
 
+/// The commands on the first screen, each with a description that fits a narrow terminal.
+const EVERYDAY: [(&str, &str); 12] = [
+    ("cluster up", "Create or start a cluster, here or over SSH"),
+    ("cluster down", "Stop a cluster, and keep its data"),
+    ("status", "Show the nodes, the leader and any problems"),
+    ("put", "Write a key"),
+    ("get", "Read a key"),
+    ("delete", "Delete a key, or all keys with a prefix"),
+    ("scan", "List keys and values"),
+    ("watch", "Print changes as they happen"),
+    ("snapshot save", "Save a backup"),
+    ("restore", "Bring back deleted or overwritten keys"),
+    ("log show", "Show the Raft log of a node"),
+    ("explain", "Explain an error code or a term"),
+];
+
+const FIRST_SCREEN_END: &str = "\
+Try it: raftctl cluster up -d && raftctl put colour green && raftctl get colour
+
+`raftctl --help` lists all commands and the global options.
+`raftctl COMMAND --help` explains one command, with examples.";
+
+/// The heading of the hidden commands such as `put`, which stand for a command below `submit`.
+const SHORT_FORMS: &str = "Write one key or transaction (short for `submit put` and so on)";
+
 /// The whole command line.
 pub fn command() -> Command {
     let root = Cli::command();
@@ -31,6 +56,14 @@ pub fn shown() -> Command {
     let hidden: Vec<Arg> = global.into_iter().map(|one| one.hide(true)).collect();
     let after = joined_after_help(&root);
     root.after_help(after).mut_subcommands(|subcommand| with_global_line(subcommand, &hidden, &line))
+}
+
+/// [`shown`] for `raftctl` and `raftctl -h`, which list only the everyday commands.
+pub fn with_first_screen() -> Command {
+    let lines = EVERYDAY.map(|(words, about)| format!("  {words:<15}{about}\n")).concat();
+    shown().help_template(format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\nEveryday commands:\n{lines}\n{FIRST_SCREEN_END}"
+    ))
 }
 
 /// Clap adds to a command only those global options that it does not have yet, so the hidden ones stay hidden.
@@ -77,12 +110,18 @@ fn grouped(parent: &Command) -> String {
     const INDENT: usize = NAME_WIDTH + 3;
     let room = terminal_width().map_or(usize::MAX, |width| width.saturating_sub(INDENT).max(INDENT));
     let mut groups: Vec<(&str, String)> = Vec::new();
-    for subcommand in parent.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()) {
+    let listed = parent.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()).flat_map(|subcommand| {
         let Heading(heading) = subcommand.get().expect("every command stands under a heading");
+        let has_short_form =
+            |below: &&Command| subcommand.get_name() == "submit" && parent.find_subcommand(below.get_name()).is_some();
+        let short_forms = subcommand.get_subcommands().filter(has_short_form).map(|below| (SHORT_FORMS, below));
+        [(*heading, subcommand)].into_iter().chain(short_forms).collect::<Vec<_>>()
+    });
+    for (heading, subcommand) in listed {
         let about = subcommand.get_about().expect("every command says what it does").to_string();
         let about = wrapped(&about, room).join(&format!("\n{:INDENT$}", ""));
         let line = format!("  {:<NAME_WIDTH$} {about}\n", subcommand.get_name());
-        match groups.iter_mut().find(|(known, _)| known == heading) {
+        match groups.iter_mut().find(|(known, _)| *known == heading) {
             Some((_, lines)) => lines.push_str(&line),
             None => groups.push((heading, line)),
         }

@@ -5,6 +5,7 @@ pub mod completions;
 pub(crate) mod corrections;
 pub(crate) mod habits;
 pub mod help;
+mod names;
 pub(crate) mod run;
 pub(crate) mod surroundings;
 pub(crate) mod usage;

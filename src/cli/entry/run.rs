@@ -8,7 +8,8 @@ use clap::{FromArgMatches as _, ValueEnum as _};
 use crate::base::arguments::{ColorWhen, Environment, GlobalArguments, OutputFormat};
 use crate::base::failure::{Exit, Failure};
 use crate::connection::outage;
-use crate::entry::command_list::{Cli, dispatch, logs_read_by};
+use crate::entry::command_list::{Cli, Command, dispatch, logs_read_by};
+use crate::entry::names::Line;
 use crate::entry::{completions, habits, help, surroundings, usage};
 use crate::hosts::forward;
 use crate::rust_program::{LinkedProgram, Program};
@@ -37,8 +38,7 @@ fn start(program: Option<LinkedProgram>) -> ExitCode {
 fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
     let environment = Environment::read();
     let (context, outcome) = match parse(typed, &environment) {
-        Ok(Parsed::Run { cli, translation }) => {
-            let logs = logs_read_by(&cli.command);
+        Ok(Parsed::Run { cli, line, translation }) => {
             let context = Context { program, ..Context::new(cli.global, environment) };
             if let Some(line) = translation {
                 context.printer.note(format_args!("running: {line}"));
@@ -47,11 +47,16 @@ fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
                     context.printer.alert(format_args!("as of etcdctl's revision {number}; {own}"));
                 }
             }
-            let on_host = logs.and_then(|logs| forward::offline_command(&context, &logs, typed).transpose());
-            let outcome = match on_host {
-                Some(outcome) => outcome,
-                None => dispatch(&context, cli.command),
+            let outcome = match line.with_next_name(&context) {
+                Ok(Some(words)) => return run(&words, context.program),
+                Ok(None) => run_here_or_on_host(&context, cli.command, typed),
+                Err(failure) => Err(failure),
             };
+            if outcome.as_ref().is_err_and(|failure| failure.code == "E0203")
+                && let Some(words) = line.with_only_cluster(&context)
+            {
+                return run(&words, context.program);
+            }
             let outcome = outcome.map_err(|failure| outage::explained(&context, failure));
             (context, outcome)
         }
@@ -78,26 +83,32 @@ fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
     }
 }
 
+fn run_here_or_on_host(context: &Context, command: Command, typed: &[OsString]) -> Result<Exit, Failure> {
+    let on_host = logs_read_by(&command).and_then(|logs| forward::offline_command(context, &logs, typed).transpose());
+    on_host.unwrap_or_else(|| dispatch(context, command))
+}
+
 enum Parsed {
     /// `translation`: the line that is run, if the user has typed the words of another tool.
-    Run { cli: Box<Cli>, translation: Option<TypedLine> },
+    Run { cli: Box<Cli>, line: Line, translation: Option<TypedLine> },
     /// Help or the version.
     Show { text: String, exit: Exit },
 }
 
 fn parse(typed: &[OsString], environment: &Environment) -> Result<Parsed, Failure> {
     use clap::error::ErrorKind;
-    let parsed = help::command().try_get_matches_from(typed).and_then(|matches| Cli::from_arg_matches(&matches));
-    match parsed {
-        Ok(mut cli) => {
+    match parse_words(typed) {
+        Ok((mut cli, line)) => {
             cli.global = environment.complete(cli.global)?;
-            Ok(Parsed::Run { cli: Box::new(cli), translation: None })
+            Ok(Parsed::Run { cli: Box::new(cli), line, translation: None })
         }
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                 let exit = if error.kind() == ErrorKind::DisplayHelp { Exit::Done } else { Exit::Usage };
                 // Only help needs its layout, which takes time to build.
-                let error = help::shown().try_get_matches_from(typed).err().unwrap_or(error);
+                let layout =
+                    if typed.iter().any(|word| word == "--help") { help::shown() } else { help::with_first_screen() };
+                let error = layout.try_get_matches_from(typed).err().unwrap_or(error);
                 Ok(Parsed::Show { text: error.render().ansi().to_string(), exit })
             }
             ErrorKind::DisplayVersion => {
@@ -109,6 +120,11 @@ fn parse(typed: &[OsString], environment: &Environment) -> Result<Parsed, Failur
             },
         },
     }
+}
+
+fn parse_words(words: &[OsString]) -> Result<(Cli, Line), clap::Error> {
+    let matches = help::command().try_get_matches_from(words)?;
+    Ok((Cli::from_arg_matches(&matches)?, Line { words: words.to_vec(), matches }))
 }
 
 /// Parses a refused line again, in case it has the words of another tool.
@@ -130,11 +146,10 @@ fn parse_habit(error: &clap::Error, typed: &[OsString], environment: &Environmen
     }
     let own = if refusal.is_none() { surroundings::aimed(&line, own, environment)? } else { own };
     let words = program_with(&own);
-    let parsed = help::command().try_get_matches_from(&words).and_then(|matches| Cli::from_arg_matches(&matches));
-    match parsed {
-        Ok(mut cli) => {
+    match parse_words(&words) {
+        Ok((mut cli, line)) => {
             cli.global = environment.complete(cli.global)?;
-            Ok(Parsed::Run { cli: Box::new(cli), translation: Some(own) })
+            Ok(Parsed::Run { cli: Box::new(cli), line, translation: Some(own) })
         }
         Err(error) if error.kind() == clap::error::ErrorKind::DisplayHelp => parse(&words, environment),
         Err(error) => Err(refuse(&error, own)),

@@ -11,6 +11,7 @@ use crate::cluster::make::read_record;
 use crate::cluster::spec::{self, Source};
 use crate::entry::habits::{command_places, refusal_of};
 use crate::local::clusters::file_of;
+use crate::targets::joined::is_managed;
 use crate::targets::{saved_contexts, selection};
 use crate::text::typed_line::TypedLine;
 use crate::text::words::quoted_path;
@@ -131,18 +132,30 @@ pub fn cluster_of_file(own: &str, environment: &Environment) -> Result<String, F
         }
     }
 
+    let not_from_file = |cause: String| {
+        Failure::new("E0208", format!("the cluster {name} was not started from {own}")).cause(cause).fix((
+            "name the cluster with --cluster NAME; `",
+            raftctl("cluster ls"),
+            "` lists them",
+        ))
+    };
     let Some(cluster) = selection::find(&home, &name) else { return Ok(name) };
     let record = read_record(&cluster.directory).map_err(|error| {
         Failure::new("E0107", format!("cannot read which file {name} belongs to"))
             .because(&error)
             .fix("name the cluster with --cluster NAME")
     })?;
-    let is_other = |file: &PathBuf| file.canonicalize().ok() != Path::new(own).canonicalize().ok();
-    match record.and_then(|record| record.file).filter(is_other) {
-        None => Ok(name),
-        Some(other) => Err(Failure::new("E0208", format!("the cluster {name} was not started from {own}"))
-            .cause(format!("it belongs to {}", other.display()))
-            .fix(("name the cluster with --cluster NAME; `", raftctl("cluster ls"), "` lists them"))),
+    let is_own = |file: &PathBuf| file.canonicalize().ok() == Path::new(own).canonicalize().ok();
+    match record.and_then(|record| record.file) {
+        Some(file) if is_own(&file) => Ok(name),
+        Some(other) => Err(not_from_file(format!("it belongs to {}", other.display()))),
+        None if spec.has_hosts() && !is_managed(&cluster) => {
+            Err(not_from_file("it is local, and that file has hosts".to_owned()))
+        }
+        None => match selection::clusters(&home)?.iter().find(|other| file_of(other).as_ref().is_some_and(is_own)) {
+            Some(other) => Err(not_from_file(format!("that file has started {}", other.name))),
+            None => Ok(name),
+        },
     }
 }
 

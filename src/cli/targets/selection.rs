@@ -130,19 +130,20 @@ fn select(context: &Context) -> Result<Target, Failure> {
         let identity = context.global.identity.clone().unwrap_or(saved.identity);
         return Ok(Target { name: Some(saved.name), cluster: None, how, endpoints, identity });
     }
-    let (cluster, how) = local_cluster(context).map_err(|failure| with_contexts(&context.environment, failure))?;
+    let (cluster, how) =
+        local_cluster(context).map_err(|failure| with_contexts(&context.environment, failure, |_| true))?;
     let endpoints = endpoints(context, &cluster)?;
     let identity = context.global.identity.clone().unwrap_or_else(|| joined::identity(&cluster));
     Ok(Target { name: Some(cluster.name.clone()), cluster: Some(cluster), how, endpoints, identity })
 }
 
 /// The failure of a command that could also use a context: if there is no local cluster, the contexts are listed.
-fn with_contexts(environment: &Environment, failure: Failure) -> Failure {
+fn with_contexts(environment: &Environment, failure: Failure, is_usable: fn(&SavedContext) -> bool) -> Failure {
     if failure.code != "E0203" {
         return failure;
     }
     let saved = saved_contexts::home(environment).and_then(|home| saved_contexts::all(&home)).unwrap_or_default();
-    let Some(first) = saved.first() else { return failure };
+    let Some(first) = saved.iter().find(|saved| is_usable(saved)) else { return failure };
     let names: Vec<&str> = saved.iter().map(|one| one.name.as_str()).collect();
     Failure::new("E0203", "no cluster selected")
         .cause(format!("no cluster is on this machine; the contexts are: {}", names.join(" ")))
@@ -358,7 +359,7 @@ fn choose_local(naming: Naming<'_>) -> Result<(LocalCluster, How), Failure> {
             Some(Used::Remote(saved)) => Failure::new("E0203", format!("no node of {} is on this machine", saved.name))
                 .cause("`cluster` commands need the processes or files of nodes, and `context use` chose a context")
                 .fix((raftctl("status"), " shows it from here; run this command on the nodes' own machines")),
-            _ => no_cluster_failure(&home),
+            _ => with_contexts(naming.environment, no_cluster_failure(&home), SavedContext::has_hosts),
         }),
         (several, _) => {
             let state = if several.is_empty() { "none is running" } else { "several are running" };

@@ -105,6 +105,10 @@ fn desired_state(context: &Context, home: &Path, arguments: &Args) -> Result<(Lo
             if saved_context(context, &name).is_ok_and(|saved| saved.is_some_and(|one| one.has_hosts())) {
                 return Failure::from(&error).fix(format!("{name} runs on hosts; give the path of its cluster file"));
             }
+            if let Ok(count) = name.parse::<u8>() {
+                let line = raftctl("cluster up").with(format_args!("--nodes {count}"));
+                return Failure::from(&error).fix(("for a cluster with that many nodes: ", line));
+            }
             let file = format!("for a cluster without a file: raftctl cluster up --name {name}");
             Failure::from(&error).fix((format!("{file}; `"), raftctl("config init"), "` creates a file to start from"))
         }

@@ -6,7 +6,7 @@ use crate::base::facts;
 
 use crate::Context;
 use crate::api::advice::raftctl;
-use crate::base::arguments::{GlobalArguments, cluster_name};
+use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::unusable;
 use crate::cluster::keep_running;
@@ -34,9 +34,9 @@ Examples:
   raftctl cluster down demo --purge
   raftctl cluster down --all")]
 pub struct Args {
-    /// Cluster to stop [default: the selected one]
-    #[arg(value_name = "NAME", value_parser = cluster_name, conflicts_with = "all",
-        add = facts::Offer::LocalClusters)]
+    /// Cluster to stop, or its file [default: the selected one]
+    #[arg(value_name = "NAME|FILE", value_parser = cluster_name_or_file, conflicts_with = "all",
+        add = facts::Offer::ClustersAndFiles)]
     pub name: Option<String>,
 
     /// Stop all local clusters

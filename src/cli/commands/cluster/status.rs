@@ -1,7 +1,7 @@
 //! `raftctl cluster status`: shows one local cluster with its processes.
 
 use crate::Context;
-use crate::base::arguments::{GlobalArguments, cluster_name};
+use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::commands::status;
@@ -21,8 +21,8 @@ Examples:
 Exits with 0 if any node answers, even without a leader, and with 4 if none does; then it shows what is on disk.")]
 #[group(id = "ClusterStatusArgs")]
 pub struct Args {
-    /// Cluster to show [default: the selected one]
-    #[arg(value_name = "NAME", value_parser = cluster_name, add = facts::Offer::LocalClusters)]
+    /// Cluster to show, or its file [default: the selected one]
+    #[arg(value_name = "NAME|FILE", value_parser = cluster_name_or_file, add = facts::Offer::ClustersAndFiles)]
     pub name: Option<String>,
 
     #[command(flatten)]

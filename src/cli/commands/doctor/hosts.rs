@@ -15,6 +15,7 @@ use crate::targets::saved_contexts::SavedContext;
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::with_spinner;
 use crate::text::builds::Build;
+use crate::text::words::counted;
 use crate::witness::WitnessAddress;
 
 /// `raftctl.doctor/v1`. Each figure is that of the slowest host.
@@ -130,13 +131,8 @@ fn print(context: &Context, report: &Report) -> Result<(), Failure> {
         return printer.document("raftctl.doctor/v1", report).and_then(|()| printer.flush());
     }
     let mut table = Table::new(&["NODE", "CHECK", "STATE", "FOUND"]);
-    for Finding { node, check, state, found, .. } in &report.findings {
-        let word = match state.as_str() {
-            "good" => "ok",
-            "wrong" => "failed",
-            other => other,
-        };
-        table.row([node.as_str(), check, word, found].map(Cell::from));
+    for row in rows(&report.findings, printer.is_verbose()) {
+        table.row(row.map(Cell::from));
     }
     printer.table(&table)?;
     for Finding { node, check, found, fix, .. } in &report.findings {
@@ -144,4 +140,40 @@ fn print(context: &Context, report: &Report) -> Result<(), Failure> {
             .try_for_each(|fix| printer.line(format_args!("\n{node}: {check}: {found}\n  try, on its host: {fix}")))?;
     }
     printer.flush()
+}
+
+/// The rows of the table. Unless `shows_all` is set, the checks that a host has passed share one row, so that a problem
+/// stands out.
+fn rows(findings: &[Finding], shows_all: bool) -> Vec<[String; 4]> {
+    let mut rows = Vec::new();
+    for of_host in findings.chunk_by(|finding, next| finding.node == next.node) {
+        let (listed, passed): (Vec<_>, Vec<_>) =
+            of_host.iter().partition(|finding| shows_all || finding.state != "good");
+        if let Some(first) = passed.first() {
+            rows.push([first.node.as_str(), &counted(passed.len(), "check"), "ok", "-v lists them"].map(str::to_owned));
+        }
+        for Finding { node, check, state, found, .. } in listed {
+            let word = match state.as_str() {
+                "good" => "ok",
+                "wrong" => "failed",
+                other => other,
+            };
+            rows.push([node.as_str(), check, word, found].map(str::to_owned));
+        }
+    }
+    rows
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passed_checks_share_a_row_and_all_others_are_listed() {
+        let findings = [("n1", "good"), ("n1", "unknown"), ("n1", "good"), ("n2", "wrong")]
+            .map(|(node, state)| Finding { node: node.to_owned(), ..Finding::new("disk", state, "", None) });
+        let shown: Vec<String> = rows(&findings, false).iter().map(|row| row[..3].join(" ")).collect();
+        assert_eq!(shown, ["n1 2 checks ok", "n1 disk unknown", "n2 disk failed"]);
+        assert_eq!(rows(&findings, true).len(), findings.len());
+    }
 }

@@ -66,9 +66,9 @@ pub(super) fn files(context: &Context, file: Option<&Path>) -> Result<Vec<Genera
     if watched.is_empty() {
         let fix = match file {
             Some(_) => {
-                "add a line such as `http: 0.0.0.0:9100` to the file, or omit the file to ask the running cluster"
+                "add a line such as `http: 0.0.0.0:7180` to the file, or omit the file to ask the running cluster"
             }
-            None => "give each node a fixed address once, such as: raftctl node --data-dir DIR --http 10.0.0.7:9100",
+            None => "give each node a fixed address once, such as: raftctl node --data-dir DIR --http 10.0.0.7:7180",
         };
         return Err(Failure::new("E0620", format!("Prometheus cannot reach the metrics of {cluster}"))
             .cause(left_out.join("; "))

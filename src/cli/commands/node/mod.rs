@@ -45,16 +45,22 @@ Examples:
   raftctl node --data-dir /srv/raft/n1 --peer n2=10.0.9.2:7101 --peer n3=10.0.9.3:7101
   raftctl node --data-dir /srv/raft --secret /etc/raftctl/secret --peer n1=n1:7101,n2=n2:7101,n3=n3:7101
 
-
 The directory contains everything the node needs: name, cluster, addresses and identity. `raftctl cluster up` creates
-it. Settings are taken from flags, environment, cluster file and directory, in this order, and are saved in the
-directory. `raftctl config view --data-dir DIR` shows those in effect. A node that moved is found by the others
-automatically; if all nodes moved at once, use --peer. With --etcd on a loopback address, all users of this machine
-may read and write through that port; on others, and with https://127.0.0.1:2379, clients must present certificates:
-see docs/develop/etcd-api.md.
-The node's own certificate names the host of --advertise, the address of --etcd, and localhost where one of them is on
-loopback. If clients use another name, such as that of a load balancer, add it with --etcd-name.
+it.
+
+Settings come from flags, the environment, the cluster file and the directory, in this order. They are saved in the
+directory. `raftctl config view --data-dir DIR` shows those in effect.
+
+If one node moves, the others find it automatically. If all nodes move at once, use --peer.
+
+With --etcd on a loopback address, all users of this machine may read and write through that port. On other addresses,
+and with https://127.0.0.1:2379, clients need certificates: see docs/develop/etcd-api.md.
+
+The node's certificate names the host of --advertise and the address of --etcd, and localhost if either is a loopback
+address. If clients use another name, such as that of a load balancer, add it with --etcd-name.
+
 With --secret, all nodes get the same command, and form their cluster by themselves: see docs/deploy/kubernetes.md.
+
 On SIGTERM the node hands over leadership, completes open requests and exits with 0. It exits with 2 if it cannot run
 until its directory or settings change, and with 7 if its log is damaged.")]
 pub struct Args {

@@ -34,9 +34,9 @@ fn with_offer(argument: Arg) -> Arg {
     match argument.get::<Offer>().copied() {
         Some(Offer::Nodes) => return argument.add(candidates(super::node_names)),
         Some(Offer::Keys) => return argument.add(ArgValueCompleter::new(super::keys)),
-        Some(Offer::LocalClusters) => return argument.add(candidates(super::cluster_names)),
         Some(Offer::Contexts) => return argument.add(candidates(super::context_names)),
         Some(Offer::Clusters) => return argument.add(candidates(super::selectable_names)),
+        Some(Offer::ClustersAndFiles) => return argument.add(ArgValueCompleter::new(clusters_and_files)),
         None => {}
     }
     let name = argument.get_value_names().and_then(|names| names.first()).map(ToString::to_string);
@@ -47,6 +47,7 @@ fn with_offer(argument: Arg) -> Arg {
         (_, Some("consistency")) => argument.add(words(CONSISTENCIES)),
         ("SIGNAL", _) => argument.add(words(SIGNALS)),
         ("KEY=VALUE", _) => argument.add(ArgValueCompleter::new(settings)),
+        ("TOKEN", None) => argument.add(ArgValueCompleter::new(files_after_at_sign)),
         ("CODE", None) => argument.add(ArgValueCandidates::new(codes)),
         ("NODE|PATH" | "NODE|DIR", _) => argument.add(ArgValueCompleter::new(nodes_and_paths)),
         ("KEY" | "PREFIX", Some(_)) => argument.add(ArgValueCompleter::new(super::keys)),
@@ -100,6 +101,23 @@ fn nodes_and_paths(current: &OsStr) -> Vec<CompletionCandidate> {
         .map(CompletionCandidate::new)
         .chain(PathCompleter::any().complete(current).into_iter().filter(is_path))
         .collect()
+}
+
+fn clusters_and_files(current: &OsStr) -> Vec<CompletionCandidate> {
+    let mut found = super::selectable_names();
+    found.retain(|name| name.get_value().as_encoded_bytes().starts_with(current.as_encoded_bytes()));
+    // Directories would bury the names, so files are offered only for a word that has begun.
+    if !current.is_empty() {
+        let is_yaml = |path: &std::path::Path| path.extension().is_some_and(|end| end == "yaml" || end == "yml");
+        found.extend(PathCompleter::any().filter(is_yaml).complete(current));
+    }
+    found
+}
+
+/// Files for a word such as `@/run/secrets/token`.
+fn files_after_at_sign(current: &OsStr) -> Vec<CompletionCandidate> {
+    let Some(path) = current.to_str().and_then(|word| word.strip_prefix('@')) else { return Vec::new() };
+    PathCompleter::file().complete(path.as_ref()).into_iter().map(|file| file.add_prefix("@")).collect()
 }
 
 /// `raft.pre_vote=`, followed by the values that the schema of cluster files has for that key.
