@@ -16,7 +16,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::processes::ssh::{Ssh, is_login_refused};
+use crate::processes::ssh::{Ssh, check_binaries, is_login_refused};
 use crate::raft::ClusterId;
 use crate::targets::saved_hosts::SavedHost;
 use crate::transport::tunnel;
@@ -25,7 +25,7 @@ use crate::transport::tunnel;
 pub const AGENT: &str = "/usr/local/lib/raftctl/agent-1";
 
 /// The first line of stdin is the path of the binary, and the second one the address of the node.
-const COMMAND: &str = "sh -c 'read -r agent && exec \"$agent\" host relay'";
+const COMMAND: &str = concat!("sh -c '", check_binaries!(), "read -r agent && exec \"$agent\" host relay'");
 
 const MARKER: &str = "raftctl-relay";
 

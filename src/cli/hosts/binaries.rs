@@ -93,8 +93,13 @@ impl Binaries {
 
 /// The name of a binary with this content.
 pub fn hash_of(path: &Path) -> io::Result<String> {
+    hash_of_file(&File::open(path)?)
+}
+
+/// `hash_of` for a file that was just opened.
+pub fn hash_of_file(file: &File) -> io::Result<String> {
     let mut digest = Digest::new(&SHA256);
-    in_pieces(File::open(path)?, |piece| {
+    in_pieces(file, |piece| {
         digest.update(piece);
         Ok(())
     })?;

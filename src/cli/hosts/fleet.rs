@@ -26,6 +26,9 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(15);
 /// Pause between two requests for the lock.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The remedy for an agent without the trust rule.
+const OLD_AGENT_FIX: &str = "`cluster up` and `cluster upgrade` take a newer raftctl for that host with --binary FILE";
+
 /// Where a node belongs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
@@ -282,6 +285,7 @@ impl Fleet {
                 return Ok(());
             }
         };
+        warn_of_untrusted(context, &session, &state);
         let id = |state: &HostState| state.node.as_ref().map(|node| (node.file.cluster_id, node.file.id));
         let twin = self.machines.iter().find(|one| id(&state).is_some() && id(&one.state) == id(&state));
         is_known |= lock.is_none() && self.machines.iter().any(|one| one.state.boot == state.boot);
@@ -451,7 +455,22 @@ fn look(cluster: &str, place: &Place, session: &Session) -> Result<HostState, Fa
     let now_s = jiff::Timestamp::now().as_second();
     let state: HostState =
         session.ask(&Request::Look { cluster: cluster.to_owned(), data_dir: place.data_dir.clone() })?;
+    if !state.has_trust_rule && state.node.is_some() && !state.is_saved {
+        return Err(Failure::new("E0242", format!("cannot take over the node on {}", session.name))
+            .cause("only the agent of raftctl 0.2 could be started there, and it does not check who controls a node")
+            .fix(OLD_AGENT_FIX));
+    }
     Ok(HostState { ahead_s: state.time_s - now_s, ..state })
+}
+
+fn warn_of_untrusted(context: &Context, session: &Session, state: &HostState) {
+    let (printer, name) = (&context.printer, &session.name);
+    if !state.has_trust_rule {
+        printer.alert(format_args!("{name}: the agent of raftctl 0.2 trusts other users of the host; {OLD_AGENT_FIX}"));
+    }
+    for directory in &state.ignored {
+        printer.alert(format_args!("{name}: ignoring the node in {directory:?}, which uses the same cluster name"));
+    }
 }
 
 fn require_writable(place: &Place, state: &HostState) -> Result<(), Failure> {

@@ -4,6 +4,7 @@
 //! data. The data of a request follows its message, and ends with an empty frame. An agent stays on its host, so a
 //! change that an older agent would misread needs a new name for `tunnel::AGENT`.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
@@ -174,6 +175,12 @@ pub struct HostState {
     pub left: Vec<PathBuf>,
     /// The renamed directories of former members.
     pub set_aside: Vec<PathBuf>,
+    /// The directories of running nodes with this cluster's name that root does not vouch for.
+    #[serde(default)]
+    pub ignored: BTreeSet<PathBuf>,
+    /// False from the agent of version 0.2, which reports the node of any user as the host's own.
+    #[serde(default)]
+    pub has_trust_rule: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -14,7 +14,7 @@ use super::protocol::{self, Answer, GREETING, HEARTBEAT_INTERVAL, Kind, Refusal,
 use crate::base::failure::Failure;
 use crate::base::files::unreadable;
 use crate::base::threads;
-use crate::processes::ssh::Ssh;
+use crate::processes::ssh::{Ssh, check_binaries};
 use crate::text::catalogue;
 
 /// Becomes root, describes the host, and reads the size of an agent. With 0 it starts the installed agent. Otherwise it
@@ -23,7 +23,9 @@ use crate::text::catalogue;
 const COMMAND: &str = concat!(
     r#"sh -c 'echo "raftctl-login $SSH_CONNECTION"; [ "$(id -u)" = 0 ] || exec sudo -n sh -c "$0"; exec sh -c "$0"' "#,
     r#"'umask 022; cd /; PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH; "#,
+    check_binaries!(),
     r#"d=/usr/local/lib/raftctl; a=$d/agent-1; i=no; s=no; [ -x $a ] && i=yes; [ -d /run/systemd/system ] && s=yes; "#,
+    r#"case $($a --version 2>/dev/null </dev/null) in *" 0.2."*) i=old;; esac; "#,
     r#"echo "raftctl-host $i $s $(uname -sm)"; read -r n || exit; [ "$n" = 0 ] && exec $a host agent; "#,
     // A session that is ending may remove the empty directory between these two commands.
     r#"t() { mkdir -p $d && a=$(mktemp $d/.new.XXXXXX); }; t 2>/dev/null || t || exit; "#,
@@ -34,7 +36,7 @@ const COMMAND: &str = concat!(
 /// Which agent a session uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Agent {
-    /// The one on the host, if there is one.
+    /// The one on the host, if there is one. That of version 0.2 lacks the trust rule, so it is the last resort.
     Installed,
     /// One from this machine, which replaces the installed one at the first change.
     New,
@@ -73,7 +75,7 @@ impl Session {
             let lines = login.and_then(|login| Ok((login, ssh.line_after("raftctl-host")?)));
             let (login, host) = lines.map_err(|_| ssh.failure(format!("cannot connect to {name}")))?;
             let mut words = host.splitn(3, ' ');
-            let (is_installed, has_systemd) = (words.next() == Some("yes"), words.next() == Some("yes"));
+            let (installed, has_systemd) = (words.next(), words.next() == Some("yes"));
             let platform = words.next().unwrap_or_default().to_owned();
             if platform.is_empty() {
                 return Err(ssh
@@ -85,8 +87,10 @@ impl Session {
                     .fix("use another machine, or start its node with your own service manager"));
             }
             let mut choices: Vec<Option<&LocalBinary>> = binaries.agents(&platform).into_iter().map(Some).collect();
-            if is_installed {
-                choices.insert(if agent == Agent::Installed { 0 } else { choices.len() }, None);
+            match (installed, agent) {
+                (Some("yes"), Agent::Installed) => choices.insert(0, None),
+                (Some("yes" | "old"), _) => choices.push(None),
+                _ => {}
             }
             let Some(choice) = choices.get(attempt) else {
                 return Err(refusal.unwrap_or_else(|| binaries.none_fits(name, &platform)));

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::base::failure::Failure;
+use crate::cluster::spec::is_name;
 use crate::storage::layout::{self, NodeFile, ProgramCommand};
 use crate::witness::WitnessAddress;
 
@@ -54,6 +55,13 @@ pub fn path_line() -> Result<String, Failure> {
     Ok(format!("Environment=\"PATH={}\"\n", escaped(Path::new(&path))?))
 }
 
+/// Checks the names in a `node.yaml`. The node's user can write that file, and root installs the unit: a line break in a
+/// name would add that user's own settings to it.
+pub fn check_names(node: &NodeFile) -> Result<(), String> {
+    let invalid = [&node.cluster, &node.name].into_iter().find(|name| !is_name(name));
+    invalid.map_or(Ok(()), |name| Err(format!("{name:?} is not a valid name")))
+}
+
 /// The unit for the node in `directory`. `owner`: the ids of its user and group.
 pub fn text(
     node: &NodeFile,
@@ -63,6 +71,10 @@ pub fn text(
     user_program: Option<&ProgramCommand>,
     witnesses: &[WitnessAddress],
 ) -> Result<String, Failure> {
+    check_names(node).map_err(|cause| {
+        let what = format!("cannot use {}", layout::node_file(directory).display());
+        Failure::new("E0112", what).cause(cause).fix("put the original name back into that file")
+    })?;
     let places: BTreeSet<&Path> = witnesses.iter().filter_map(WitnessAddress::writable_place).collect();
     let mut of_witness = witnesses.iter().flat_map(|witness| witness.files()).chain(places.iter().copied());
     // A private /tmp would hide the files of the node, of its program and of its witness.

@@ -55,6 +55,11 @@ const REFUSED: &str = "the login was refused";
 
 /// Parts of what `ssh` and `sudo` print, each with its meaning and its remedy. `HOST` stands for the destination.
 const REMEDIES: &[(&str, &str, &str)] = &[
+    (
+        "raftctl-unprotected",
+        "a user other than root can change the binaries in /usr/local/lib/raftctl",
+        "check them, then run as root on HOST: chown -R root /usr/local/lib/raftctl && chmod -R go-w /usr/local/lib/raftctl",
+    ),
     ("REVOKED HOST KEY", "its host key is revoked", "ask the owner of the machine; `ssh HOST` shows the key"),
     (
         "IDENTIFICATION HAS CHANGED",
@@ -240,6 +245,18 @@ impl Ssh {
             .fix(format!("when `ssh {}` works, run the same command again", self.destination))
     }
 }
+
+/// Shell commands that end a session if a user other than root can change the installed binaries. This part of the
+/// agent's trust rule has to hold before the agent starts.
+macro_rules! check_binaries {
+    () => {
+        concat!(
+            r#"w=$(find -H /usr/local/lib/raftctl -type l -o -uid +0 -print -o -perm /022 -print 2>/dev/null); "#,
+            r#"[ -z "$w" ] || { echo raftctl-unprotected >&2; exit 1; }; "#,
+        )
+    };
+}
+pub(crate) use check_binaries;
 
 impl Drop for Ssh {
     fn drop(&mut self) {

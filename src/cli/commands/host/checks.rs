@@ -8,9 +8,9 @@ use std::path::Path;
 
 use super::owner::{SERVICE_USER, User};
 use super::paths::resolved;
-use super::records;
 use super::systemd::{self, UNITS};
 use super::wire::{failed, failed_at};
+use super::{records, trust};
 use crate::base::failure::Failure;
 use crate::cluster::place::{self, NODE_FILE};
 use crate::cluster::spec::is_same_port;
@@ -19,7 +19,7 @@ use crate::connection::tunnel::any_port_for;
 use crate::hosts::protocol::{DAMAGE_FIX, Needs};
 use crate::hosts::record::{DATA_HOME, HostRecord};
 use crate::local::unit::is_temporary;
-use crate::storage::layout::{self, NodeFile};
+use crate::storage::layout;
 
 /// Length of a probe: the smallest first packet that a QUIC server answers.
 const PROBE_BYTES: usize = 1_200;
@@ -67,7 +67,7 @@ pub(super) fn check(needs: &Needs) -> Result<Option<Listener>, Failure> {
 /// The node of another cluster may be stopped now, and takes its port again when the host boots.
 fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) -> Result<(), Failure> {
     let has_it = |record: &HostRecord| {
-        let listen = NodeFile::read(&record.data_dir).ok().and_then(|file| file.listen.parse().ok());
+        let listen = trust::node_file(&record.data_dir).ok().and_then(|file| file.listen.parse().ok());
         Some(&record.unit) != own_unit
             && listen.is_some_and(|listen| is_same_port(listen, address))
             && systemd::is_enabled(&record.unit)
@@ -88,7 +88,7 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
             .fix(fix.to_owned()))
     };
     const OTHER: &str = "set another `data_dir` for this node";
-    let real = resolved(directory);
+    let real = trust::resolve(directory).map_err(|error| failed_at("use", directory)(error).fix(OTHER))?;
     if is_temporary(directory) || is_temporary(&real) {
         return refused("the system deletes old files there".to_owned(), OTHER);
     }
@@ -113,11 +113,11 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         let fix = "mount it; if that disk is gone, remove it from /etc/fstab and run `systemctl daemon-reload`";
         return refused(format!("{} is not mounted", point.display()), fix);
     }
-    if let Some(error) = NodeFile::read(directory).err().filter(|_| directory.join(NODE_FILE).exists()) {
+    if let Some(error) = trust::node_file(directory).err().filter(|_| directory.join(NODE_FILE).exists()) {
         return refused(error.to_string(), DAMAGE_FIX);
     }
     let files = place::blocking_files(directory, NODE_FILE).map_err(failed_at("read", directory))?;
-    if let Some(other) = NodeFile::read(directory).ok().filter(|_| !has_former_node) {
+    if let Some(other) = trust::node_file(directory).ok().filter(|_| !has_former_node) {
         let cause = format!("it has the node {} of the cluster {}", other.name, other.cluster);
         return refused(cause, "check `cluster` in the file, or set another `data_dir`");
     }

@@ -6,14 +6,15 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use super::owner::{SERVICE_HOME, SERVICE_USER, User};
+use super::owner::{self, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::systemd::{self, UNITS};
 use super::units::{self, Unit};
 use super::wire::failed_at;
-use super::{records, service};
+use super::{binary, records, service, trust};
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
+use crate::cluster::check::user_name;
 use crate::cluster::make::CLIENT_DIRECTORY;
 use crate::cluster::spec::NodeConfig;
 use crate::cluster::{place, process};
@@ -30,26 +31,33 @@ use crate::transport::identity::{CertificateFacts, read_certificates};
 /// The clusters that root has created or joined on this host.
 const ROOT_STATE: &str = "/root/.local/state/raftctl";
 
+// Long because each finding about the node depends on the ones before it.
 pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, Failure> {
     let (saved, units) = (records::read(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), boot: boot(), ..HostState::default() };
     state.read_only = saved.iter().map(|one| one.data_dir.clone()).chain([UNITS.into()]).find(|one| is_read_only(one));
-    let places = places(cluster, saved.as_ref(), &units, in_file);
+    state.has_trust_rule = true;
+    let (places, strangers) = places(cluster, saved.as_ref(), &units, in_file)?;
     let former = former_members(cluster, &places);
-    let Some((directory, file)) = only_node(cluster, places)? else {
+    let node = only_node(cluster, places)?;
+    if node.as_ref().is_none_or(|(directory, _)| layout::is_removed(directory)) {
+        refuse_strangers(cluster, &strangers)?;
+    }
+    state.ignored = strangers;
+    let Some((directory, file)) = node else {
         saved.iter().for_each(|record| note_contents(&mut state, cluster, &record.data_dir));
         let expected =
             saved.as_ref().filter(|record| record.cluster_id.is_some()).map(|record| record.data_dir.clone());
         let described = units.iter().find(|unit| unit.text.contains(&format!(" of cluster {cluster}\n")));
         state.missing = expected.or(described.map(|unit| unit.data_dir.clone()));
         let damaged = state.missing.as_ref().filter(|directory| layout::node_file(directory).exists());
-        state.damage = damaged.and_then(|directory| NodeFile::read(directory).err()).map(|error| error.to_string());
+        state.damage = damaged.and_then(|directory| trust::node_file(directory).err()).map(|error| error.to_string());
         return Ok(HostState { is_saved: saved.is_some(), record: saved, ..state });
     };
     state.read_only = state.read_only.or_else(|| is_read_only(&directory).then(|| directory.clone()));
     note_contents(&mut state, cluster, &directory);
     state.left = former.into_iter().filter(|place| !is_same(place, &directory)).collect();
-    let (is_removed, run) = (layout::is_removed(&directory), process::running(&directory));
+    let (is_removed, run) = (layout::is_removed(&directory), trust::node_process(&directory));
     let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
     let process =
         run.as_ref().zip(program.as_ref()).map(|(run, program)| process_of(store, run, program)).transpose()?;
@@ -76,7 +84,8 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
                 let is_named = in_file.is_some() || directory == Path::new(DATA_HOME).join(cluster);
                 refuse_guess(&directory, is_named, unit, &units)?;
             }
-            with_unit(describe(store, (&directory, &file), unit, program)?, found)?
+            let release = Release::of(binary::of_node(store, &directory, found.as_deref(), program)?);
+            with_unit(HostRecord::new(cluster, &file.name, directory.clone(), release), found)?
         }
     };
     if !state.is_saved {
@@ -86,7 +95,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     state.is_outside_service = run.is_some() && running.is_none() && !service::is_active(&record);
     state.record = Some(HostRecord { cluster_id: Some(file.cluster_id.to_string()), ..record });
     state.node = Some(NodeState {
-        config: NodeConfig::in_directory(&directory, &file),
+        config: config_of(store, &directory, &file),
         is_elsewhere: in_file.is_some_and(|wanted| !is_same(wanted, &directory)),
         ca_made_s: ca_made_s(&directory),
         file,
@@ -96,6 +105,17 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         process,
     });
     Ok(state)
+}
+
+/// The settings of a node. Its host names are free text that a later change writes back into its directory, so root
+/// must not take them from a file that only root can read.
+fn config_of(store: &Store, directory: &Path, file: &NodeFile) -> NodeConfig {
+    let mut config = NodeConfig::in_directory(directory, file);
+    if !config.etcd_names.is_empty() {
+        // A node that cannot read the file has no such names.
+        config.etcd_names = owner::read_names(store.agent(), directory).unwrap_or_default();
+    }
+    config
 }
 
 /// Notes whether the unit is the user's by now, and which units need it. A successor of the node may get another.
@@ -109,7 +129,8 @@ pub(super) fn with_users_unit(mut state: HostState) -> HostState {
 /// Notes what a takeover keeps, and what it changes.
 fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -> Result<(), Failure> {
     let directory = &record.data_dir;
-    let mut command = process::running(directory).map(|run| process::arguments_of(&run).join(" ")).unwrap_or_default();
+    let mut command =
+        trust::node_process(directory).map(|run| process::arguments_of(&run).join(" ")).unwrap_or_default();
     if record.is_foreign_unit {
         state.unchecked = units::unchecked(&record.unit);
         command = format!("{command} {}", units::former_command(&record.unit)?);
@@ -136,13 +157,19 @@ fn note_contents(state: &mut HostState, cluster: &str, directory: &Path) {
 }
 
 fn former_members(cluster: &str, places: &[PathBuf]) -> BTreeSet<PathBuf> {
-    let is_former =
-        |place: &&PathBuf| layout::is_removed(place) && NodeFile::read(place).is_ok_and(|file| file.cluster == cluster);
+    let is_former = |place: &&PathBuf| {
+        layout::is_removed(place) && trust::node_file(place).is_ok_and(|file| file.cluster == cluster)
+    };
     places.iter().filter(is_former).filter_map(|place| place.canonicalize().ok()).collect()
 }
 
-/// The directories in which the node may be.
-fn places(cluster: &str, saved: Option<&HostRecord>, units: &[Unit], in_file: Option<&Path>) -> Vec<PathBuf> {
+/// The directories in which the node may be, and those of running nodes of this cluster that root does not vouch for.
+fn places(
+    cluster: &str,
+    saved: Option<&HostRecord>,
+    units: &[Unit],
+    in_file: Option<&Path>,
+) -> Result<(Vec<PathBuf>, BTreeSet<PathBuf>), Failure> {
     let mut places: Vec<PathBuf> = saved.iter().map(|record| record.data_dir.clone()).collect();
     places.extend(units.iter().map(|unit| unit.data_dir.clone()));
     places.extend(in_file.map(Path::to_path_buf).into_iter().chain([Path::new(DATA_HOME).join(cluster)]));
@@ -150,12 +177,42 @@ fn places(cluster: &str, saved: Option<&HostRecord>, units: &[Unit], in_file: Op
     places.extend(joined.filter_map(|entry| entry.path().canonicalize().ok()));
     // A running node has its lock open, however it got its directory.
     let locks = system::process::paths_in_use_named(layout::lock_file(Path::new("")).as_os_str());
-    let running = locks.iter().filter_map(|lock| lock.parent()?.parent());
-    places.extend(running.filter(|directory| !is_temporary(directory)).map(Path::to_path_buf));
+    let mut strangers = BTreeSet::new();
+    for directory in locks.iter().filter_map(|lock| lock.parent()?.parent()) {
+        let is_known = places.iter().any(|place| is_same(place, directory));
+        if is_known || !trust::node_file(directory).is_ok_and(|file| file.cluster == cluster) {
+            continue;
+        }
+        if !is_temporary(directory) && is_set_up_by_root(directory)? {
+            places.push(directory.to_path_buf());
+        } else {
+            strangers.insert(directory.to_path_buf());
+        }
+    }
     if let Some(record) = saved.filter(|record| record.is_deleting) {
         places.retain(|place| !is_same(place, &record.data_dir));
     }
-    places
+    Ok((places, strangers))
+}
+
+fn is_set_up_by_root(directory: &Path) -> Result<bool, Failure> {
+    if trust::is_protected(&layout::node_file(directory)) {
+        return Ok(true);
+    }
+    trust::node_process(directory).map_or(Ok(false), |run| units::is_node_service(run.pid))
+}
+
+/// Refuses to call a host empty while it runs a node that may be the real one: the result would be a second cluster.
+/// A node in a temporary directory is only an experiment.
+fn refuse_strangers(cluster: &str, strangers: &BTreeSet<PathBuf>) -> Result<(), Failure> {
+    let Some(directory) = strangers.iter().find(|directory| !is_temporary(directory)) else { return Ok(()) };
+    let owner = user_name(User::owning(directory)?.uid);
+    Err(Failure::new("E0242", format!("{owner} has a running node of a cluster called {cluster} in {directory:?}"))
+        .cause("a user other than root can change it, and neither a unit of root nor the cluster file names it")
+        .fix(
+            "if it is not your node, have it stopped, or give your cluster another name\n\
+             if it is yours, set its `data_dir` in the cluster file; its user then has access to all data of the cluster",
+        ))
 }
 
 /// A reinstalled host has lost the user of the files on its data disk. systemd starts no service without the group.
@@ -220,7 +277,7 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
             Err(error) if [ErrorKind::NotFound, ErrorKind::NotADirectory].contains(&error.kind()) => continue,
             facts => facts.map_err(|error| failed_at("read", &path)(error).fix(DISK_FIX))?,
         };
-        let file = NodeFile::read(&place).ok().filter(|file| file.cluster == cluster);
+        let file = trust::node_file(&place).ok().filter(|file| file.cluster == cluster);
         if let Some(file) = file.filter(|_| found.iter().all(|(known, _)| !is_same(known, &place))) {
             found.push((place, file));
         }
@@ -234,42 +291,6 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
         }
         _ => Ok(found.into_iter().next()),
     }
-}
-
-/// The record of a node that has none. `program`: the binary of its process.
-fn describe(
-    store: &mut Store,
-    (directory, file): (&Path, &NodeFile),
-    unit: Option<&Unit>,
-    program: Option<PathBuf>,
-) -> Result<HostRecord, Failure> {
-    // A removed node never starts again, so any binary will do.
-    let any = layout::is_removed(directory).then(|| store.agent().to_path_buf());
-    let installed = match unit.map(|unit| &unit.binary) {
-        // systemd looks for a bare name in these places. An absolute path replaces them.
-        Some(binary) => ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"]
-            .map(|bin| Path::new(bin).join(binary))
-            .to_vec(),
-        None => [store::COMMAND, "/usr/bin/raftctl"].map(PathBuf::from).to_vec(),
-    };
-    let binary = any.or(program).or_else(|| installed.iter().find_map(|path| path.canonicalize().ok()));
-    let binary = binary.ok_or_else(|| {
-        Failure::new("E0241", format!("cannot tell which binary runs the node in {}", directory.display())).fix(
-            format!("copy the raftctl that it ran to {} on that host, then run the same command again", store::COMMAND),
-        )
-    })?;
-    if rustix::fs::getxattr(&binary, "security.capability", &mut [0; 64]).is_ok() {
-        return Err(Failure::new("E0242", "the binary of its node has file capabilities, which a copy would lose")
-            .fix(
-                "give them to its service with `AmbientCapabilities=`, and remove them from the file with `setcap -r`",
-            ));
-    }
-    // A user may not run the link of a process that has another group, or a capability.
-    let identity = |path: &Path| fs::metadata(path).ok().map(|facts| (facts.dev(), facts.ino()));
-    let path = fs::read_link(&binary).ok().filter(|path| path.is_absolute() && identity(path) == identity(&binary));
-    let command = User::owning(directory)?.command(path.as_ref().unwrap_or(&binary));
-    let release = Release::of(store::describe(store.note(&binary)?, command)?);
-    Ok(HostRecord::new(&file.cluster, &file.name, directory.to_path_buf(), release))
 }
 
 /// The service that runs this process. A node in a login session has none.
@@ -338,7 +359,7 @@ pub(super) fn set_aside(cluster: &str, directory: &Path) -> Vec<PathBuf> {
         path.as_os_str().as_encoded_bytes().starts_with(&start)
             && path.extension().is_some_and(|end| end.as_encoded_bytes().starts_with(b"id"))
             && layout::is_removed(path)
-            && NodeFile::read(path).is_ok_and(|file| file.cluster == cluster)
+            && trust::node_file(path).is_ok_and(|file| file.cluster == cluster)
     };
     directory
         .parent()

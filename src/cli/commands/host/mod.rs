@@ -2,7 +2,9 @@
 //!
 //! The agent runs as root, and answers one request after another. It completes a request even if the connection is lost
 //! meanwhile. The directory of a node belongs to an unprivileged user, so `owner` does all work in it as that user.
+//! `trust` decides what root may believe of such files.
 
+mod binary;
 mod checks;
 mod look;
 mod node;
@@ -14,6 +16,7 @@ mod run;
 mod service;
 mod store;
 mod systemd;
+mod trust;
 mod units;
 mod wire;
 

@@ -1,6 +1,7 @@
 //! Creates, starts and removes the node on this host. Each step can be repeated after a crash.
 
 use std::fs::{self, File};
+use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
@@ -8,14 +9,14 @@ use std::process::Command;
 use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::wire::{Wire, failed, failed_at, output_of};
-use super::{look, records, service, units};
+use super::{look, records, service, trust, units};
 use crate::base::failure::Failure;
 use crate::base::files::Temporary;
+use crate::cluster::place;
 use crate::cluster::spec::NodeConfig;
-use crate::cluster::{place, process};
 use crate::hosts::protocol::{NewNode, Origin};
 use crate::hosts::record::{DATA_HOME, HostRecord};
-use crate::storage::layout::{self, NodeFile};
+use crate::storage::layout;
 
 /// Creates the node's directory with the binary that the cluster runs, which may be older than this agent.
 pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, Failure> {
@@ -35,7 +36,6 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
         }
         Origin::Backup => {
             receive(wire, backup.path())?;
-            user.give(backup.path())?;
             command.args(["snapshot", "restore"]).arg(backup.path()).arg(format!("--new-cluster={}", record.cluster))
         }
         Origin::Join { token: secret, is_learner } => {
@@ -54,7 +54,8 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
     user.work(store.agent(), &Job::Forget { cluster: record.cluster.clone(), id: None })?;
     user.work(store.agent(), &Job::Record { data_dir: directory.clone() })?;
     user.work(store.agent(), &Job::Configure { data_dir: directory.clone(), config: Box::new(config) })?;
-    record.cluster_id = Some(NodeFile::read(&directory).map_err(failed_at("read", &directory))?.cluster_id.to_string());
+    record.cluster_id =
+        Some(trust::node_file(&directory).map_err(failed_at("read", &directory))?.cluster_id.to_string());
     save(store, &record)?;
     Ok(record)
 }
@@ -63,15 +64,17 @@ fn backup_file() -> Temporary {
     Temporary::beside(&Path::new(DATA_HOME).join(".backup"))
 }
 
-fn receive(wire: &Wire, path: &Path) -> Result<(), Failure> {
-    let file = fs::create_dir_all(DATA_HOME).and_then(|()| crate::base::private_file::create(path));
-    file.and_then(|mut file: File| wire.receive(&mut file)).map_err(failed_at("write", path))
+/// Saves the backup in a file of the service user, and returns that user.
+fn receive(wire: &Wire, path: &Path) -> Result<User, Failure> {
+    let created = fs::create_dir_all(DATA_HOME).and_then(|()| crate::base::private_file::create(path));
+    let (mut file, user) = (created.map_err(failed_at("write", path))?, service_user()?);
+    wire.receive(&mut file).and_then(|()| user.give(&file)).map_err(failed_at("write", path))?;
+    Ok(user)
 }
 
 pub(super) fn read_backup(wire: &Wire, hash: &str) -> Result<(), Failure> {
     let backup = backup_file();
-    receive(wire, backup.path())?;
-    let mut command = Command::new(store::path(hash)?);
+    let mut command = receive(wire, backup.path())?.command(&store::path(hash)?);
     command.args(["snapshot", "show", "-o", "json"]).arg(backup.path());
     output_of(&mut command, &[]).map(drop).map_err(|mut failure| {
         failure.what = "the binary for its node cannot read the backup".to_owned();
@@ -96,15 +99,40 @@ fn has_group() -> bool {
 }
 
 fn create_for(user: &User, directory: &Path) -> Result<(), Failure> {
-    let created =
-        fs::create_dir_all(directory).and_then(|()| fs::set_permissions(directory, fs::Permissions::from_mode(0o700)));
-    created.and_then(|()| place::sync_parent(directory)).map_err(failed_at("create", directory))?;
-    user.give(directory)
+    let create = || {
+        // The target of a broken link is not created, because its disk may not be mounted.
+        trust::resolve(directory).and_then(|_| fs::create_dir_all(directory))?;
+        let opened = trust::inside(directory, |here| File::open(here))?;
+        opened.set_permissions(fs::Permissions::from_mode(0o700))?;
+        user.give(&opened)?;
+        place::sync_parent(directory)
+    };
+    create().map_err(failed_at("create", directory))
+}
+
+/// Deletes the directory of a node, and a link to it. The root of a volume stays, with its `lost+found`.
+fn delete(directory: &Path) -> io::Result<()> {
+    let real = trust::resolve(directory)?;
+    place::refuse_mounts(&real)?;
+    let is_volume = trust::inside(&real, |here| {
+        let kept = here.join("lost+found");
+        let paths = fs::read_dir(here)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+        paths.iter().filter(|path| **path != kept).try_for_each(|path| place::remove(path))?;
+        Ok(kept.exists())
+    })?;
+    match fs::remove_dir(&real) {
+        Err(error) if is_volume || error.kind() == io::ErrorKind::ResourceBusy => {}
+        removed => removed?,
+    }
+    match directory.parent().zip(directory.file_name()).filter(|(parent, name)| parent.join(name).is_symlink()) {
+        Some((parent, name)) => trust::inside(parent, |here| fs::remove_file(here.join(name))),
+        None => Ok(()),
+    }
 }
 
 /// Renames the directory of a former member. Its id is never used again.
 fn set_aside_removed(directory: &Path) -> Result<(), Failure> {
-    let Some(file) = NodeFile::read(directory).ok().filter(|_| layout::is_removed(directory)) else { return Ok(()) };
+    let Some(file) = trust::node_file(directory).ok().filter(|_| layout::is_removed(directory)) else { return Ok(()) };
     // `as_path` leaves out a slash at the end.
     let mut name = directory.components().as_path().as_os_str().to_owned();
     name.push(format!(".{}.id{}", &file.cluster_id.to_string()[..8], file.id.0));
@@ -173,7 +201,7 @@ pub(super) fn start(
         User::owning(&data_dir)?.work(store.agent(), &Job::Configure { data_dir, config })?;
         service::install(record)?;
     }
-    if process::running(&record.data_dir).is_some() {
+    if trust::node_process(&record.data_dir).is_some() {
         return Ok(());
     }
     service::start(record, &bound).map_err(|failure| match bound.is_empty() {
@@ -190,15 +218,17 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
             .fix("remove that node from this host first"));
     }
     if purge {
-        place::refuse_mounts(&directory).map_err(failed_at("remove", &directory))?;
+        trust::resolve(&directory)
+            .and_then(|real| place::refuse_mounts(&real))
+            .map_err(failed_at("remove", &directory))?;
     }
     service::uninstall(&record, purge)?;
     look::unlink(&record.cluster, &directory)?;
     for former in look::set_aside(&record.cluster, &directory).iter().filter(|_| purge) {
-        place::remove_directory(former).map_err(failed_at("remove", former))?;
+        delete(former).map_err(failed_at("remove", former))?;
     }
-    let has_node = NodeFile::read(&directory).is_ok_and(|file| file.cluster == record.cluster);
-    let is_damaged = layout::node_file(&directory).exists() && NodeFile::read(&directory).is_err();
+    let has_node = trust::node_file(&directory).is_ok_and(|file| file.cluster == record.cluster);
+    let is_damaged = layout::node_file(&directory).exists() && trust::node_file(&directory).is_err();
     if has_node && !purge {
         User::owning(&directory)?.work(store.agent(), &Job::Retire { data_dir: directory })?;
     } else if purge
@@ -211,7 +241,7 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
         record.is_deleting = true;
         // On a full disk the data is deleted all the same.
         let _ = records::write(&record);
-        place::remove_directory(&directory).map_err(failed_at("remove", &directory))?;
+        delete(&directory).map_err(failed_at("remove", &directory))?;
         // The node may have been inside the state directory.
         owner.work(store.agent(), &forget)?;
     }

@@ -1,7 +1,8 @@
 //! Work in the directory of a node, in a process of its owner. Root must not follow links that this user has made, and
 //! must leave no files that the node cannot open.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::process::Command;
 
 use serde::{Deserialize, Serialize};
 
+use super::trust;
 use super::wire::{failed, failed_at, output_of};
 use crate::base::failure::Failure;
 use crate::cluster::local::LocalNode;
@@ -24,6 +26,9 @@ pub(super) const SERVICE_USER: &str = "raftctl";
 
 /// The home of that user. No cluster has this name.
 pub(super) const SERVICE_HOME: &str = "/var/lib/raftctl/.home";
+
+/// The id of the user and of the group `nobody`.
+const NOBODY: u32 = 65_534;
 
 #[derive(Clone, Debug)]
 pub(super) struct User {
@@ -46,6 +51,10 @@ pub(super) enum Job {
         data_dir: PathBuf,
         name: String,
         request: Vec<u8>,
+    },
+    /// Prints the host names of the node.
+    ReadNames {
+        data_dir: PathBuf,
     },
     /// Keeps the node from ever starting again.
     Retire {
@@ -71,10 +80,22 @@ impl User {
         Some(User { uid: uid.parse().ok()?, gid: gid.parse().ok()?, state, is_ours: home == SERVICE_HOME })
     }
 
+    /// A user without any rights, who tries binaries. They may come from the user of a node on another host.
+    pub(super) fn nobody() -> User {
+        User { uid: NOBODY, gid: NOBODY, state: PathBuf::from("/nonexistent"), is_ours: false }
+    }
+
     /// The user of the node in `directory`, which itself may belong to root.
     pub(super) fn owning(directory: &Path) -> Result<User, Failure> {
-        let facts = fs::metadata(directory).map_err(failed_at("read", directory))?;
-        let facts = if facts.uid() == 0 { fs::metadata(layout::data_dir(directory)).unwrap_or(facts) } else { facts };
+        let facts_of = |path: &Path| trust::inside(path, |here| fs::metadata(here));
+        let facts = facts_of(directory).map_err(failed_at("read", directory))?;
+        let facts = match facts_of(&layout::data_dir(directory)) {
+            _ if facts.uid() != 0 => facts,
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                return Err(failed_at("read", directory)(error));
+            }
+            data => data.unwrap_or(facts),
+        };
         let (state, is_ours) = User::find(&facts.uid().to_string())
             .map_or_else(|| (PathBuf::from("/nonexistent"), false), |user| (user.state, user.is_ours));
         Ok(User { uid: facts.uid(), gid: facts.gid(), state, is_ours })
@@ -118,8 +139,9 @@ impl User {
         })
     }
 
-    pub(super) fn give(&self, path: &Path) -> Result<(), Failure> {
-        std::os::unix::fs::chown(path, Some(self.uid), Some(self.gid)).map_err(failed_at("change the owner of", path))
+    /// Takes an open file, because a path may lead elsewhere by now.
+    pub(super) fn give(&self, file: &File) -> io::Result<()> {
+        std::os::unix::fs::fchown(file, Some(self.uid), Some(self.gid))
     }
 }
 
@@ -128,10 +150,15 @@ pub(super) fn sign(agent: &Path, data_dir: PathBuf, name: String, request: Vec<u
     serde_json::from_str(&said).map_err(failed("cannot read the certificate"))
 }
 
+pub(super) fn read_names(agent: &Path, directory: &Path) -> Result<Vec<String>, Failure> {
+    let said = User::owning(directory)?.work(agent, &Job::ReadNames { data_dir: directory.to_path_buf() })?;
+    serde_json::from_str(&said).map_err(failed("cannot read the names"))
+}
+
 /// Does the job on stdin.
 pub(super) fn serve() -> Result<(), Failure> {
     let home = PathBuf::from(std::env::var_os("RAFTCTL_HOME").unwrap_or_default());
-    match serde_json::from_reader(std::io::stdin().lock()).map_err(failed("cannot read the job"))? {
+    match serde_json::from_reader(io::stdin().lock()).map_err(failed("cannot read the job"))? {
         Job::Configure { data_dir, config } => {
             carry_out::write(&LocalNode { name: String::new(), directory: data_dir }, &config)
                 .map_err(|error| Failure::new("E0108", "cannot save the settings").because(&*error.source))
@@ -141,7 +168,11 @@ pub(super) fn serve() -> Result<(), Failure> {
             let subject = Subject::Client { role: ClientRole::Admin, name };
             let chain = authority.sign(&request, &subject, &[RENEWABLE.to_owned()], LEAF_VALID_DAYS);
             let signed = Signed { chain: chain.map_err(failed("cannot sign"))?, authorities: authority.certificates() };
-            serde_json::to_writer(std::io::stdout().lock(), &signed).map_err(failed("cannot send the certificate"))
+            serde_json::to_writer(io::stdout().lock(), &signed).map_err(failed("cannot send the certificate"))
+        }
+        Job::ReadNames { data_dir } => {
+            let names = layout::other_hosts(&data_dir).map_err(failed_at("read", &data_dir))?;
+            serde_json::to_writer(io::stdout().lock(), &names).map_err(failed("cannot send the names"))
         }
         Job::Retire { data_dir } => layout::note_removed(&data_dir).map_err(failed("cannot note the removal")),
         Job::Record { data_dir } => {

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::paths::{on_this_host, remove_file};
+use super::trust;
 use super::wire::failed_at;
 use crate::base::failure::Failure;
 use crate::base::files::write_file;
@@ -13,10 +14,12 @@ use crate::hosts::record::{FORMAT, HostRecord};
 use crate::targets::joined::{HOST_RECORDS, managed_clusters};
 
 fn record_file(cluster: &str) -> Result<PathBuf, Failure> {
-    match is_name(cluster) {
-        true => Ok(Path::new(HOST_RECORDS).join(format!("{cluster}.json"))),
-        false => Err(Failure::new("E0112", format!("{cluster:?} is not a valid cluster name"))),
+    if !is_name(cluster) {
+        return Err(Failure::new("E0112", format!("{cluster:?} is not a valid cluster name")));
     }
+    // A record tells root which unit to write, and which directory to delete.
+    let path = Path::new(HOST_RECORDS).join(format!("{cluster}.json"));
+    trust::require_protected(&path).map(|()| path)
 }
 
 pub(super) fn read(cluster: &str) -> Result<Option<HostRecord>, Failure> {

@@ -7,13 +7,15 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use rustix::fs::OFlags;
+
 use super::owner::User;
+use super::trust;
 use super::wire::{self, Wire, failed, failed_at};
 use crate::base::failure::Failure;
 use crate::base::files::TemporaryDirectory;
 use crate::base::threads;
 use crate::hosts::protocol::{Invocation, Kind, in_pieces};
-use crate::storage::layout::NodeFile;
 use crate::targets::joined;
 
 /// Directory for temporary files that may be as large as the data. `/tmp` is often in memory.
@@ -25,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Returns the exit code. The command finds the node as the only one of a local cluster.
 pub(super) fn run(agent: &Path, wire: &Wire, invocation: &Invocation) -> Result<u8, Failure> {
     let Invocation { data_dir, arguments, output, file } = invocation;
-    let (user, node) = (User::owning(data_dir)?, NodeFile::read(data_dir).map_err(failed_at("read", data_dir))?);
+    let (user, node) = (User::owning(data_dir)?, trust::node_file(data_dir).map_err(failed_at("read", data_dir))?);
     // The command would find no node, and some would print nothing.
     if wire::output_of(user.command(Path::new("test")).arg("-x").arg(data_dir), &[]).is_err() {
         return Err(Failure::new("E0241", format!("the owner of {} may not enter it", data_dir.display()))
@@ -38,10 +40,10 @@ pub(super) fn run(agent: &Path, wire: &Wire, invocation: &Invocation) -> Result<
     joined::record(home.path(), &node.cluster, node.cluster_id, &node.name, data_dir)
         .map_err(failed_at("write", &place))?;
     let cluster = home.path().join(&node.cluster);
-    for path in [cluster.join("nodes"), cluster.join(crate::cluster::record::CLUSTER_FILE), cluster] {
-        user.give(&path)?;
+    // The directory above them comes last: until then, the user cannot enter it.
+    for path in [&cluster.join("nodes"), &cluster.join(crate::cluster::record::CLUSTER_FILE), &cluster, home.path()] {
+        File::open(path).and_then(|file| user.give(&file)).map_err(failed_at("change the owner of", path))?;
     }
-    user.give(home.path())?;
     let mut command = user.command(agent);
     command.args(arguments).current_dir(home.path()).env("RAFTCTL_HOME", home.path());
     command.env("RAFTCTL_CLUSTER", &node.cluster).env("RAFTCTL_OUTPUT", output.as_deref().unwrap_or_default());
@@ -69,10 +71,10 @@ pub(super) fn run(agent: &Path, wire: &Wire, invocation: &Invocation) -> Result<
         sender?.join().expect("sending does not panic").map_err(failed("cannot send the output"))?;
     }
     if let Some(name) = file.as_ref().filter(|_| status.success()) {
-        let (path, no_link) = (home.path().join(name), rustix::fs::OFlags::NOFOLLOW.bits().cast_signed());
-        wire.send_file(
-            File::options().read(true).custom_flags(no_link).open(&path).map_err(failed_at("read", &path))?,
-        )?;
+        let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
+        let result =
+            trust::inside(home.path(), |here| File::options().read(true).custom_flags(flags).open(here.join(name)));
+        wire.send_file(result.map_err(failed_at("read", &home.path().join(name)))?)?;
     }
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1))
 }

@@ -7,20 +7,22 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use rustix::process::Signal;
+
 use super::owner::User;
 use super::paths::{on_this_host, remove_file, resolved};
-use super::store;
 use super::systemd::{
     UNITS, commands_in, drop_ins, is_enabled, is_reached_at_boot, is_running, property, related, systemctl,
 };
 use super::wire::{failed_at, output_of};
+use super::{store, trust};
 use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::files::write_open_file;
 use crate::cluster::process;
 use crate::hosts::record::{HostRecord, unit_name};
 use crate::local::unit;
-use crate::storage::layout::{self, NodeFile};
+use crate::storage::layout;
 use crate::text::words::quoted_path;
 
 /// First line of the files that are written again at each change.
@@ -168,7 +170,7 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
     }
     let mut files = vec![(drop_in(&record.unit), command)];
     if !record.is_foreign_unit {
-        let node = NodeFile::read(directory).map_err(failed_at("read", directory))?;
+        let node = trust::node_file(directory).map_err(failed_at("read", directory))?;
         let user = User::owning(directory)?;
         let witnesses: Vec<_> = record.files.witnesses().filter_map(|address| address.parse().ok()).collect();
         let text = unit::text(&node, &binary, directory, (user.uid, user.gid), program.as_ref(), &witnesses)?;
@@ -219,7 +221,7 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
     systemctl(&["start", "--", &record.unit]).map_err(|failure| not_started(failure.cause.unwrap_or(failure.what)))?;
     // That has waited for the units that this one needs, such as the network.
     let began = Instant::now();
-    while process::running(directory).is_none() {
+    while trust::node_process(directory).is_none() {
         if !is_active(record) {
             // The journal gets the last lines a moment later.
             let _ = output_of(Command::new("journalctl").arg("--sync"), &[]);
@@ -279,11 +281,18 @@ pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
 pub(super) fn stop(record: &HostRecord) -> Result<(), Failure> {
     stop_unit(record)?;
     // A user may have started the node in a shell.
-    if process::is_held(&record.data_dir) {
-        process::stop(std::slice::from_ref(&record.data_dir), process::STOP_TIMEOUT);
+    if let Some(run) = trust::node_process(&record.data_dir) {
+        for signal in [Signal::TERM, Signal::KILL] {
+            // A paused process handles the signal once it continues. After an error, the lock shows whether it runs.
+            let _ = process::signal(&run, signal).and_then(|()| process::signal(&run, Signal::CONT));
+            if process::wait_for_exit(&run, process::STOP_TIMEOUT) {
+                break;
+            }
+        }
     }
     match process::is_held(&record.data_dir) {
-        true => Err(Failure::new("E0241", "its node did not stop")),
+        true => Err(Failure::new("E0241", "its node did not stop")
+            .cause(format!("a process still has the lock of {}; `lslocks` shows which", record.data_dir.display()))),
         false => Ok(()),
     }
 }

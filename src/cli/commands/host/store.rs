@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+use super::owner::User;
 use super::wire::{failed, failed_at, output_of};
 use crate::base::failure::Failure;
 use crate::base::files::{Temporary, publish};
@@ -84,6 +85,10 @@ pub(super) fn describe(hash: String, mut command: Command) -> Result<Binary, Fai
     Ok(Binary { hash, version, build, entry_version })
 }
 
+fn describe_stored(hash: &str) -> Result<Binary, Failure> {
+    describe(hash.to_owned(), User::nobody().command(&path(hash)?))
+}
+
 /// Replaces the link of the command with a copy, for a service that must keep its binary when the agent changes or goes.
 pub(super) fn detach_command() -> Result<(), Failure> {
     let command = Path::new(COMMAND);
@@ -124,8 +129,16 @@ impl Store {
             return Ok(hash.clone());
         }
         let hash = known_hash(binary).map_or_else(|| hash_of(binary), Ok).map_err(failed_at("read", binary))?;
-        self.others.insert(hash.clone(), binary.to_path_buf());
+        self.remember(&hash, binary);
         Ok(hash)
+    }
+
+    /// Remembers where a binary is. A copy of it is kept only if it still has this hash.
+    pub(super) fn remember(&mut self, hash: &str, binary: &Path) {
+        // The agent's own file lasts longer than the link of a process, and no other user can change it.
+        if self.others.get(hash) != Some(&self.agent) {
+            self.others.insert(hash.to_owned(), binary.to_path_buf());
+        }
     }
 
     pub(super) fn open(&self, hash: &str) -> Result<File, Failure> {
@@ -152,7 +165,7 @@ impl Store {
     }
 
     pub(super) fn find(&mut self, hash: &str) -> Result<Option<Binary>, Failure> {
-        self.keep(hash)?.then(|| describe(hash.to_owned(), Command::new(path(hash)?))).transpose()
+        self.keep(hash)?.then(|| describe_stored(hash)).transpose()
     }
 
     pub(super) fn put(
@@ -163,7 +176,7 @@ impl Store {
         let stored = path(hash)?;
         self.others.retain(|_, place| *place != stored);
         write(hash, fill)?;
-        describe(hash.to_owned(), Command::new(path(hash)?))
+        describe_stored(hash)
     }
 
     /// Makes this agent the one that later sessions start. `is_shared`: another service runs the command of this host.

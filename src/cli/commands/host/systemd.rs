@@ -18,6 +18,12 @@ pub(super) fn property(unit: &str, name: &str) -> Result<String, Failure> {
     Ok(systemctl(&["show", "--value", "-p", name, "--", unit])?.trim().to_owned())
 }
 
+/// The program in the command of a service, as its unit names it.
+pub(super) fn program_of(unit: &str) -> Result<Option<PathBuf>, Failure> {
+    let command = property(unit, "ExecStart")?;
+    Ok(command.strip_prefix("{ path=").and_then(|rest| rest.split_once(" ; argv[]=")).map(|(path, _)| path.into()))
+}
+
 /// The units in these properties of a unit, such as `WantedBy`. A property that cannot be read has none.
 pub(super) fn related(unit: &str, names: &[&str]) -> Vec<String> {
     let values: Vec<String> = names.iter().filter_map(|name| property(unit, name).ok()).collect();

@@ -21,7 +21,6 @@ const SCRIPT_BYTES_MAX: u64 = 64 * 1024;
 pub(super) struct Unit {
     pub name: String,
     pub text: String,
-    pub binary: PathBuf,
     pub data_dir: PathBuf,
     /// Whether a later command replaces the one that names this directory.
     pub is_overridden: bool,
@@ -140,6 +139,15 @@ pub(super) fn with_unknown_directory(units: &[Unit]) -> Result<Option<String>, F
     Ok(names.find(|name| records.iter().all(|record| record.unit != *name)))
 }
 
+/// Whether this is the main process of a unit with which root starts a node.
+pub(super) fn is_node_service(pid: u32) -> Result<bool, Failure> {
+    // A user chooses the names of their own services, so only the answer of the system's manager counts.
+    let Some(name) = system::process::enclosing_service(pid) else { return Ok(false) };
+    let command = systemd::commands_in(&whole_text(&name)).pop().unwrap_or_default();
+    let starts_node = node_in(&command).is_some() || mentions_node(&with_scripts(&command));
+    Ok(starts_node && systemd::property(&name, "MainPID")? == pid.to_string())
+}
+
 /// Whether a command or a script may start a node of raftctl.
 fn mentions_node(text: &str) -> bool {
     let words: Vec<&str> = text.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
@@ -167,8 +175,8 @@ fn services() -> impl Iterator<Item = (String, String, Vec<String>)> {
 pub(super) fn of_nodes() -> Vec<Unit> {
     let unit = |(name, text, commands): (String, String, Vec<String>)| {
         let mut newest_first = commands.iter().rev().enumerate();
-        let (later, (binary, data_dir)) = newest_first.find_map(|(later, one)| Some((later, node_in(one)?)))?;
-        Some(Unit { name, text, binary, data_dir, is_overridden: later > 0 })
+        let (later, data_dir) = newest_first.find_map(|(later, one)| Some((later, node_in(one)?)))?;
+        Some(Unit { name, text, data_dir, is_overridden: later > 0 })
     };
     services().filter_map(unit).collect()
 }
@@ -248,8 +256,8 @@ pub(super) fn refuse_unsuitable(unit: &str, property: impl Fn(&str) -> Result<St
     Ok(())
 }
 
-/// The binary and the directory in the command of a unit, if that runs a node.
-fn node_in(command: &str) -> Option<(PathBuf, PathBuf)> {
+/// The directory in the command of a unit, if that runs a node.
+fn node_in(command: &str) -> Option<PathBuf> {
     let (mut words, mut quote) = (vec![String::new()], None);
     let plain = command.replace("%%", "%").replace("$$", "$").replace("--data-dir=", "--data-dir ");
     let mut letters = plain.chars();
@@ -264,9 +272,7 @@ fn node_in(command: &str) -> Option<(PathBuf, PathBuf)> {
     }
     words.retain(|word| !word.is_empty());
     let directory = words.iter().skip_while(|word| *word != "--data-dir").nth(1)?;
-    ["node", "join"]
-        .contains(&words.get(1)?.as_str())
-        .then(|| (PathBuf::from(words[0].trim_start_matches(['-', '+', '!', ':'])), PathBuf::from(directory)))
+    ["node", "join"].contains(&words.get(1)?.as_str()).then(|| PathBuf::from(directory))
 }
 
 #[cfg(test)]
@@ -299,8 +305,8 @@ mod tests {
     #[test]
     fn a_template_or_a_relative_path_does_not_tell_the_directory() {
         let is_plain = |name: &str, directory: &str| {
-            let (text, binary) = (String::new(), PathBuf::new());
-            Unit { name: name.to_owned(), text, binary, data_dir: directory.into(), is_overridden: false }.is_plain()
+            Unit { name: name.to_owned(), text: String::new(), data_dir: directory.into(), is_overridden: false }
+                .is_plain()
         };
         assert!(is_plain("a.service", "/srv/a"));
         assert!(!is_plain("a@.service", "/srv/a") && !is_plain("a.service", "a") && !is_plain("a.service", "/srv/%H"));
@@ -329,9 +335,9 @@ mod tests {
     fn the_command_of_a_generated_unit_is_read_back() {
         let (binary, directory) = (PathBuf::from("/opt/my bin/raftctl"), PathBuf::from("/srv/100% \"raft\" $x\\y"));
         let command = unit::command(&binary, &directory).unwrap();
-        assert_eq!(node_in(&command), Some((binary, directory)));
-        assert_eq!(node_in("-/opt/raftctl node --data-dir /a"), Some(("/opt/raftctl".into(), "/a".into())));
-        assert_eq!(node_in("raftctl\tnode \t--data-dir '/a \"b'"), Some(("raftctl".into(), "/a \"b".into())));
+        assert_eq!(node_in(&command), Some(directory));
+        assert_eq!(node_in("-/opt/raftctl node --data-dir /a"), Some("/a".into()));
+        assert_eq!(node_in("raftctl\tnode \t--data-dir '/a \"b'"), Some("/a \"b".into()));
         assert_eq!(node_in("/usr/bin/etcd --data-dir /var/lib/etcd"), None);
     }
 }

@@ -74,7 +74,7 @@ Use this only if a majority of the voters is lost for good: entries that only th
 they were acknowledged. As long as a majority still exists, start it instead.
 
 For a cluster that `cluster up` manages over SSH, save the state of the survivor with the newest log (`snapshot save
---from DIR`), and pass it to `cluster up FILE --fresh --restore`. docs/emergencies/lost-quorum-by-hand.md has the steps. For pods and Compose, they are in docs/emergencies/lost-quorum-containers.md.")]
+--from DIR`), and pass it to `cluster up FILE --fresh --restore`. docs/emergencies/lost-quorum.md has the steps. For pods and Compose, they are in docs/emergencies/lost-quorum-containers.md.")]
 pub enum Command {
     /// Save a summary of what a surviving node has
     Scan(ScanArgs),
