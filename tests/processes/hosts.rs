@@ -2,9 +2,9 @@
 //! client writes, and are cut off from each other in both directions and in one.
 
 mod guides;
+mod machines;
 mod network;
 mod over_ssh;
-mod sshd;
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Stdio};

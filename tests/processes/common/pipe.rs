@@ -1,7 +1,7 @@
 //! Talks to `raftctl pipe`: requests and answers, and events in between.
 
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use serde_json::Value;
 
@@ -12,10 +12,7 @@ pub fn pipe(home: &Home, options: &[&str]) -> Pipe {
     let mut command = raftctl(home.0.path(), &[&["pipe"], options].concat());
     // A default that flags override: on a busy machine answers take long.
     command.env("RAFTCTL_TIMEOUT", "180s");
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("raftctl runs");
-    let input = child.stdin.take().expect("stdin is piped");
-    let output = BufReader::new(child.stdout.take().expect("stdout is piped"));
-    Pipe { child, input, output, events: Vec::new() }
+    Pipe::of(command)
 }
 
 /// A running `raftctl pipe`, which ends when this is dropped.
@@ -28,6 +25,14 @@ pub struct Pipe {
 }
 
 impl Pipe {
+    /// Starts a command that runs `raftctl pipe`.
+    pub fn of(mut command: Command) -> Pipe {
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("raftctl runs");
+        let input = child.stdin.take().expect("stdin is piped");
+        let output = BufReader::new(child.stdout.take().expect("stdout is piped"));
+        Pipe { child, input, output, events: Vec::new() }
+    }
+
     pub fn send(&mut self, request: &Value) {
         writeln!(self.input, "{request}").expect("pipe takes requests");
     }

@@ -1,160 +1,167 @@
-//! The guides for several machines, typed line by line on three hosts as the pages show them.
-//!
-//! Each host has its own disk below `/srv` and `/etc`. Three programs replace what a test machine lacks: `host` is a
-//! shell on a host, `ssh` such a shell on another one, and `systemctl` runs the `ExecStart=` lines of the generated
-//! units.
+//! The guides for several machines, typed as the pages show them, on hosts with a real systemd.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
 
-use super::network::Network;
-use crate::common::{Ran, wait_until};
+use serde_json::json;
 
-/// `host DISK COMMAND`
-const HOST: &str = r#"#!/bin/sh
-mount --bind "$1/srv" /srv && mount --bind "$1/etc" /etc || exit 1
-export DISK="$1" HOME="$1/home"
-cd "$HOME" && exec /bin/sh -c "$2"
-"#;
+use super::machines::{BINARY, Machines, assert_has, install};
+use crate::common::{Pipe, Reader, wait_until};
 
-/// `ssh n2 COMMAND`
-const SSH: &str = r#"#!/bin/sh
-exec ip netns exec "HOSTS${1#n}" host "${DISK%-*}-${1#n}" "$2"
-"#;
+const DEPLOY: &str = "docs/deploy/ssh.md";
+const MEMBERS: &str = "docs/operate/members.md";
+const UPGRADE: &str = "docs/operate/upgrade.md";
+const REBOOT: &str = "docs/operate/reboot.md";
+const BY_HAND: &str = "docs/deploy/by-hand.md";
+const RECOVER_BY_HAND: &str = "docs/emergencies/lost-quorum-by-hand.md";
 
-const SYSTEMCTL: &str = r#"#!/bin/sh
-case "$*" in
-daemon-reload) ;;
-"enable --now "*)
-    line=$(sed -n 's/^ExecStart=//p' "/etc/systemd/system/$3.service")
-    [ -n "$line" ] || exit 1
-    setsid /bin/sh -c "exec $line" </dev/null >>"$DISK/$3.log" 2>&1 &
-    echo $! >"$DISK/$3.pid" ;;
-"disable --now "*)
-    pid=$(cat "$DISK/$3.pid") && kill "$pid" || exit 1
-    while [ -e "/proc/$pid/exe" ]; do sleep 0.1; done ;;
-*) exit 2 ;;
-esac
-"#;
+/// Pause between two writes, which leaves the processors to the cluster.
+const WRITE_INTERVAL: Duration = Duration::from_millis(200);
 
-struct Machines {
-    network: Network,
-    programs: PathBuf,
+#[test]
+#[ignore = "thorough"]
+fn no_acknowledged_write_is_lost_in_the_life_cycle_of_the_guides() {
+    let Some(machines) = Machines::named("n", 5) else { return };
+    let mut reader = operator(&machines);
+    reader.follow(DEPLOY, &["## 1.", "## 2.", "## 3.", "## 4.", "## 5."]);
+    with_writer(&machines, || {
+        reader.follow(MEMBERS, &["## Add nodes", "## Remove nodes"]);
+        machines.bed.ok("off", &["n3"]);
+        reader.follow(MEMBERS, &["## Replace a machine", "## Check the result"]);
+
+        machines.make_other_build();
+        install(&machines.path("next"), &machines.path("bin/raftctl"));
+        reader.follow(UPGRADE, &["## 1.", "## 2.", "## 3.", "## Roll back"]);
+        assert_eq!(machines.on_other_build(), [""; 0]);
+        reader.follow(UPGRADE, &["## 2.", "## 4."]);
+        assert_eq!(machines.on_other_build(), ["n1", "n2", "n3"]);
+
+        machines.on(2, "touch /run/before-reboot");
+        reader.follow(REBOOT, &["## 1.", "## 2."]);
+        wait_until("n2 has booted", || {
+            // A host of the bed stays off after a reboot.
+            machines.bed.ok("on", &["n2"]);
+            machines.ssh(2, "test ! -e /run/before-reboot").exit == 0
+        });
+        reader.follow(REBOOT, &["## 3."]);
+        reader.follow("docs/operate/settings.md", &["## 1.", "## 2.", "## 3.", "## Without the cluster file"]);
+    });
+    reader.follow(DEPLOY, &["## Stop or remove the cluster"]);
 }
 
-impl Machines {
-    /// The hosts n1 to n3 with the addresses 10.0.0.1 to 10.0.0.3.
-    fn new() -> Option<Machines> {
-        let network = Network::new("g", 3)?;
-        let programs = network.folder.path().join("programs");
-        fs::create_dir(&programs).expect("the folder can be written");
-        let ssh = SSH.replace("HOSTS", network.host(0).strip_suffix('0').expect("hosts have numbers"));
-        for (name, text) in [("host", HOST), ("ssh", &ssh), ("systemctl", SYSTEMCTL)] {
-            let path = programs.join(name);
-            fs::write(&path, text).expect("the folder can be written");
-            fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("the file is ours");
-        }
-        let machines = Machines { network, programs };
-        for host in 1..=3 {
-            machines.network.add_address(host, &format!("10.0.0.{host}/24"));
-            machines.install(host);
-        }
-        Some(machines)
+#[test]
+#[ignore = "thorough"]
+fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster() {
+    let Some(machines) = Machines::named("n", 5) else { return };
+    let mut reader = operator(&machines);
+    reader.follow(DEPLOY, &["## 2.", "## 4.", "## 5."]);
+    wait_until("the survivor has the write", || machines.ok("log show n1 --cluster prod").stdout.contains("green"));
+    for host in ["n2", "n3"] {
+        machines.bed.ok("off", &[host]);
     }
+    wait_until("the quorum is lost", || machines.run("status --cluster prod").stdout.contains("recover"));
+    reader.follow("docs/emergencies/lost-quorum.md", &["## 2.", "## 3.", "## 4.", "## 5.", "## 6."]);
+    assert_eq!(machines.status()["voters"], 3);
+}
 
-    fn disk(&self, host: usize) -> PathBuf {
-        self.network.folder.path().join(format!("disk-{host}"))
-    }
-
-    /// A newly installed machine.
-    fn install(&self, host: usize) {
-        let disk = self.disk(host);
-        for folder in ["srv", "home", "etc/systemd/system"] {
-            fs::create_dir_all(disk.join(folder)).expect("the folder can be written");
-        }
-        fs::copy("/etc/passwd", disk.join("etc/passwd")).expect("there are users");
-    }
-
-    /// The machine is lost with its disk, and a new one replaces it.
-    fn replace(&self, host: usize) {
-        self.network.kill_all(host);
-        fs::remove_dir_all(self.disk(host)).expect("no process uses it");
-        self.install(host);
-    }
-
-    fn run(&self, host: usize, line: &str) -> Ran {
-        let program = Path::new(env!("CARGO_BIN_EXE_raftctl")).parent().expect("it lies in a folder");
-        let path = format!("{}:{}:/usr/sbin:/usr/bin:/sbin:/bin", self.programs.display(), program.display());
-        let mut shell = self.network.program(host, &self.programs.join("host").display().to_string());
-        shell.arg(self.disk(host)).arg(line).env("PATH", path).env("NO_COLOR", "1");
-        shell.env_remove("XDG_STATE_HOME").env_remove("XDG_CONFIG_HOME");
-        Ran::from(shell.output().expect("ip runs"))
-    }
-
-    fn ok(&self, host: usize, line: &str) -> Ran {
-        let ran = self.run(host, line);
-        let log = |host| {
-            let files = fs::read_dir(self.disk(host)).expect("it has a disk").flatten().map(|file| file.path());
-            let logs = files.filter(|path| path.extension().is_some_and(|end| end == "log"));
-            logs.map(|path| fs::read_to_string(path).unwrap_or_default()).collect::<String>()
-        };
-        assert_eq!(ran.exit, 0, "n{host}$ {line}\n{}{}\n{}", ran.stdout, ran.stderr, log(host));
-        ran
-    }
-
-    /// Types the commands in a section of a page, which have the form `n1$ COMMAND`.
-    fn follow(&self, page: &str, heading: &str) {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page);
-        let text = fs::read_to_string(path).expect("the manual has this page");
-        let (_, part) = text.split_once(heading).expect("the page has this heading");
-        let part = part.split("\n## ").next().unwrap_or_default();
-        let mut typed = 0;
-        for line in part.lines().map(str::trim) {
-            let Some((host, command)) = line.strip_prefix('n').and_then(|line| line.split_once("$ ")) else { continue };
-            // The test cannot answer the command's question.
-            let yes = if command.starts_with("raftctl recover apply") { " --yes" } else { "" };
-            self.ok(host.parse().expect("hosts are called n1 to n3"), &format!("{command}{yes}"));
-            typed += 1;
-        }
-        assert!(typed > 5, "{page} has no commands for machines below {heading}");
-    }
-
-    /// All three nodes run, and commands work on each host without options.
-    fn assert_they_serve(&self) {
-        for host in 1..=3 {
-            self.ok(host, "raftctl status --wait healthy --timeout 180s");
-            let members = self.ok(host, "raftctl member list").stdout;
-            assert_eq!(members.matches(" voter").count(), 3, "{members}");
-            assert_eq!(self.ok(host, "raftctl get colour --timeout 60s").stdout, "green\n");
-        }
-    }
+#[test]
+#[ignore = "thorough"]
+fn the_guide_for_a_damaged_node_ends_with_three_voters() {
+    let Some(machines) = Machines::named("n", 3) else { return };
+    let mut reader = operator(&machines);
+    reader.follow(DEPLOY, &["## 2.", "## 4."]);
+    machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/data/hard_state");
+    reader.follow("docs/emergencies/damaged-node.md", &["## 1.", "## 2.", "## 3.", "## 4."]);
+    assert_eq!(machines.status()["voters"], 3);
 }
 
 /// Reported for K3s: https://github.com/k3s-io/k3s/issues/6213
 /// Reported for CockroachDB: https://github.com/cockroachdb/docs/issues/7717
 #[test]
 #[ignore = "thorough"]
-fn a_user_who_follows_the_guides_on_three_machines_ends_with_services_that_run() {
-    let Some(machines) = Machines::new() else { return };
-    machines.follow("deploy/by-hand.md", "## Create a cluster");
-    machines.ok(1, "raftctl submit put colour green");
-    machines.assert_they_serve();
+fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
+    let Some((machines, mut reader)) = set_up_by_hand() else { return };
+    for host in [2, 3] {
+        machines.wipe(host);
+        machines.install(host, "/usr/local/bin/raftctl");
+    }
+    wait_until("status names the way on", || machines.ssh(1, "raftctl status").stdout.contains("raftctl recover"));
+    assert_has(&machines.ssh(1, "raftctl submit put colour red --timeout 2s").stderr, &["raftctl recover"]);
+    reader.follow(RECOVER_BY_HAND, &["## 2.", "## 3.", "## 4.", "## 5.", "## 6."]);
+    assert_they_serve(&machines);
+}
 
-    [2, 3].into_iter().for_each(|host| machines.replace(host));
-    wait_until("status names the way on", || machines.run(1, "raftctl status").stdout.contains("raftctl recover"));
-    let write = machines.run(1, "raftctl submit put colour red --timeout 2s").stderr;
-    assert!(write.contains("raftctl recover"), "the error of a write also names the command: {write}");
-    machines.follow("emergencies/lost-quorum-by-hand.md", "# Recovery after the loss of a majority");
-    machines.assert_they_serve();
-
-    let asked = machines.run(3, "raftctl cluster down prod-recovered --purge").stderr;
-    assert!(asked.contains("n3 is still a member (raftctl leave n3 removes it)"), "{asked}");
-    machines.ok(3, "raftctl leave --yes");
-    assert!(!machines.ok(2, "raftctl member list").stdout.contains("n3"), "it left by its own certificate");
+#[test]
+#[ignore = "thorough"]
+fn nodes_that_were_set_up_by_hand_leave_with_their_own_certificates() {
+    let Some((machines, _reader)) = set_up_by_hand() else { return };
+    let asked = machines.ssh(3, "raftctl cluster down prod --purge").stderr;
+    assert_has(&asked, &["n3 is still a member (raftctl leave n3 removes it)"]);
+    machines.on(3, "raftctl leave --yes");
+    assert!(!machines.on(2, "raftctl member list").contains("n3"));
 
     // The machine on which the cluster was created has the only admin identity.
-    machines.ok(1, "raftctl leave --yes");
-    let members = || machines.run(1, "raftctl member list --cluster prod-recovered").stdout;
+    machines.on(1, "raftctl leave --yes");
+    let members = || machines.ssh(1, "raftctl member list --cluster prod").stdout;
     wait_until("an admin without a node reaches the others", || members().contains("n2") && !members().contains("n1"));
+}
+
+/// A shell on the laptop, with the same contexts as `Machines::run`.
+fn operator(machines: &Machines) -> Reader {
+    install(&BINARY, &machines.path("bin/raftctl"));
+    let mut reader = machines.bed.reader();
+    reader.ok("export PATH=$PWD/bin:$PATH USER=ann RAFTCTL_HOME=$PWD/ann RAFTCTL_TIMEOUT=120s");
+    // A line such as `n1$ COMMAND` is typed on that host.
+    for page in [BY_HAND, RECOVER_BY_HAND] {
+        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).unwrap();
+        for (host, line) in text.lines().filter_map(|line| line.split_once("$ ")) {
+            let typed = format!("\n$ ssh {host} 'export RAFTCTL_TIMEOUT=120s; {line}'\n");
+            reader.replacements.push((format!("\n{host}$ {line}\n"), typed));
+        }
+    }
+    // The test has no terminal in which to answer a question.
+    for asking in ["--restore survivor.snap", "recover apply", "cluster down prod --purge"] {
+        reader.replacements.push((asking.to_owned(), format!("{asking} --yes")));
+    }
+    reader
+}
+
+/// Counts up during `work`, and checks that every write succeeded and was applied once.
+fn with_writer(machines: &Machines, work: impl FnOnce()) {
+    let mut pipe = Pipe::of(machines.command("ann", "pipe --cluster prod"));
+    let (working, ended) = channel::<()>();
+    let writer = std::thread::spawn(move || {
+        let mut written = 0;
+        while ended.recv_timeout(WRITE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            let answer = pipe.ask(&json!({"id": 1, "op": "incr", "key": "counter"}));
+            assert_eq!(answer["ok"], true, "after {written} writes: {answer}");
+            written += 1;
+        }
+        written
+    });
+    work();
+    drop(working);
+    let written: u64 = writer.join().expect("every write succeeds");
+    assert_eq!(machines.ok("get counter --cluster prod").stdout, format!("{written}\n"));
+}
+
+fn set_up_by_hand() -> Option<(Machines, Reader)> {
+    let machines = Machines::named("n", 3)?;
+    (1..=3).for_each(|host| machines.install(host, "/usr/local/bin/raftctl"));
+    let mut reader = operator(&machines);
+    reader.follow(BY_HAND, &["## 1.", "## 2.", "## 3.", "## 4."]);
+    assert_they_serve(&machines);
+    Some((machines, reader))
+}
+
+/// All three nodes run, and commands work on each host without options.
+fn assert_they_serve(machines: &Machines) {
+    for host in 1..=3 {
+        machines.on(host, "raftctl status --wait healthy --timeout 180s");
+        let members = machines.on(host, "raftctl member list");
+        assert_eq!(members.matches(" voter").count(), 3, "{members}");
+        assert_eq!(machines.on(host, "raftctl get colour --timeout 60s"), "green\n");
+    }
 }

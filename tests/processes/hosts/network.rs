@@ -60,11 +60,6 @@ impl Network {
         self.ip_in(&self.host(host), "rule add ipproto tcp blackhole");
     }
 
-    /// Drops all UDP packets that the host sends to others.
-    pub fn drop_udp(&self, host: usize) {
-        self.ip_in(&self.host(host), "rule add ipproto udp blackhole");
-    }
-
     pub fn heal(&self, host: usize) {
         self.ip_in(&self.namespace("hub"), &format!("link set port{host} up"));
     }
@@ -77,11 +72,6 @@ impl Network {
     pub fn move_host(&self, host: usize, subnet: usize) {
         self.ip_in(&self.host(host), &format!("address del {}/16 dev eth0", address(0, host)));
         self.ip_in(&self.host(host), &format!("address add {}/16 dev eth0", address(subnet, host)));
-    }
-
-    /// Adds an address to the host.
-    pub fn add_address(&self, host: usize, address: &str) {
-        self.ip_in(&self.host(host), &format!("address add {address} dev eth0"));
     }
 
     /// Runs any program on a host.
@@ -99,11 +89,6 @@ impl Network {
         let mut command = self.program(host, env!("CARGO_BIN_EXE_raftctl"));
         command.args(words).env("RAFTCTL_HOME", self.home(host));
         command
-    }
-
-    /// Kills all processes on a host, like a power failure.
-    pub fn kill_all(&self, host: usize) {
-        kill_all_in(&self.host(host));
     }
 
     pub fn run(&self, host: usize, words: &[&str]) -> Ran {

@@ -1,0 +1,160 @@
+//! `cluster upgrade`, with its rollback and its end.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::{ONE, RECORD, THREE, UNIT, WITH_LEARNER, set_up_by_hand};
+use crate::common::wait_until;
+use crate::hosts::machines::{Machines, assert_has, install, place_in_store};
+
+#[test]
+#[ignore = "thorough"]
+fn an_upgrade_that_fails_on_one_node_is_rolled_back_on_all() {
+    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+    machines.make_other_build();
+    machines.ok("leader transfer --to n1 --cluster prod");
+    let plan = machines.ok("cluster upgrade prod.yaml --binary next --dry-run").stdout;
+    assert!(plan.find("restart n1") > plan.find("restart n3"), "the leader is last: {plan}");
+    break_other_build(&machines, 3);
+    machines.fails("cluster upgrade prod.yaml --binary next", &["E0246", "was rolled back", "n3 (h3)"]);
+    assert_eq!(machines.on_other_build(), [""; 0]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_rolled_back() {
+    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+    machines.make_other_build();
+    machines.ok("submit put colour green --cluster prod");
+    assert_eq!(machines.killed_at_each("cluster upgrade prod.yaml --binary next --backup b.snap", &[": restarted"]), 3);
+    assert_eq!(machines.on_other_build(), ["n1", "n2", "n3"]);
+    machines.ok("cluster upgrade --cluster prod --rollback");
+    assert_eq!(machines.on_other_build(), [""; 0]);
+    assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
+
+    machines.ok("cluster stop n3 --cluster prod");
+    assert_has(&machines.ok("cluster upgrade prod.yaml --finish").stderr, &["no upgrade is open", "not running: n3"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn an_upgrade_stays_open_while_a_node_is_behind_or_does_not_start() {
+    let Some(machines) = upgraded(2, WITH_LEARNER) else { return };
+    // The upgrade has not reached a node whose binary is unlike the former ones of the others.
+    let record = fs::read(machines.file(2, RECORD)).unwrap();
+    edit_release(&machines, 2, |release| {
+        (release["former"], release["binary"]["version"]) = (Value::Null, "0.1.0".into())
+    });
+    machines.fails("cluster upgrade prod.yaml --finish", &["n2 (h2) does not run the new binary"]);
+    fs::write(machines.file(2, RECORD), record).unwrap();
+
+    machines.ok("cluster stop n2 --cluster prod");
+    break_other_build(&machines, 2);
+    machines.fails("cluster upgrade prod.yaml --binary next --yes", &["E0243", "the upgrade stays open"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_stored_binary_that_was_overwritten_is_copied_again() {
+    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+    machines.make_other_build();
+    machines.on(1, &format!("install -D /bin/false {}", place_in_store(&machines.path("next"))));
+    machines.ok("cluster upgrade prod.yaml --binary next --yes");
+    assert_eq!(machines.on_other_build(), ["n1"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_node_whose_directory_is_moved_keeps_the_binaries_of_the_open_upgrade() {
+    let Some(machines) = upgraded(1, ONE) else { return };
+    for (from, to) in [("raftctl/prod", "moved"), ("moved", "raftctl/prod")] {
+        machines.ok("cluster stop n1 --cluster prod");
+        machines.on(1, &format!("mv /var/lib/{from} /var/lib/{to}"));
+        machines.write("moved.yaml", &ONE.replace("h1", &format!("h1, data_dir: /var/lib/{to}")));
+        machines.ok("cluster up moved.yaml");
+        assert_eq!(machines.on_other_build(), ["n1"]);
+    }
+    machines.ok("cluster up prod.yaml");
+    machines.ok("cluster upgrade --cluster prod --rollback --yes");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_rollback_names_the_member_that_it_cannot_reach() {
+    let Some(machines) = upgraded(2, WITH_LEARNER) else { return };
+    machines.wipe(2);
+    machines.fails("cluster upgrade prod.yaml --rollback --yes", &["leaves out n2", "the others are rolled back"]);
+    machines.ok("cluster up prod.yaml --yes");
+    machines.on(2, "systemctl stop raftctl-prod-n2; rm .ssh/authorized_keys");
+    machines.write("one.yaml", ONE);
+    machines.fails("cluster upgrade one.yaml --rollback", &["E0246", "leaves out n2"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_node_that_was_started_by_hand_with_the_new_binary_keeps_it_in_its_service() {
+    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "") else { return };
+    machines.ok("cluster up prod.yaml");
+    machines.make_other_build();
+    install(&machines.path("next"), &machines.file(1, "/opt/next"));
+    machines.on(1, "systemctl stop raftctl-prod-n1; setsid -f /opt/next node --data-dir /var/lib/n1 >/dev/null 2>&1");
+    machines.status();
+    machines.fails("cluster upgrade prod.yaml --finish --yes", &["does not run the binary of its service"]);
+    machines.ok("cluster upgrade prod.yaml --binary next --yes");
+    machines.ok("cluster restart n1 --cluster prod");
+    assert_eq!(machines.on_other_build(), ["n1"]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn an_older_cluster_keeps_its_log_format_until_the_upgrade_is_finished() {
+    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "--speaks 12") else { return };
+    machines.on(1, &format!("printf '[Unit]\\nPartOf=app.target\\n' >>{UNIT}; systemctl daemon-reload"));
+    machines.make_other_build();
+    machines.write("other.yaml", &ONE.replace("n1", "a"));
+    machines.fails("cluster upgrade other.yaml --binary next --yes", &["the file calls it a"]);
+    let said = machines.ok("cluster upgrade prod.yaml --binary next --yes --backup before.snap").stderr;
+    assert_has(&said, &["keeps these, unchecked: PartOf=\n"]);
+    machines.ok("snapshot show before.snap");
+    let record = fs::read_to_string(machines.file(1, RECORD)).unwrap();
+    assert!(record.contains(r#""nodes": "n1""#), "deleting a line later is an edit: {record}");
+    assert_eq!(machines.status()["members"][0]["speaks"], 12);
+    assert_has(&machines.ok("status --cluster prod").stdout, &["log format: held back on n1"]);
+
+    machines.on(1, "systemctl revert raftctl-prod-n1");
+    machines.ok("cluster upgrade prod.yaml --binary next");
+    assert_has(&machines.on(1, &format!("cat {UNIT}.d/raftctl.conf")), &["--speaks 12"]);
+
+    // This is the record after a `--finish` that was interrupted before the restart.
+    edit_release(&machines, 1, |release| (release["former"], release["hold"]) = (Value::Null, Value::Null));
+    machines.fails("cluster upgrade prod.yaml --rollback --yes", &["--finish has begun"]);
+    for line in ["cluster diff prod.yaml", "cluster upgrade prod.yaml --binary next"] {
+        assert_has(&machines.run(line).stderr, &["still held back on n1"]);
+    }
+    machines.ok("cluster upgrade prod.yaml --finish --yes");
+    wait_until("the cluster uses the new format", || machines.status()["config"]["entry_version"].as_u64() > Some(12));
+    machines.fails("cluster upgrade prod.yaml --rollback", &["E0244"]);
+    assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
+}
+
+/// A cluster with an open upgrade to `next`.
+fn upgraded(count: usize, file: &str) -> Option<Machines> {
+    let machines = Machines::with_cluster(count, file)?;
+    machines.make_other_build();
+    machines.ok("cluster upgrade prod.yaml --binary next --yes");
+    Some(machines)
+}
+
+/// Keeps the service on this host from starting `next`.
+fn break_other_build(machines: &Machines, host: usize) {
+    let text = format!("[Service]\nInaccessiblePaths=-{}\n", place_in_store(&machines.path("next")));
+    machines.write_unit(host, &format!("raftctl-prod-n{host}.service.d/broken.conf"), &text);
+}
+
+fn edit_release(machines: &Machines, host: usize, edit: impl FnOnce(&mut Value)) {
+    let path = machines.file(host, RECORD);
+    let mut record: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    edit(&mut record["release"]);
+    fs::write(path, record.to_string()).unwrap();
+}
