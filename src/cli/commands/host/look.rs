@@ -273,12 +273,14 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
     for place in places {
         // A disk that fails is not an empty one.
         let path = layout::node_file(&place);
-        match fs::metadata(&path) {
+        let facts = match fs::metadata(&path) {
             Err(error) if [ErrorKind::NotFound, ErrorKind::NotADirectory].contains(&error.kind()) => continue,
             facts => facts.map_err(|error| failed_at("read", &path)(error).fix(DISK_FIX))?,
         };
-        let file = trust::node_file(&place).ok().filter(|file| file.cluster == cluster);
-        if let Some(file) = file.filter(|_| found.iter().all(|(known, _)| !is_same(known, &place))) {
+        let is_of_cluster = facts.is_file() && NodeFile::read(&place).is_ok_and(|file| file.cluster == cluster);
+        if is_of_cluster && found.iter().all(|(known, _)| !is_same(known, &place)) {
+            // Skipping a node that cannot be trusted would make its host look empty.
+            let file = trust::node_file(&place).map_err(failed_at("trust", &place))?;
             found.push((place, file));
         }
     }

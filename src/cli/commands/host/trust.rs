@@ -51,8 +51,15 @@ pub(super) fn is_protected_file(file: &File, path: &Path) -> bool {
 /// A link of a user other than root leads to something that is not theirs.
 pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
     let walk = Walk::along(path)?;
-    let Some((link, owner)) = walk.first_unsafe_link else { return Ok(walk.reached) };
-    let cause = format!("the link {} belongs to {}, but its target does not", link.display(), user_name(owner));
+    // A path may pass through root's directories, such as a mount point, on its way back to the user's own.
+    let last_owner =
+        walk.reached.ancestors().find_map(|place| fs::symlink_metadata(place).ok()).map(|facts| facts.uid());
+    let Some((link, owner)) = walk.outward_links.iter().find(|(_, owner)| Some(*owner) != last_owner) else {
+        return Ok(walk.reached);
+    };
+    let (link, owner) = (quoted_path(link), user_name(*owner));
+    let cause =
+        format!("the link {link} belongs to {owner}, but its target does not; if you trust it: chown -h root {link}");
     Err(io::Error::new(ErrorKind::PermissionDenied, cause))
 }
 
@@ -108,8 +115,8 @@ struct Walk {
     reached: PathBuf,
     links: usize,
     first_unprotected: Option<PathBuf>,
-    /// A link that leads out of its owner's files, and that owner.
-    first_unsafe_link: Option<(PathBuf, u32)>,
+    /// The links that lead out of their owners' files, each with its owner.
+    outward_links: Vec<(PathBuf, u32)>,
 }
 
 impl Walk {
@@ -155,7 +162,7 @@ impl Walk {
         self.reached.pop();
         self.follow(&fs::read_link(&link)?)?;
         if !is_made_by_root && !fs::symlink_metadata(&self.reached).is_ok_and(|target| target.uid() == owner) {
-            self.first_unsafe_link.get_or_insert((link, owner));
+            self.outward_links.push((link, owner));
         }
         Ok(())
     }

@@ -61,6 +61,23 @@ fn a_unit_of_root_vouches_for_the_node_and_the_binary_of_its_user() {
 
 #[test]
 #[ignore = "thorough"]
+fn a_node_behind_the_link_of_a_user_is_taken_over_or_refused_but_never_overlooked() {
+    let Some(machines) = Machines::with_agents(1, ONE) else { return };
+    add_eve(&machines);
+    machines.on(1, "install -d -o eve -g eve /srv/n1");
+    as_user(&machines, "eve", &format!("ln -s /srv disk; {TRIAL} /srv/n1 --prepare"));
+    let unit = "[Service]\nUser=eve\nExecStart=/home/eve/raftctl node --data-dir /home/eve/disk/n1\n";
+    machines.write_unit(1, "store.service", unit);
+    assert_has(&machines.ok("cluster up prod.yaml --dry-run").stdout, &["take over n1 (h1)"]);
+
+    machines.on(1, "chown -h ops /home/eve/disk");
+    machines.fails("cluster up prod.yaml", &["chown -h root /home/eve/disk"]);
+    machines.on(1, "chown -h root /home/eve/disk");
+    assert_has(&machines.ok("cluster up prod.yaml").stderr, &["take over n1 (h1)"]);
+}
+
+#[test]
+#[ignore = "thorough"]
 fn the_binary_of_a_node_never_runs_as_root() {
     let Some(machines) = Machines::with_agents(2, ONE) else { return };
     let wrapper = "#!/bin/sh\nid -u >>/srv/users\nexec /usr/local/lib/raftctl/agent-1 \"$@\"\n";
