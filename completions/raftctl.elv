@@ -1106,6 +1106,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cert;rotate'= {
             cand --ca 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR'
+            cand --new-secret 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'

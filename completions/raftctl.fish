@@ -996,6 +996,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from revoke" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l ca -d 'Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l new-secret -d 'With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from rotate" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"

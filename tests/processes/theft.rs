@@ -53,7 +53,8 @@ pub fn wait_for_three_voters(reader: &mut Reader, raftctl: &str) {
 }
 
 fn three_hosts() -> Option<Bed> {
-    Bed::up("hosts", &["systemctl", "sshd", "sudo", "openssl"], &["n1", "n2", "n3"])
+    let programs = ["/lib/systemd/systemd", "/usr/sbin/sshd", "dbus-daemon", "ssh", "sudo", "ip", "openssl"];
+    Bed::up("hosts", &programs, &["n1", "n2", "n3"])
 }
 
 fn steal_n3(bed: &Bed, reader: &mut Reader, directory: &str) {

@@ -59,7 +59,7 @@ and with https://127.0.0.1:2379, clients need certificates: see docs/develop/etc
 The node's certificate names the host of --advertise and the address of --etcd, and localhost if either is a loopback
 address. If clients use another name, such as that of a load balancer, add it with --etcd-name.
 
-With --secret, all nodes get the same command, and form their cluster by themselves: see docs/deploy/kubernetes.md.
+With --secret, all nodes get the same command, and form their cluster by themselves: see docs/deploy/shared-secret.md.
 
 On SIGTERM the node hands over leadership, completes open requests and exits with 0. It exits with 2 if it cannot run
 until its directory or settings change, and with 7 if its log is damaged.")]
