@@ -1,10 +1,8 @@
 //! The commands of the manual, typed one after the other as a reader does: with a pause before each, in which a leader
 //! that is cut off gives up, and leases go on.
 
-use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use crate::common::{Home, Reader, free_address, has_program, is_given};
@@ -17,14 +15,10 @@ const FOLDERS: [&str; 2] = ["clusters", "examples"];
 
 /// A reader in a directory with the files of a checkout.
 fn reader(home: &Home) -> Reader {
-    let folder = home.0.path().join(".work");
-    fs::create_dir(&folder).expect("a directory can be made");
+    let (mut reader, folder) = (home.reader(), home.0.path().join(".work"));
     for name in FOLDERS {
         symlink(Path::new(env!("CARGO_MANIFEST_DIR")).join(name), folder.join(name)).expect("a link can be made");
     }
-    let mut bash = Command::new("bash");
-    bash.env("RAFTCTL_HOME", home.0.path());
-    let mut reader = Reader::new(bash, &folder);
     reader.typing = TYPING;
     reader
 }

@@ -95,10 +95,11 @@ pub async fn fetch(
     }
 }
 
-/// The name of the cluster, and the time by which its clock is behind this machine's.
+/// The name of the cluster, and the time by which the clock of a node is behind this machine's.
 async fn name_and_clock(client: &mut Client, timeout: Duration) -> Result<(String, u64), Failure> {
     let asked_ms = wall_ms();
-    let reply = client.call(RequestBody::Status, Aim::Leader, timeout).await;
+    // A client that reaches only a follower can save a backup too.
+    let reply = client.call(RequestBody::Status, Aim::Read, timeout).await;
     let Answer::Status(status) = reply.map_err(|error| remote::failure("the backup", &error))?.answer else {
         return Err(remote::unexpected_answer("the status request"));
     };

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
 use crate::Context;
-use crate::api::advice::raftctl;
+use crate::api::advice::{Advice, raftctl};
 use crate::base::arguments::cluster_name;
 use crate::base::failure::Failure;
 use crate::cluster::make::Backup;
@@ -92,25 +92,7 @@ fn desired_state(context: &Context, home: &Path, arguments: &Args) -> Result<(Lo
             raftctl("snapshot save").with("FILE --from DIR DIR"),
         )),
         Source::File(path) if is_name(path) => {
-            let name = path.to_string_lossy();
-            if let Some(cluster) = selection::cluster_with_node(&context.global, &context.environment, &name) {
-                let text = format!("to start this node of {}: ", cluster.name);
-                selection::advise_about(context, selection::About::Local(cluster.name));
-                return Failure::from(&error).fix((text, raftctl("cluster start").with(name)));
-            }
-            if selection::find(home, &name).is_some() {
-                let line = raftctl("cluster up").with(format_args!("-d --cluster {name}"));
-                return Failure::from(&error).fix(("to start the cluster of that name: ", line));
-            }
-            if saved_context(context, &name).is_ok_and(|saved| saved.is_some_and(|one| one.has_hosts())) {
-                return Failure::from(&error).fix(format!("{name} runs on hosts; give the path of its cluster file"));
-            }
-            if let Ok(count) = name.parse::<u8>() {
-                let line = raftctl("cluster up").with(format_args!("--nodes {count}"));
-                return Failure::from(&error).fix(("for a cluster with that many nodes: ", line));
-            }
-            let file = format!("for a cluster without a file: raftctl cluster up --name {name}");
-            Failure::from(&error).fix((format!("{file}; `"), raftctl("config init"), "` creates a file to start from"))
+            Failure::from(&error).fix(advice_for_name(context, home, &path.to_string_lossy()))
         }
         _ => Failure::from(&error),
     })?;
@@ -125,6 +107,28 @@ fn desired_state(context: &Context, home: &Path, arguments: &Args) -> Result<(Lo
     }
     let cluster = LocalCluster { name: spec.cluster.clone(), directory: home.join(&spec.cluster) };
     Ok((cluster, described(spec, file, arguments.fresh)))
+}
+
+/// The advice for a name or a number that stands in the place of the cluster file.
+fn advice_for_name(context: &Context, home: &Path, name: &str) -> Advice {
+    if let Some(cluster) = selection::cluster_with_node(&context.global, &context.environment, name) {
+        let text = format!("to start this node of {}: ", cluster.name);
+        selection::advise_about(context, selection::About::Local(cluster.name));
+        return (text, raftctl("cluster start").with(name)).into();
+    }
+    if selection::find(home, name).is_some() {
+        let line = raftctl("cluster up").with(format_args!("-d --cluster {name}"));
+        return ("to start the cluster of that name: ", line).into();
+    }
+    if saved_context(context, name).is_ok_and(|saved| saved.is_some_and(|saved| saved.has_hosts())) {
+        return format!("{name} runs on hosts; give the path of its cluster file").into();
+    }
+    if let Ok(count) = name.parse::<u8>() {
+        let line = raftctl("cluster up").with(format_args!("--nodes {count}"));
+        return ("for a cluster with that many nodes: ", line).into();
+    }
+    let file = format!("for a cluster without a file: raftctl cluster up --name {name}");
+    (format!("{file}; `"), raftctl("config init"), "` creates a file to start from").into()
 }
 
 /// Refuses a description without hosts for a cluster that has them.
