@@ -206,10 +206,8 @@ mod tests {
             format!("| `{}` | {} | {summary} |\n", text(&rule["expr"]), text(&rule["for"]))
         };
         let rules = rules["groups"][0]["rules"].as_sequence().unwrap();
-        let table = format!(
-            "| expression | for | alert |\n| --- | --- | --- |\n{}\n",
-            rules.iter().map(row).collect::<String>()
-        );
+        let table =
+            format!("| expression | for | alert |\n| --- | --- | --- |\n{}", rules.iter().map(row).collect::<String>());
         let manual = include_str!("../../../../docs/operate/monitoring.md");
         assert!(manual.contains(&table), "docs/operate/monitoring.md must have this table:\n\n{table}");
         for rule in rules {
