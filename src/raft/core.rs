@@ -236,6 +236,7 @@ pub struct Core {
     pub(super) reads_done: Vec<ReadOutcome>,
     pub(super) events: Vec<Event>,
     pub(super) fault: Option<Fault>,
+    pub(super) conflicts_with_leader: bool,
     /// Whether the caller has got `fault` in an effect.
     pub(super) is_fault_reported: bool,
 }
@@ -300,6 +301,7 @@ impl Core {
             reads_done: Vec::new(),
             events: Vec::new(),
             fault: None,
+            conflicts_with_leader: false,
             is_fault_reported: false,
         };
         core.restart_timer(now);
@@ -780,6 +782,12 @@ impl Core {
     /// Why the core has stopped for good, if it has.
     pub fn fault(&self) -> Option<&Fault> {
         self.fault.as_ref()
+    }
+
+    /// Whether the core has stopped because the leader's log contradicts its own. This node may then have acknowledged
+    /// writes that the cluster lacks.
+    pub fn conflicts_with_leader(&self) -> bool {
+        self.conflicts_with_leader
     }
 }
 

@@ -166,8 +166,8 @@ pub enum Refusal {
 }
 
 impl Fault {
-    /// Whether the log of the leader contradicts that of this node. The node may then have acknowledged writes that
-    /// the cluster lacks. The words of all such faults begin with "leader" or "log matching".
+    /// Whether the words of this fault say that the log of the leader contradicts that of this node.
+    #[deprecated(since = "0.3.0", note = "words may change: use `Core::conflicts_with_leader`")]
     pub fn is_conflict_with_leader(&self) -> bool {
         matches!(self, Fault::Invariant { what } if what.starts_with("leader ") || what.starts_with("log matching "))
     }

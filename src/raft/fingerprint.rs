@@ -54,6 +54,7 @@ impl Core {
             reads_done,
             events: _,
             fault,
+            conflicts_with_leader: _,
             is_fault_reported: _,
         } = self;
         let is_drained = outbox.is_empty() && created.is_empty() && reads_done.is_empty();

@@ -171,7 +171,7 @@ fn a_stopped_node_reports_its_fault_once() {
     core.take_effects(NOW, &mut effects);
     assert!(effects.fatal.is_some() && effects.send.is_empty(), "{effects:?}");
     core.take_effects(NOW, &mut effects);
-    assert_eq!(effects.fatal, None);
+    assert_eq!((effects.fatal, core.conflicts_with_leader()), (None, false));
     assert_eq!(core.propose(&[9]), Err(Refusal::Stopped));
     assert_eq!(core.read(1), Err(Refusal::Stopped));
     assert_eq!(core.transfer(NOW, None), Err(Refusal::Stopped));
@@ -725,13 +725,17 @@ fn an_entry_that_contradicts_what_cannot_change_is_fatal() {
         let mut core = node(3, &[], hard_state, Options::default());
         hear(&mut core, 2, Term(4), append(LogId::new(1, 1), first, 1));
         deliver(&mut core, NOW, 2, Term(4), append(LogId::new(1, 1), second, 1));
-        assert_eq!(core.fault().is_some(), fatal, "{second:?} after {first:?}");
+        assert_eq!(
+            (core.fault().is_some(), core.conflicts_with_leader()),
+            (fatal, fatal),
+            "{second:?} after {first:?}"
+        );
     }
     for (entries, fatal) in [(&[2, 3, 3], true), (&[2, 2, 3], false)] {
         let mut core = node(3, &[2, 2, 2], hard_state, Options::default());
         hear(&mut core, 2, Term(4), append(LogId::new(3, 2), &[], 3));
         deliver(&mut core, NOW, 2, Term(4), append(LogId::new(1, 1), entries, 3));
-        assert_eq!(core.fault().is_some(), fatal, "{entries:?}");
+        assert_eq!((core.fault().is_some(), core.conflicts_with_leader()), (fatal, fatal), "{entries:?}");
     }
     let mut core = node(3, &[], hard_state, Options::default());
     core.commit = Index(0);

@@ -529,7 +529,10 @@ impl Core {
         let (epoch, commit_only) = (append.epoch, append.commit_only);
         let outcome = match self.append_entries(from, append) {
             Ok(outcome) => outcome,
-            Err(fault) => return self.poison(fault),
+            Err(conflict) => {
+                self.conflicts_with_leader = true;
+                return self.poison(conflict);
+            }
         };
         if self.breaks(Rule::RepairAnnounced) {
             self.trust_end_of_append(&outcome);

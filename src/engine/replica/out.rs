@@ -20,6 +20,8 @@ pub(crate) struct Out {
     fetch_count: u64,
     garbage: Vec<Box<dyn Any + Send>>,
     fault: Option<Fault>,
+    /// Whether the fault is a record of the leader that does not continue this node's log (I3).
+    pub(super) conflicts_with_leader: bool,
 }
 
 impl Out {

@@ -677,6 +677,11 @@ impl Replica {
         self.machine().map()
     }
 
+    /// As `Core::conflicts_with_leader`, and also if only the checksums of the two logs differ.
+    pub fn conflicts_with_leader(&self) -> bool {
+        self.core.conflicts_with_leader() || self.out.conflicts_with_leader
+    }
+
     /// The status, with the fields that the core and the state machine know. All others have their defaults.
     pub fn status(&self, now: Time) -> NodeStatus {
         status::status(now, self.cluster, &self.core, self.machine(), &self.members)

@@ -457,6 +457,7 @@ fn an_entry_of_a_newer_version_is_stored_but_stops_the_node_when_it_would_be_app
     assert_eq!(world.node(follower).disk.records.len() as u64, last.index.0 + 1);
     let fault = world.node(follower).fault.clone();
     assert!(matches!(&fault, Some(Fault::Invariant { what }) if what.contains("kind 20")), "{fault:?}");
+    assert!(!world.replica(follower).conflicts_with_leader());
     world.pass(SECOND);
     assert_eq!(world.node(follower).fault, fault, "the fault does not change");
 }
@@ -471,6 +472,7 @@ fn a_record_that_does_not_continue_the_log_stops_the_node_before_it_is_written()
     world.step(follower, Input::Peer(message));
     world.turn(follower);
     assert!(matches!(&world.node(follower).fault, Some(Fault::Invariant { what }) if what.contains("I3")));
+    assert!(world.replica(follower).conflicts_with_leader());
     assert_eq!(world.node(follower).disk.records.len() as u64, last.index.0);
     assert!(world.network.iter().all(|message| message.envelope.from != NodeId(follower)), "it acknowledges nothing");
 }

@@ -487,6 +487,7 @@ fn start_program(options: &NodeOptions, log: &Arc<Log>, replica: &mut Replica) -
 }
 
 async fn close(event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Finished, NodeError> {
+    let conflicts_with_leader = event_loop.replica.conflicts_with_leader();
     let (services, transport, journal, worker, program) = event_loop.into_parts();
     let reason = match &ended {
         Ended::Stopped => "stopped".to_owned(),
@@ -504,7 +505,7 @@ async fn close(event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Finish
         layout::note_outdated(dir, because).map_err(NodeError::RunFile)?;
     }
     if let Ended::Fault(fault) = &ended
-        && fault.is_conflict_with_leader()
+        && conflicts_with_leader
     {
         // After another start, a snapshot from the leader could replace the only log with these entries.
         let because = format!("it may have writes that the cluster lacks: {fault}");

@@ -86,6 +86,7 @@ impl Log {
                     "log matching (I3): the leader's record for an entry does not continue this node's log, so one of \
                      the two logs was changed after it was written: {problem}"
                 );
+                out.conflicts_with_leader = true;
                 out.fail(Fault::Invariant { what });
                 return None;
             }
