@@ -229,6 +229,19 @@ impl Source {
         }))
     }
 
+    /// This log, and then the log as it was before each repair, for as long as no leader has completed them.
+    ///
+    /// # Errors
+    /// The set-aside parts cannot be read.
+    pub fn with_unrepaired(&self) -> Result<Vec<Source>, WalkError> {
+        let (mut logs, mut next) = (Vec::new(), Some(self.clone()));
+        while let Some(log) = next {
+            next = log.before_repair()?;
+            logs.push(log);
+        }
+        Ok(logs)
+    }
+
     /// The log with the part in this `data/damaged/N`; none for other paths, or after the log was repaired.
     pub fn with_part_at(aside: &Path) -> Option<Source> {
         let data = aside.parent()?.parent().filter(|data| aside.starts_with(layout::damaged_dir(data)))?;

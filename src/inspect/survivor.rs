@@ -4,6 +4,7 @@
 //! The position is the last entry that can be applied, and up to which all checksums are right. Entries after damage do
 //! not count. A [`Scan`] has no keys and values. This module changes no file.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -120,16 +121,14 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
         return Err(SurvivorError::Running { path: path() });
     }
     let file = NodeFile::read_on(source.disk(), dir)?;
-    let mut replay = Replay::open(source, Begin::Near(Index(u64::MAX)), progress).map_err(SurvivorError::Replay)?;
-    let mut found = Found::from_snapshot(source, replay.base());
-    let damage = loop {
-        match replay.step() {
-            Ok(None) => break None,
-            Ok(Some(step)) => found.push(&step.entry.header, &step.entry.payload),
-            Err(ReplayError::Damaged { damage, .. }) => break Some(damage.to_string()),
-            Err(error) => return Err(SurvivorError::Replay(error)),
-        }
-    };
+    // A repair sets aside everything after the first damage, even if a snapshot covers that damage.
+    let (replay, found, damage) = source
+        .with_unrepaired()?
+        .iter()
+        .map(|log| apply_all(log, progress))
+        .min_by_key(|applied| Reverse(applied.as_ref().ok().map(|(replay, ..)| replay.at())))
+        .expect("a node has a log")
+        .map_err(SurvivorError::Replay)?;
     let (last, link) = (replay.at(), replay.check());
     let slot = source.hard_state();
     let scan = Scan {
@@ -159,6 +158,20 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
     };
     let loaded = Loaded { meta, settings: found.settings, image: replay.into_machine() };
     Ok(Survivor { scan, cluster_id: file.cluster_id, loaded, file })
+}
+
+/// Applies a log from its newest snapshot on. Also returns the damage at which that ends.
+fn apply_all<'a>(log: &Source, progress: &'a Progress<'a>) -> Result<(Replay<'a>, Found, Option<String>), ReplayError> {
+    let mut replay = Replay::open(log, Begin::Near(Index(u64::MAX)), progress)?;
+    let mut found = Found::from_snapshot(log, replay.base());
+    loop {
+        match replay.step() {
+            Ok(None) => return Ok((replay, found, None)),
+            Ok(Some(step)) => found.push(&step.entry.header, &step.entry.payload),
+            Err(ReplayError::Damaged { damage, .. }) => return Ok((replay, found, Some(damage.to_string()))),
+            Err(error) => return Err(error),
+        }
+    }
 }
 
 /// Facts that are collected while the log is applied.

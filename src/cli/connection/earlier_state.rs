@@ -448,11 +448,7 @@ pub fn in_directories(
     }
     let mut sources = Vec::new();
     for source in directories.iter().map(|place| logs_in(place)).collect::<Result<Vec<_>, _>>()?.concat() {
-        let mut next = Some(source);
-        while let Some(source) = next {
-            next = source.before_repair().map_err(|error| walk_failure(&source, &error))?;
-            sources.push(source);
-        }
+        sources.extend(source.with_unrepaired().map_err(|error| walk_failure(&source, &error))?);
     }
     let backup = files.first().map(|file| read_for_cluster(context, file, &Settings::default())).transpose()?;
     let label = files.first().map(|file| read_label(file)).transpose()?.flatten();

@@ -3,13 +3,17 @@
 //! A node that starts with a damaged log sets everything after the damage aside (`salvage`). If no leader repairs the
 //! log, that part may have the only copy of acknowledged writes.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::disk::{Disk, DiskFile, read_only};
+use super::disk::{self, Disk, DiskFile, read_only};
 use super::layout;
-use super::salvage::{REST_OF_SEGMENT, repairs};
+use super::reader;
+use super::salvage::{REST_OF_SEGMENT, repairs, rest_name, segments_in};
+use super::segment::{Cause, SegmentHeader};
+use crate::raft::{Index, Term};
 
 /// Zeros that follow the set-aside part of a segment, at the least.
 const ZEROS_BYTES: u64 = 4_096;
@@ -21,44 +25,96 @@ pub struct BeforeRepair {
     disk: Arc<dyn Disk>,
     data_dir: PathBuf,
     aside: PathBuf,
-    /// Names of the segments that were set aside whole.
-    moved: Vec<String>,
-    /// The segment that was cut, and the offset of the cut.
-    cut: Option<(String, u64)>,
-    /// Segments with this sequence number or a higher one were created after the repair.
-    first_new: u64,
+    /// Where each segment is now, by its name: in the log, among the kept logs, or set aside.
+    segments: BTreeMap<String, PathBuf>,
+    /// The segment that was cut, and its name.
+    joined: Option<(String, Arc<Joined>)>,
+}
+
+/// The place from which on the log was written after the repair.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Cut {
+    sequence: u64,
+    offset: u64,
+    first: Index,
 }
 
 /// A segment with the part that was cut off.
 #[derive(Debug)]
 struct Joined {
-    kept: Arc<dyn DiskFile>,
+    front: Front,
     offset: u64,
     rest: Arc<dyn DiskFile>,
 }
 
+/// The part of a segment before the cut.
+#[derive(Debug)]
+enum Front {
+    File(Arc<dyn DiskFile>),
+    /// A snapshot has replaced the segment. This header and zeros take its place, so that a reader finds the records
+    /// after the cut as it does after any damage.
+    Removed(SegmentHeader),
+}
+
 impl BeforeRepair {
-    /// None if nothing of this log was set aside, or a snapshot has since replaced the segment that was cut.
+    /// None if nothing of this log was set aside.
     ///
     /// # Errors
-    /// The set-aside parts cannot be listed.
+    /// The set-aside parts cannot be read.
     pub fn of(disk: Arc<dyn Disk>, data_dir: &Path) -> io::Result<Option<BeforeRepair>> {
-        let number = repairs(disk.as_ref(), data_dir)?;
-        let aside = layout::damaged_dir(data_dir).join(number.to_string());
-        let mut moved = if number > 0 { disk.list(&aside)? } else { Vec::new() };
-        let cut = moved.iter().find_map(|name| {
-            let (segment, offset) = name.split_once(REST_OF_SEGMENT)?;
-            Some((segment.to_owned(), offset.parse().ok()?))
-        });
-        moved.retain(|name| sequence(name).is_some());
-        if let Some((segment, _)) = &cut
-            && !disk.list(&layout::log_dir(data_dir))?.contains(segment)
-        {
+        let count = repairs(disk.as_ref(), data_dir)?;
+        let numbered = |number: u32| layout::damaged_dir(data_dir).join(number.to_string());
+        let unfinished = disk::temporary_name(&numbered(count + 1));
+        let is_finished = !disk.exists(&unfinished)?;
+        if is_finished && count == 0 {
             return Ok(None);
         }
-        let after_cut = cut.as_ref().and_then(|(segment, _)| Some(sequence(segment)? + 1));
-        let first_new = after_cut.or_else(|| moved.iter().filter_map(|name| sequence(name)).min());
-        Ok(first_new.map(|first_new| BeforeRepair { disk, data_dir: data_dir.into(), aside, moved, cut, first_new }))
+        let aside = if is_finished { numbered(count) } else { unfinished };
+        let moved = segments_in(disk.as_ref(), &aside)?;
+        // An unfinished repair has overwritten nothing yet, and its copy of the rest may be incomplete.
+        let cut = disk.list(&aside)?.iter().filter_map(|name| Cut::named(name)).min();
+        let cut = cut.filter(|cut| is_finished || cut.offset == 0);
+        let first_new = match &cut {
+            Some(cut) => cut.sequence + u64::from(cut.offset > 0),
+            None => moved.first().filter(|_| is_finished).map_or(u64::MAX, |(sequence, _)| *sequence),
+        };
+        let mut segments = BTreeMap::new();
+        for place in [layout::kept_dir(data_dir), layout::log_dir(data_dir)] {
+            let old = segments_in(disk.as_ref(), &place)?.into_iter().filter(|(sequence, _)| *sequence < first_new);
+            segments.extend(old.map(|(_, name)| (name.clone(), place.join(name))));
+        }
+        for (_, name) in moved {
+            segments.entry(name).or_insert_with_key(|name| aside.join(name));
+        }
+        let mut before = BeforeRepair { disk, data_dir: data_dir.into(), aside, segments, joined: None };
+        if let Some(cut) = cut.filter(|cut| cut.offset > 0) {
+            before.join(&cut)?;
+        }
+        Ok(Some(before).filter(|before| !before.segments.is_empty()))
+    }
+
+    /// Puts the segment that was cut together again.
+    fn join(&mut self, cut: &Cut) -> io::Result<()> {
+        let name = layout::segment_name(cut.sequence, cut.first);
+        let front = match self.segments.get(&name) {
+            Some(path) => Front::File(self.disk.open(path)?),
+            None => {
+                let log = reader::walk_directory(
+                    self.disk.clone(),
+                    &layout::log_dir(&self.data_dir),
+                    reader::Known::default(),
+                    None,
+                )?;
+                let Some(owner) = log.segments().next().map(|segment| segment.header) else { return Ok(()) };
+                let (sequence, first) = (cut.sequence, cut.first);
+                Front::Removed(SegmentHeader { sequence, first, term_before: Term(0), cause: Cause::Rolled, ..owner })
+            }
+        };
+        let rest = self.aside.join(rest_name(&name, cut.offset));
+        self.joined =
+            Some((name.clone(), Arc::new(Joined { front, offset: cut.offset, rest: self.disk.open(&rest)? })));
+        self.segments.insert(name, rest);
+        Ok(())
     }
 
     /// The directory with the set-aside part.
@@ -76,37 +132,38 @@ impl BeforeRepair {
     }
 }
 
-fn sequence(name: &str) -> Option<u64> {
-    layout::parse_segment_name(name).map(|(sequence, _)| sequence)
+impl Cut {
+    fn named(name: &str) -> Option<Cut> {
+        let (segment, offset) = name.split_once(REST_OF_SEGMENT)?;
+        let (sequence, first) = layout::parse_segment_name(segment)?;
+        Some(Cut { sequence, offset: offset.parse().ok()?, first })
+    }
 }
 
 impl Disk for BeforeRepair {
     fn list(&self, directory: &Path) -> io::Result<Vec<String>> {
+        if directory == layout::log_dir(&self.data_dir) {
+            return Ok(self.segments.keys().cloned().collect());
+        }
         let mut names = self.disk.list(directory)?;
         names.retain(|name| !self.is_hidden(&directory.join(name)));
-        if directory == layout::log_dir(&self.data_dir) {
-            names.retain(|name| sequence(name).is_some_and(|sequence| sequence < self.first_new));
-            names.extend(self.moved.iter().cloned());
-            names.sort();
-        }
         Ok(names)
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
-        match (self.name_in_log(path), &self.cut) {
-            (Some(name), Some((segment, offset))) if name == segment => {
-                let rest = self.disk.open(&self.aside.join(format!("{segment}{REST_OF_SEGMENT}{offset}")))?;
-                Ok(Arc::new(Joined { kept: self.disk.open(path)?, offset: *offset, rest }))
-            }
-            (Some(name), _) if self.moved.iter().any(|moved| moved == name) => self.disk.open(&self.aside.join(name)),
-            _ if self.is_hidden(path) => Err(io::ErrorKind::NotFound.into()),
-            _ => self.disk.open(path),
+        match (self.name_in_log(path), &self.joined) {
+            (Some(name), Some((cut, joined))) if name == cut => Ok(joined.clone()),
+            (Some(name), _) => self.disk.open(self.segments.get(name).ok_or(io::ErrorKind::NotFound)?),
+            (None, _) if self.is_hidden(path) => Err(io::ErrorKind::NotFound.into()),
+            (None, _) => self.disk.open(path),
         }
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
-        let is_moved = self.name_in_log(path).is_some_and(|name| self.moved.iter().any(|moved| moved == name));
-        Ok(is_moved || (!self.is_hidden(path) && self.disk.exists(path)?))
+        match self.name_in_log(path) {
+            Some(name) => Ok(self.segments.contains_key(name)),
+            None => Ok(!self.is_hidden(path) && self.disk.exists(path)?),
+        }
     }
 
     fn is_read_only(&self) -> bool {
@@ -118,7 +175,14 @@ impl DiskFile for Joined {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let before_cut = usize::try_from(self.offset.saturating_sub(offset)).unwrap_or(usize::MAX).min(buffer.len());
         let (first, second) = buffer.split_at_mut(before_cut);
-        let read = self.kept.read_at(first, offset)?;
+        let read = match &self.front {
+            Front::File(file) => file.read_at(first, offset)?,
+            Front::Removed(header) => {
+                let mut header = header.encode().into_iter().skip(usize::try_from(offset).unwrap_or(usize::MAX));
+                first.fill_with(|| header.next().unwrap_or(0));
+                before_cut
+            }
+        };
         if read < before_cut {
             return Ok(read);
         }
@@ -139,6 +203,10 @@ impl DiskFile for Joined {
     }
 
     fn length_bytes(&self) -> io::Result<u64> {
-        Ok(self.kept.length_bytes()?.max(self.offset + self.rest.length_bytes()? + ZEROS_BYTES))
+        let file_bytes = match &self.front {
+            Front::File(file) => file.length_bytes()?,
+            Front::Removed(_) => 0,
+        };
+        Ok(file_bytes.max(self.offset + self.rest.length_bytes()? + ZEROS_BYTES))
     }
 }

@@ -112,18 +112,18 @@ pub(super) fn write_continuing(
     before: LogId,
     link: u32,
 ) -> io::Result<()> {
-    let (header, log) = continuing(new, before, link);
+    let (header, log) = continuing(new, 1, before, link);
     let hard_state = HardState { term: before.term, vote: None };
     write_closed(disk, data_dir, new, &header, &log, (hard_state, before.index))
 }
 
 /// The first segment of a log without entries that continues after the entry `before`, whose checksum is `link`.
-pub(super) fn continuing(new: &Bootstrap, before: LogId, link: u32) -> (SegmentHeader, BytesMut) {
+pub(super) fn continuing(new: &Bootstrap, sequence: u64, before: LogId, link: u32) -> (SegmentHeader, BytesMut) {
     let header = SegmentHeader {
         cluster_id: new.cluster_id,
         node: new.node,
         storage: new.storage,
-        sequence: 1,
+        sequence,
         first: before.index.next(),
         term_before: before.term,
         link,
@@ -131,7 +131,7 @@ pub(super) fn continuing(new: &Bootstrap, before: LogId, link: u32) -> (SegmentH
     };
     let mut log = BytesMut::from(&header.encode()[..]);
     let (last, offset) = (before.index, log.len() as u64);
-    let marker = Marker { sequence: 1, offset, last, last_check: link, commit_hint: last, continued: false };
+    let marker = Marker { sequence, offset, last, last_check: link, commit_hint: last, continued: false };
     log.extend_from_slice(&marker.encode(new.storage));
     (header, log)
 }

@@ -158,19 +158,24 @@ pub(super) fn begin_after_snapshot(
         settings: Settings::default(),
         wall_ms: 0,
     };
-    let (header, log) = bootstrap::continuing(&new, meta.last, meta.link);
     let begin = || {
+        // The new log is numbered after the kept segments, which stay until the repair has ended.
+        let last_kept = segments_in(disk, &layout::kept_dir(data_dir))?.last().map_or(0, |(sequence, _)| *sequence);
+        let (header, log) = bootstrap::continuing(&new, last_kept + 1, meta.last, meta.link);
+        let new_name = layout::segment_name(header.sequence, header.first);
         begin_recovery_on(disk, data_dir, &damage.to_string())?;
         let aside = next_aside(disk, data_dir)?;
         disk.create_directory(&disk::temporary_name(&aside))?;
         let mut notes = Vec::new();
         let log_dir = layout::log_dir(data_dir);
-        for name in disk.list(&log_dir)?.iter().filter(|name| layout::parse_segment_name(name).is_some()) {
+        for (_, name) in segments_in(disk, &log_dir)? {
             notes.extend(set_file_aside(disk, &log_dir.join(name), &aside)?);
         }
+        // This empty file says that no byte of the new segment belongs to the old log.
+        disk.create(&disk::temporary_name(&aside).join(rest_name(&new_name, 0)))?;
         disk.sync_directory(&disk::temporary_name(&aside))?;
         disk.sync_directory(&layout::damaged_dir(data_dir))?;
-        disk::replace(disk, &log_dir.join(layout::segment_name(header.sequence, header.first)), &log)?;
+        disk::replace(disk, &log_dir.join(new_name), &log)?;
         Ok(notes)
     };
     begin().map_err(failed)
@@ -246,18 +251,17 @@ fn move_damaged_part(disk: &dyn Disk, data_dir: &Path, survey: &Survey) -> io::R
     let kept: &Path = &newest.item.file;
     let file = disk.open(kept)?;
     let length_bytes = scanner::used_bytes(file.as_ref(), newest.end)?;
+    // The file is made even if it is empty, because its name says where the log was cut.
+    let name = rest_name(&name_of(kept), newest.end);
+    let unreadable = copy(file.as_ref(), newest.end, length_bytes, disk.create(&unfinished.join(&name))?.as_ref())?;
     if length_bytes > 0 {
-        let name = format!("{}{REST_OF_SEGMENT}{}", name_of(kept), newest.end);
-        let unreadable = copy(file.as_ref(), newest.end, length_bytes, disk.create(&unfinished.join(&name))?.as_ref())?;
         let (file, to) = (newest.item.file.clone(), aside.join(name));
         notes.extend(unreadable.into_iter().map(|range| Note::unreadable(&file, range)));
         notes.push(Note::SetAside { file, offset: newest.end, length_bytes, to });
     }
     let log_dir = layout::log_dir(data_dir);
-    for name in disk.list(&log_dir)? {
-        let is_later =
-            layout::parse_segment_name(&name).is_some_and(|(sequence, _)| sequence > newest.item.header.sequence);
-        if is_later {
+    for (sequence, name) in segments_in(disk, &log_dir)? {
+        if sequence > newest.item.header.sequence {
             notes.extend(set_file_aside(disk, &log_dir.join(&name), &aside)?);
         }
     }
@@ -333,6 +337,17 @@ fn copy(from: &dyn DiskFile, start: u64, length_bytes: u64, to: &dyn DiskFile) -
     }
     to.sync()?;
     Ok(unreadable)
+}
+
+/// Name of the file with the bytes of a segment from `offset` on.
+pub(super) fn rest_name(segment: &str, offset: u64) -> String {
+    format!("{segment}{REST_OF_SEGMENT}{offset}")
+}
+
+/// Sequence numbers and names of the segments in a directory, the oldest first. Empty if there is no such directory.
+pub(super) fn segments_in(disk: &dyn Disk, directory: &Path) -> io::Result<Vec<(u64, String)>> {
+    let names = if disk.exists(directory)? { disk.list(directory)? } else { Vec::new() };
+    Ok(names.into_iter().filter_map(|name| Some((layout::parse_segment_name(&name)?.0, name))).collect())
 }
 
 fn sequence_of(file: &Path) -> Option<u64> {
