@@ -5,6 +5,7 @@ mod cores;
 mod explore;
 mod learn;
 mod losses;
+mod repairs;
 mod rules;
 mod scripts;
 mod swarm;

@@ -320,3 +320,21 @@ fn nodes_without_memory_or_open_files_lose_nothing_and_go_on() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     assert!(reports.iter().all(|report| report.acknowledged > 0 && report.counts.strikes > 0));
 }
+
+/// Only backups make snapshots here, and half of the worlds never write enough to compact their logs.
+#[test]
+fn backups_fill_no_disk() {
+    let without = FAULTS.iter().map(|(fault, _)| *fault).collect();
+    let options = RunOptions { without, nodes: Some(3), ..options() };
+    let reports = super::cores::on_all_cores(&(0..6).collect::<Vec<u64>>(), |seed| {
+        let mut plan = Plan::of(*seed, &options);
+        plan.faults.extend([Fault::Backup, Fault::Power]);
+        (plan.limits, plan.fault_frequency) = (plan.limits.without_snapshots(), 4);
+        plan.limits.retain_entries = seed % 2 * 20_000;
+        plan.limits.retain_entries_max = plan.limits.retain_entries;
+        run_plan(plan, false)
+    });
+    let wrong = broken(&reports, "the world of this test with seed");
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(reports.iter().map(|report| report.counts.snapshots_taken).sum::<u64>() > 60);
+}

@@ -20,6 +20,7 @@ mod completions;
 mod containers;
 mod copies;
 mod directories;
+mod disk_use;
 mod endpoints;
 mod etcd;
 mod etcd_limits;

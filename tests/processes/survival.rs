@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use raftctl::storage::layout::RunFile;
 use serde_json::{Value, json};
 
-use crate::common::{Home, TIMEOUT, end_nodes, is_given, wait_until};
+use crate::common::{Home, SmallDisk, TIMEOUT, end_nodes, noise, wait_until};
 
 const LEADER_KILLS: usize = 5;
 const WRITERS: usize = 3;
@@ -424,50 +424,6 @@ fn a_node_starts_on_a_full_disk_and_answers_reads() {
     disk.fill();
     home.ok(&["cluster", "start"]);
     assert_eq!(home.ok(&["get", "colour"]).stdout.trim(), "green");
-}
-
-/// A file system in memory that only one test uses.
-struct SmallDisk(PathBuf, #[expect(dead_code, reason = "it is removed with this value")] tempfile::TempDir);
-
-impl SmallDisk {
-    /// None when mounting is not allowed.
-    fn mount(mebibytes: u64) -> Option<SmallDisk> {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let options = format!("size={mebibytes}m");
-        let mount = Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(folder.path()).output();
-        let is_mounted = mount.is_ok_and(|mount| mount.status.success());
-        is_given(is_mounted, "mounting a small file system needs root")
-            .then(|| SmallDisk(folder.path().to_path_buf(), folder))
-    }
-
-    /// Uses up all free space.
-    fn fill(&self) {
-        let mut ballast = std::fs::File::create(self.0.join("ballast")).expect("a file can be made");
-        let block = vec![1; 1 << 16];
-        while ballast.write_all(&block).is_ok() {}
-    }
-
-    fn empty(&self) {
-        std::fs::remove_file(self.0.join("ballast")).expect("the ballast can be removed");
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        // Processes that still run there keep the mount until they end.
-        let _ = Command::new("umount").arg("-l").arg(&self.0).output();
-    }
-}
-
-/// Text that hardly compresses.
-fn noise(seed: u64) -> String {
-    const BYTES: usize = 512 * 1024;
-    let mut state = seed;
-    let letters = std::iter::repeat_with(|| {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        char::from(b'0' + (state >> 58) as u8)
-    });
-    letters.filter(|letter| letter.is_ascii_alphanumeric()).take(BYTES).collect()
 }
 
 /// Checks that each acknowledged put is there under its own revision, and each acknowledged append exactly once and in

@@ -5,7 +5,7 @@
 //! state of a group is durable before the first byte of its truncations and entries (R57, I11).
 //!
 //! Old entries that a durable snapshot covers are removed, whole segments at a time (`compact_to`, R84); an installed
-//! snapshot replaces the log in one step (`reset_to`, R86). Snapshots that end before the log begins are removed, too.
+//! snapshot replaces the log in one step (`reset_to`, R86). Each new snapshot displaces an older one (`retention`).
 //!
 //! The journal writes only the last hard state of a group, before the entries. One update is as safe as several: if it
 //! becomes durable before a crash, the node has a term or a vote that no other node knows yet.
@@ -24,8 +24,9 @@ use super::kept_logs::{KeptLogs, SharedOldestState};
 use super::layout::{self, OnCorruption, SyncMode};
 use super::positions::{LogReader, ReadError};
 use super::recovery::{self, Note, OpenError, Recovered};
+use super::retention;
 use super::segment::{Cause, SEGMENT_HEADER_BYTES, SegmentHeader};
-use super::snapshot::{SNAPSHOTS_KEPT, SnapshotStore};
+use super::snapshot::SnapshotStore;
 use super::snapshot_file::SnapshotError;
 use super::wal::{SyncLatency, Wal};
 use crate::codec::WriteBatch;
@@ -52,6 +53,8 @@ pub struct Journal {
     written: WriteSeq,
     /// Index up to which the last group allows entries to be removed.
     compact_to: Option<Index>,
+    /// Whether the node was recovering at its start, and is not known to have finished (R64).
+    awaits_repair: bool,
     /// The first failure, after which nothing is written any more.
     stopped: Option<String>,
     /// Dropped last, so that no other process opens the directory before everything else is closed.
@@ -112,6 +115,7 @@ impl Journal {
             notes: opened.notes,
             written: WriteSeq::default(),
             compact_to: None,
+            awaits_repair: opened.recovered.is_recovering,
             stopped: None,
             _lock: opened.lock,
         };
@@ -151,7 +155,7 @@ impl Journal {
             if let Some(index) = journal.compact_to.take() {
                 journal.compact(index)?;
             }
-            journal.wal.remove_old_files()
+            journal.clean_up().map(drop)
         })
     }
 
@@ -161,9 +165,7 @@ impl Journal {
     /// # Errors
     /// As `finish_group`.
     pub fn remove_old_files(&mut self) -> Result<bool, WriteError> {
-        let has_some = self.wal.has_removable();
-        self.run_unless_stopped(|journal| journal.wal.remove_old_files())?;
-        Ok(has_some)
+        self.run_unless_stopped(Journal::clean_up)
     }
 
     /// Writes the marker of the last group, if it still waits in memory for the next group. To be called when no group
@@ -226,7 +228,13 @@ impl Journal {
         self.disk.open(&begin.path)?.read_at(&mut head, 0)?;
         let is_replacement = SegmentHeader::decode(&head).is_ok_and(|header| header.cause == Cause::Reset);
         let replaced_before = if is_replacement { begin.sequence } else { 0 };
-        let kept = KeptLogs::open(self.disk.clone(), &self.data_dir, bytes_max, replaced_before)?;
+        let mut kept = KeptLogs::open(self.disk.clone(), &self.data_dir, bytes_max, replaced_before)?;
+        if !self.awaits_repair {
+            // A power loss may have undone the removal of snapshots that end before the log.
+            for last in self.snapshots.list()?.into_iter().filter(|last| last.index.next() < begin.first) {
+                kept.take(&self.snapshots.path_of(last))?;
+            }
+        }
         let oldest = kept.oldest();
         self.wal.kept = Some(kept);
         Ok(oldest)
@@ -310,16 +318,48 @@ impl Journal {
     /// Removes old segments, and snapshots that the log does not need any more.
     fn compact(&mut self, index: Index) -> Result<(), WriteError> {
         let (installed, damaged) = self.installed()?;
-        let Some(newest) = installed.first().copied().filter(|newest| newest.index >= index) else {
+        if installed.first().is_none_or(|newest| newest.index < index) {
             // The snapshot that covers these entries was durable and has been damaged since: on such a disk nothing is
             // removed.
             let source = damaged.expect("only what a durable snapshot covers is forgotten (R84)");
             return Err(WriteError::Snapshot { source });
-        };
+        }
         self.wal.compact(index)?;
+        self.retire_snapshots(installed)
+    }
+
+    /// Removes a few files that the node needs no more. Returns whether there were any.
+    fn clean_up(&mut self) -> Result<bool, WriteError> {
+        if self.snapshots.take_new() {
+            self.retire_snapshots(self.installed()?.0)?;
+        }
+        let has_some = self.wal.has_removable() && !self.preserves_old_log()?;
+        if has_some {
+            self.wal.remove_old_files()?;
+        }
+        Ok(has_some)
+    }
+
+    /// Until a leader has repaired the log, its old segments may be the cluster's last copy. They are removed earlier
+    /// only if the repair needs their space.
+    fn preserves_old_log(&mut self) -> Result<bool, WriteError> {
+        if self.awaits_repair {
+            let path = layout::recovering_file(&self.data_dir);
+            self.awaits_repair = self.disk.exists(&path).map_err(|source| WriteError::Io { path, source })?;
+            if !self.awaits_repair {
+                self.retire_snapshots(self.installed()?.0)?;
+            }
+        }
+        Ok(self.awaits_repair && !self.wal.room.as_ref().is_some_and(|room| room.is_low()))
+    }
+
+    /// Hands the snapshots that the node needs no more to the kept logs, or removes them.
+    fn retire_snapshots(&mut self, mut installed: Vec<LogId>) -> Result<(), WriteError> {
         let origin = self.wal.origin().id.index;
-        let kept: Vec<LogId> = installed.into_iter().filter(|last| last.index >= origin).take(SNAPSHOTS_KEPT).collect();
-        let is_needed = |last: LogId| kept.contains(&last) || last.index > newest.index;
+        installed.retain(|last| last.index >= origin);
+        let Some(&newest) = installed.first() else { return Ok(()) };
+        let needed = retention::needed(&installed, origin);
+        let is_needed = |last: LogId| needed.contains(&last) || last.index > newest.index;
         if let Some(older) = &mut self.wal.kept {
             let failed = |source| WriteError::Io { path: layout::snapshot_dir(&self.data_dir), source };
             for last in self.snapshots.list().map_err(failed)?.into_iter().filter(|last| !is_needed(*last)) {
@@ -377,10 +417,10 @@ impl Journal {
     }
 
     /// Runs one operation unless an earlier one failed, and remembers its failure.
-    fn run_unless_stopped(
+    fn run_unless_stopped<T>(
         &mut self,
-        operation: impl FnOnce(&mut Journal) -> Result<(), WriteError>,
-    ) -> Result<(), WriteError> {
+        operation: impl FnOnce(&mut Journal) -> Result<T, WriteError>,
+    ) -> Result<T, WriteError> {
         if let Some(first) = self.stopped.as_ref().filter(|_| !self.rules.breaks(Rule::FailStop)) {
             return Err(WriteError::Stopped { first: first.clone() });
         }

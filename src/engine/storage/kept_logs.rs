@@ -2,7 +2,8 @@
 //!
 //! What a compaction would remove from `log` and `snapshots` moves to `kept` instead, and the oldest files there are
 //! removed once all of them take more than a limit. So a node neither reads nor writes more than without them: it only
-//! looks at their headers after a compaction. When the disk gets full, all of them go first.
+//! looks at their headers after a compaction. When the disk gets full, all of them go first. Snapshots that lie close
+//! together, as those of backups do, are thinned out before any history is removed (`retention`).
 //!
 //! Keeping files is a convenience. If one cannot be moved, it is removed, as without this module, and the node goes on.
 
@@ -15,6 +16,8 @@ use std::time::UNIX_EPOCH;
 use super::disk::{self, Disk};
 use super::layout;
 use super::reader::{self, Item};
+use super::retention::{self, ReplayStart};
+use super::{snapshot, snapshot_file};
 use crate::api::OldestState;
 use crate::raft::{Index, LogId};
 
@@ -48,6 +51,8 @@ pub(super) struct KeptLogs {
     /// By their sequence numbers.
     segments: BTreeMap<u64, KeptFile<Index>>,
     snapshots: VecDeque<KeptFile<LogId>>,
+    /// Position of each snapshot in the log, in bytes, so that its header is read only once.
+    log_bytes: BTreeMap<LogId, u64>,
     /// Size of all of them.
     bytes: u64,
     /// Whether files have come since the last look for those that are of no use.
@@ -78,6 +83,7 @@ impl KeptLogs {
             replaced_before,
             segments: BTreeMap::new(),
             snapshots: VecDeque::new(),
+            log_bytes: BTreeMap::new(),
             bytes: 0,
             has_new: true,
             oldest: Arc::default(),
@@ -159,8 +165,9 @@ impl KeptLogs {
     /// Removes a few of the files that are too many or of no use, the oldest first.
     pub(super) fn trim(&mut self, log: &LogBegin, is_disk_tight: bool) -> io::Result<()> {
         for _ in 0..REMOVALS_MAX {
-            let base = self.base(log)?;
-            let Some(path) = self.useless(log, base).or_else(|| self.next_to_go(is_disk_tight)) else {
+            let (base, starts) = (self.base(log)?, self.replay_starts(log)?);
+            let surplus = self.useless(log, base).or_else(|| self.redundant(&starts));
+            let Some(path) = surplus.or_else(|| self.next_to_go(is_disk_tight)) else {
                 self.has_new = false;
                 let oldest = oldest_state(&self.disk, &self.data_dir);
                 *self.oldest.lock().expect("no holder of the lock panics") = oldest;
@@ -173,6 +180,7 @@ impl KeptLogs {
             }
             self.segments.retain(|_, file| file.path != path);
             self.snapshots.retain(|file| file.path != path);
+            self.has_new = true;
             self.count_bytes();
         }
         Ok(())
@@ -189,10 +197,30 @@ impl KeptLogs {
         if first <= Index(1) {
             return Ok(None);
         }
-        let place = layout::snapshot_dir(&self.data_dir);
-        let names = if self.disk.exists(&place)? { self.disk.list(&place)? } else { Vec::new() };
-        let own = names.iter().filter_map(|name| layout::parse_snapshot_name(name));
+        let own = snapshot::list(self.disk.as_ref(), &layout::snapshot_dir(&self.data_dir))?.into_iter();
         Ok(own.chain(self.snapshots.iter().map(|file| file.entry)).filter(|last| last.index.next() >= first).min())
+    }
+
+    /// The states that the entries continue, the oldest first. A snapshot whose header cannot be read is not among them.
+    fn replay_starts(&mut self, log: &LogBegin) -> io::Result<Vec<ReplayStart>> {
+        let (first, place) = (self.first(log), layout::snapshot_dir(&self.data_dir));
+        let own = snapshot::list(self.disk.as_ref(), &place)?;
+        let own = own.into_iter().map(|last| (last, place.join(layout::snapshot_name(last)), None));
+        let kept = self.snapshots.iter().map(|file| (file.entry, file.path.clone(), Some(file.bytes)));
+        let mut starts = Vec::from_iter((first <= Index(1)).then(ReplayStart::default));
+        for (last, path, kept_bytes) in own.chain(kept).filter(|(last, ..)| last.index.next() >= first) {
+            let read = || Some(snapshot_file::read_head_on(self.disk.as_ref(), &path).ok()?.1.log_bytes);
+            let log_bytes = self.log_bytes.get(&last).copied().or_else(read);
+            starts.extend(log_bytes.map(|log_bytes| ReplayStart { last, log_bytes, kept_bytes }));
+        }
+        starts.sort();
+        self.log_bytes = starts.iter().map(|start| (start.last, start.log_bytes)).collect();
+        Ok(starts)
+    }
+
+    fn redundant(&self, starts: &[ReplayStart]) -> Option<PathBuf> {
+        let last = retention::redundant(starts, self.is_too_large(false).then_some(self.bytes_max))?;
+        self.snapshots.iter().find(|file| file.entry == last).map(|file| file.path.clone())
     }
 
     /// A file from which no state can be found: one of a replaced log, one before a missing segment, or one before the

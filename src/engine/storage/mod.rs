@@ -11,7 +11,7 @@
 //!   the inspector, which is tolerant. `salvage` keeps the intact part of a damaged log, and `before_repair`
 //!   shows the log with the other part again.
 //! - **snapshots**: `snapshot` keeps them, `snapshot_file` knows their bytes, and `snapshot_worker` does a node's work
-//!   on them. `etcd_file` reads those of etcd.
+//!   on them. `retention` decides which of them stay. `etcd_file` reads those of etcd.
 //! - **new directories**: `bootstrap` makes that of a new node, `restore` one from a snapshot, and `rebuild` the
 //!   segments of an imported or redacted log.
 //! - **files**: `layout` names them, and only `disk` touches them, behind `disk_trait`. `disk_space` watches the free
@@ -55,6 +55,7 @@ pub mod reader;
 pub mod rebuild;
 pub mod recovery;
 pub mod restore;
+pub mod retention;
 mod salvage;
 #[cfg(test)]
 mod salvage_tests;

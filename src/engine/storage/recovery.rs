@@ -30,6 +30,7 @@ use super::journal::{JournalOptions, WriteError};
 use super::layout::{self, OnCorruption, SyncMode};
 use super::positions::{LogReader, Positions, ReadError, Strides};
 use super::reader::{self, Damage, DamageKind, Item, Known, SegmentItem};
+use super::retention;
 use super::salvage;
 use super::scanner;
 use super::segment::{Cause, MARKER_BYTES, Marker, SEGMENT_HEADER_BYTES};
@@ -168,6 +169,9 @@ pub(super) fn open(
     if clean_end.is_none() {
         // A damaged log may lack entries that the hard state knows to be committed.
         recovered.shown_to = recovered.entries.last().max(chosen.slot.commit_hint);
+    }
+    if let Base::Installed(loaded) = &base {
+        survey.remove_surplus_snapshots(disk.as_ref(), &snapshots, loaded.meta.last).map_err(io_failed)?;
     }
     let takeover = Takeover { disk: disk.as_ref(), data_dir, was_closed: clean_end.is_some(), survey: &survey };
     let (mut current, hard_state) = takeover.run(&chosen, options).map_err(io_failed)?;
@@ -495,6 +499,26 @@ impl Survey {
         let explanation = format!("the log begins with entry {}, and no snapshot ends before it", self.entries.first);
         let missing = Damage::new(&newest.item.file, 0, DamageKind::Missing, explanation);
         Err(self.candidates.explain(missing.into()))
+    }
+
+    /// Removes snapshots before `base` that have piled up. The verified log leads to each of their states. This comes
+    /// before the first write of a start, because they may have filled the disk.
+    fn remove_surplus_snapshots(&self, disk: &dyn Disk, snapshots: &SnapshotStore, base: LogId) -> io::Result<()> {
+        let ends = self.ends.range(..=base.index).rev().map(|(_, tip)| tip.id);
+        let listed = snapshots.list()?;
+        let mut continued: Vec<LogId> = ends.filter(|last| listed.contains(last)).collect();
+        // The oldest one stands in for those that are removed, so it must be intact.
+        while continued.len() > retention::NEEDED_MAX
+            && continued.pop_if(|last| snapshots.open(*last).is_err()).is_some()
+        {}
+        if continued.len() <= retention::NEEDED_MAX {
+            return Ok(());
+        }
+        let needed = retention::needed(&continued, self.origin.id.index);
+        continued
+            .iter()
+            .filter(|last| !needed.contains(last))
+            .try_for_each(|last| disk.remove(&snapshots.path_of(*last)))
     }
 
     fn note_unusable(&mut self) {

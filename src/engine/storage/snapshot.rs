@@ -16,6 +16,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 
@@ -42,6 +43,8 @@ pub struct SnapshotStore {
     sync: SyncMode,
     /// If set, knows whether there is space for another snapshot.
     pub(super) room: Option<Arc<DiskSpace>>,
+    /// Whether a snapshot was added since the journal last removed the surplus ones.
+    has_new: Arc<AtomicBool>,
 }
 
 /// A verified snapshot file, for sending it in pieces. Stays readable when the snapshot is removed.
@@ -66,7 +69,7 @@ pub struct Incoming {
 
 impl SnapshotStore {
     pub(super) fn new(disk: Arc<dyn Disk>, data_dir: &Path, cluster: ClusterId, sync: SyncMode) -> SnapshotStore {
-        SnapshotStore { disk, dir: layout::snapshot_dir(data_dir), cluster, sync, room: None }
+        SnapshotStore { disk, dir: layout::snapshot_dir(data_dir), cluster, sync, room: None, has_new: Arc::default() }
     }
 
     /// Writes a snapshot, which is durable when this returns. It replaces an earlier one with the same last entry in
@@ -244,7 +247,12 @@ impl SnapshotStore {
             // durable.
             let _ = self.disk.remove(to);
         }
-        synced
+        synced.inspect(|()| self.has_new.store(true, Ordering::Release))
+    }
+
+    /// Whether a snapshot was added since the last call.
+    pub(super) fn take_new(&self) -> bool {
+        self.has_new.swap(false, Ordering::Acquire)
     }
 
     fn drop_partials(&self, is_other: impl Fn(&Path) -> bool) -> Result<(), SnapshotError> {

@@ -33,8 +33,9 @@ const GROUP_BYTES_MAX: usize = 4 << 20;
 /// next group costs nothing.
 const SETTLE_AFTER: Duration = Duration::from_millis(50);
 
-/// Longest interval between two looks at the commit index while the last entries are not committed.
-const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Longest interval between two looks at the commit index, and for files to remove. A snapshot may be finished, or the
+/// disk may fill up, while nothing is written.
+const IDLE_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// The event loop's handle of the journal.
 pub struct JournalThread {
@@ -186,13 +187,11 @@ fn next_batch(
             Err(RecvTimeoutError::Timeout) => journal.settle_commit(Index(shared.committed.load(Ordering::Acquire)))?,
             received => return Ok(received.ok()),
         };
-        if journal.remove_old_files()? {
-            continue;
-        }
-        if is_settled {
-            return Ok(batches.recv().ok());
-        }
-        pause = COMMIT_PAUSE_MAX.min(pause * 2);
+        pause = match (journal.remove_old_files()?, is_settled) {
+            (true, _) => SETTLE_AFTER,
+            (false, true) => IDLE_PAUSE_MAX,
+            (false, false) => IDLE_PAUSE_MAX.min(pause * 2),
+        };
     }
 }
 

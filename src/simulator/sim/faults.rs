@@ -105,6 +105,7 @@ impl SimulatedCluster {
             Fault::NodeRestore => self.strike_node_restore(),
             Fault::Unmount => self.strike_unmount(at),
             Fault::LowDisk => self.strike_low_disk(at),
+            Fault::Backup => return self.strike_backup(at),
             Fault::Hangup => return self.strike_client(),
             Fault::Clocks | Fault::Loss | Fault::Duplicate | Fault::Reorder | Fault::Late => {}
             Fault::Corrupt | Fault::TornSector | Fault::Lag | Fault::EndReports => {}

@@ -11,7 +11,7 @@
 //! - Clients make calls, and remember the answers (`clients`, `txn_clients`, `watch_clients`, `callers`). The rules of
 //!   the real client carry the calls (`client_links`).
 //! - Invariants are checked after every turn (`checkers`, `admissions`), and a leader that ends must soon have a
-//!   successor (`failover`).
+//!   successor (`failover`). Backups must not fill a disk (`disk_use`).
 //! - In the end the world must recover (`recover`), and the answers to clients are judged (`judge`, `linearizability`,
 //!   `txn_checker`, `store_model`). Then a backup is restored to a new cluster, to which clients come that remember the
 //!   old one (`restores`).
@@ -32,6 +32,7 @@ mod counts;
 mod decay;
 mod delivery;
 pub mod disk;
+mod disk_use;
 pub mod explore;
 mod failover;
 mod faults;

@@ -116,6 +116,8 @@ faults! {
     Unmount = "unmount",
     /// A disk has too little room for new entries.
     LowDisk = "low-disk",
+    /// Operators take backups. Nodes then keep older logs, and their disk use is checked.
+    Backup = "backup",
 }
 
 /// Faults that were added later. They have a random stream of their own, so that the worlds of earlier seeds stay as
@@ -150,6 +152,7 @@ impl Fault {
             Fault::Loss | Fault::Duplicate | Fault::Reorder | Fault::Late | Fault::Clocks => return None,
             Fault::Corrupt | Fault::TornSector | Fault::Lag | Fault::EndReports => return None,
             Fault::Reports | Fault::Hangup | Fault::Join | Fault::Settings => 3,
+            Fault::Backup => 1,
             Fault::Members => 2,
             Fault::Partition | Fault::Kill | Fault::Power | Fault::Flap | Fault::Pause | Fault::Witness => 8,
             Fault::NewWitness | Fault::NodeRestore => 5,
@@ -348,7 +351,8 @@ const PROGRAMS_EVERY: u64 = 6;
 impl Plan {
     pub fn of(seed: u64, options: &RunOptions) -> Plan {
         let mut rng = SeededRng::stream(seed, PURPOSE_PLAN);
-        let is_later = |fault: &Fault| LATER_FAULTS.contains(fault) || RESOURCE_FAULTS.contains(fault);
+        let is_later =
+            |fault: &Fault| LATER_FAULTS.contains(fault) || RESOURCE_FAULTS.contains(fault) || *fault == Fault::Backup;
         let is_first = |fault: &Fault| !is_later(fault) && !WITNESS_FAULTS.contains(fault) && !MISHAPS.contains(fault);
         let known = FAULTS.iter().map(|(fault, _)| *fault).filter(is_first);
         let faults: BTreeSet<Fault> = known.filter(|_| rng.coin()).collect();
@@ -394,6 +398,7 @@ impl Plan {
         if plan.theme == Theme::Mixed {
             let mut rng = SeededRng::stream(seed, PURPOSE_RESOURCES);
             plan.faults.extend(RESOURCE_FAULTS.iter().filter(|_| rng.coin()));
+            plan.faults.extend(rng.coin().then_some(Fault::Backup));
         }
         plan.add_program(&mut SeededRng::stream(seed, PURPOSE_PROGRAMS));
         if options.witness {

@@ -229,8 +229,9 @@ impl Machine {
 
     /// Whether any stored data that the node may still read is damaged.
     pub fn is_damaged(&self) -> bool {
-        let set_aside = layout::damaged_dir(&layout::data_dir(Path::new(DIRECTORY)));
-        self.disk.is_damaged(|path| !Path::new(path).starts_with(&set_aside))
+        let data = layout::data_dir(Path::new(DIRECTORY));
+        let unread = [layout::damaged_dir(&data), layout::kept_dir(&data)];
+        self.disk.is_damaged(|path| !unread.iter().any(|place| Path::new(path).starts_with(place)))
     }
 
     /// The parts of a file that may decay: the whole file, if its content is certain. The end of the newest segment is

@@ -15,6 +15,7 @@ use super::client_links::{ClientLinks, LinkStep};
 use super::clients::Clients;
 use super::copies::Prepared;
 use super::counts::Counts;
+use super::disk_use;
 use super::failover::Failover;
 use super::faults::Recovery;
 use super::mishaps::Mishaps;
@@ -408,7 +409,7 @@ impl SimulatedCluster {
         machine.disk_may_fail = machine.is_full || machine.lacks_files;
         let id = machine.id;
         self.trace.event(self.now, 1, id.0);
-        let (journal, found) = match machine.open(&self.plan.disk, self.plan.rules) {
+        let (journal, found) = match disk_use::open(machine, &self.plan) {
             Ok(opened) => opened,
             Err(error) => return self.not_opened(at, &error),
         };
@@ -690,9 +691,11 @@ impl SimulatedCluster {
         let flight = mem::take(&mut process.flight);
         // As in a real node: if more batches wait, the marker of this group is written with the next group.
         let is_followed = !process.waiting.is_empty();
+        let cleans_up = !is_followed && self.plan.has(Fault::Backup);
         let journal = &mut process.journal;
         let written = journal.persist_group(&flight).and_then(|seq| {
             journal.finish_group()?;
+            while cleans_up && journal.remove_old_files()? {}
             if is_followed { Ok(seq) } else { journal.settle().map(|()| seq) }
         });
         match written {
@@ -700,6 +703,9 @@ impl SimulatedCluster {
                 self.trace.event(self.now, 3, id.0 << 32 ^ seq.0);
                 self.trace.line(self.now, || format!("  {id} has written up to {seq}"));
                 self.checkers.check_completed_writes(at, id, &flight)?;
+                if cleans_up {
+                    self.check_disk_use(at, &flight)?;
+                }
                 self.write_next_group(at);
                 self.input(at, Input::Persisted(seq))
             }

@@ -20,6 +20,7 @@ mod ran;
 mod reader;
 mod relay;
 mod signals;
+mod small_disk;
 mod wait;
 mod writer;
 
@@ -32,6 +33,7 @@ pub use ports::free_address;
 pub use ran::Ran;
 pub use reader::Reader;
 pub use relay::{Datagram, relay};
+pub use small_disk::{SmallDisk, noise};
 pub use wait::{TIMEOUT, wait_for, wait_until};
 pub use writer::Writer;
 
