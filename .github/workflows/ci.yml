@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -15,7 +16,7 @@ concurrency:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # The tests need Debian's packages, and root for mounts and network namespaces. `--init` reaps killed nodes.
     container:
       image: rust:1.95-bookworm
@@ -29,11 +30,13 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup component add clippy rustfmt
           cargo install --locked cargo-deny@0.19.0
+      # It brings Kubernetes, Compose, mdBook and actionlint from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       # GitHub sets CI=true, so the script installs the system packages.
       - run: .ci/run
-      - run: cargo doc --locked --no-deps --lib --workspace
-        env:
-          RUSTDOCFLAGS: -D warnings
       - run: cargo deny --locked check advisories
 
   macos:

@@ -1,0 +1,92 @@
+# Pushing a tag such as v0.3.0 makes a release with the packages and the container image.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  version:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Check that Cargo.toml has the version of the tag
+        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+
+  test:
+    needs: version
+    uses: ./.github/workflows/ci.yml
+
+  build:
+    needs: version
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    # The profile-guided build installs Debian's etcd as root, and the image takes its C library from here.
+    container:
+      image: rust:1.95-bookworm
+      options: --init
+    env:
+      OTHER_TARGETS: aarch64-unknown-linux-gnu aarch64-apple-darwin x86_64-apple-darwin
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Install the tools
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          apt-get update -qq
+          apt-get install -qq -y --no-install-recommends python3-venv
+          python3 -m venv /opt/zigbuild
+          /opt/zigbuild/bin/pip install cargo-zigbuild
+          echo /opt/zigbuild/bin >>"$GITHUB_PATH"
+          rustup component add llvm-tools
+          xargs rustup target add wasm32-unknown-unknown <<<"$OTHER_TARGETS"
+      - name: Build the packages
+        run: |
+          read -ra targets <<<"$OTHER_TARGETS"
+          packaging/make.py --out target/packages "${targets[@]/#/--also=}"
+      - name: Build the image
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          image=raftctl-$version-x86_64-image.tar.gz
+          packaging/image.sh target/guided/raftctl "raftctl:$version" | gzip --no-name >"target/packages/$image"
+          cd target/packages
+          sha256sum "$image" >>SHA256SUMS
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: target/packages
+          if-no-files-found: error
+
+  publish:
+    needs: [test, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+      - name: Check the files, and run the image
+        run: |
+          sha256sum --check SHA256SUMS
+          docker load --input ./*-image.tar.gz
+          docker run --rm "raftctl:${GITHUB_REF_NAME#v}" version
+      - name: Publish the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          changelog=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md
+          gh release create "$GITHUB_REF_NAME" ./* --repo "$GITHUB_REPOSITORY" --verify-tag \
+            --title "raftctl ${GITHUB_REF_NAME#v}" --notes "Read the [changelog]($changelog) before you upgrade."
