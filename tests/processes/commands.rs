@@ -4,10 +4,9 @@
 //! The tests wait for events, never for a fixed time. Consecutive scenarios share a cluster.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use raftctl::cli::facts::{self, Facts, Place};
 use raftctl::cli::help;
@@ -19,7 +18,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::common::{Home, Ran, found_cluster, free_address, has_program, raftctl, wait_for, wait_until};
+use crate::common::{Home, Ran, Terminal, found_cluster, free_address, has_program, raftctl, wait_for, wait_until};
 
 #[test]
 #[ignore = "thorough"]
@@ -411,13 +410,9 @@ fn commands_that_change_something_report_it_in_json() {
     assert!(home.run(&["status"]).stdout.starts_with("cluster demo "), "the name is shown though no node answers");
 }
 
-/// The program `script` provides the terminal.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs /proc")]
 fn a_person_at_a_terminal_is_answered() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "1"]);
     let absent = at_terminal(&home, "get nokey", "");
@@ -469,28 +464,14 @@ fn catches(child: &Child, signal: Signal) -> bool {
 }
 
 fn ctrl_c_answers_a_question(home: &Home) {
-    let mut asked = terminal(80, home, "member remove n1").spawn().expect("script runs");
-    read_until(asked.stdout.as_mut().expect("it is piped"), "[y/N]");
-    assert_eq!(press_ctrl_c(asked).code(), Some(130));
+    let asked = Terminal::raftctl(80, home, "member remove n1");
+    asked.read_until("[y/N]");
+    assert_eq!(asked.interrupt().exit, 130);
     assert_eq!(home.json(&["member", "list"])["members"][0]["name"], "n1");
-}
-
-/// Presses Ctrl-C until the command ends. The first time may have no effect: a command prints its question before it waits
-/// for the answer.
-fn press_ctrl_c(mut terminal: Child) -> ExitStatus {
-    let mut input = terminal.stdin.take().expect("it is piped");
-    wait_for("Ctrl-C ends the command", || {
-        // The terminal may have ended since the last look.
-        let _ = input.write_all(b"\x03");
-        terminal.try_wait().expect("the child is ours")
-    })
 }
 
 #[test]
 fn ctrl_c_ends_the_wait_for_a_restarted_node_which_continues() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
     let file = path(&home, "demo.yaml");
     fs::write(file, "cluster: demo\nnodes: [{name: n1}, {name: n2, role: learner}]\n").expect("it can be written");
@@ -498,10 +479,10 @@ fn ctrl_c_ends_the_wait_for_a_restarted_node_which_continues() {
     // Without a leader, no restarted node becomes healthy or catches up.
     home.ok(&["cluster", "pause", "n1"]);
     for how in ["--wait", "--rolling"] {
-        let mut restart = terminal(80, &home, &format!("cluster restart n2 {how}")).spawn().expect("script runs");
-        read_until(restart.stdout.as_mut().expect("it is piped"), "started");
+        let restart = Terminal::raftctl(80, &home, &format!("cluster restart n2 {how}"));
+        restart.read_until("started");
         let node = layout::RunFile::read(Path::new(path(&home, "demo/nodes/n2"))).expect("it runs");
-        assert_eq!(press_ctrl_c(restart).code(), Some(130), "{how}");
+        assert_eq!(restart.interrupt().exit, 130, "{how}");
         assert!(node.is_alive().expect("the system says it"), "{how}: the node belongs to no terminal");
     }
     home.ok(&["cluster", "resume", "n1"]);
@@ -510,9 +491,6 @@ fn ctrl_c_ends_the_wait_for_a_restarted_node_which_continues() {
 
 #[test]
 fn a_cluster_whose_deletion_is_not_confirmed_continues_to_run() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
     for name in ["a", "b"] {
         home.ok(&["cluster", "up", "-d", "--nodes", "1", "--name", name]);
@@ -529,43 +507,17 @@ fn a_cluster_whose_deletion_is_not_confirmed_continues_to_run() {
 
 #[test]
 fn top_restores_the_terminal_when_a_signal_ends_it() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::alone(&[]);
-    let id = home.0.path().join("top.pid");
-    let line = format!("echo $$ > {}; exec {} top", id.display(), env!("CARGO_BIN_EXE_raftctl"));
-    let mut terminal = Command::new("/usr/bin/script");
-    terminal.args(["-qec", &line, "/dev/null"]).env("RAFTCTL_HOME", home.0.path()).env("TERM", "xterm");
-    let mut terminal = terminal.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("script runs");
-    let mut output = terminal.stdout.take().expect("stdout is piped");
-    let mut shown = read_until(&mut output, "\x1b[?1049h");
-    let process = fs::read_to_string(&id).expect("the shell has written it").trim().parse().expect("a number");
-    kill_process(Pid::from_raw(process).expect("a process"), Signal::TERM).expect("it runs");
-    output.read_to_end(&mut shown).expect("it can be read");
-    let shown = String::from_utf8_lossy(&shown);
+    let top = Terminal::raftctl(80, &home, "top");
+    top.read_until("\x1b[?1049h");
+    signal(&top.process, Signal::TERM);
+    let shown = top.finish().stdout;
     assert!(shown.contains("\x1b[?25h\x1b[?1049l"), "{shown}");
-    terminal.wait().expect("it ends");
-}
-
-/// Reads the output of a running command until it contains `text`; returns all of it.
-fn read_until(output: &mut impl std::io::Read, text: &str) -> Vec<u8> {
-    let mut shown = Vec::new();
-    while !String::from_utf8_lossy(&shown).contains(text) {
-        let mut part = [0; 4_096];
-        let length = output.read(&mut part).expect("it can be read");
-        assert!(length > 0, "it has ended: {}", String::from_utf8_lossy(&shown));
-        shown.extend_from_slice(&part[..length]);
-    }
-    shown
 }
 
 #[test]
 #[ignore = "thorough"]
 fn every_line_fits_the_terminal() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "1"]);
     for (key, value) in [("name", "値段".repeat(40)), ("👩‍💻", "a word ".repeat(9)), ("k", "v".repeat(200))] {
@@ -602,47 +554,36 @@ fn every_line_fits_the_terminal() {
 #[test]
 #[ignore = "thorough"]
 fn the_first_words_of_a_cluster_fit_the_terminal() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
-    let mut cluster = terminal(80, &home, "cluster up --nodes 1").spawn().expect("script runs");
-    let (mut input, mut output) =
-        (cluster.stdin.take().expect("it is piped"), cluster.stdout.take().expect("it is piped"));
-    let shown = read_until(&mut output, "break them");
-    let shown = anstream::adapter::strip_str(&String::from_utf8_lossy(&shown)).to_string();
+    let cluster = Terminal::raftctl(80, &home, "cluster up --nodes 1");
+    let shown = cluster.read_until("break them");
+    let shown = anstream::adapter::strip_str(&shown).to_string();
     let told = shown.lines().filter(|line| line.contains("Ctrl-C") || line.contains("break them"));
     // Progress that was drawn in the same line ends with a carriage return.
     let widths = told.map(|line| line.trim_end().rsplit('\r').next().unwrap_or_default().width());
     assert!(widths.max().is_some_and(|width| width <= 80), "{shown}");
-    input.write_all(b"\x03").expect("it takes what is typed");
-    cluster.wait().expect("it ends");
+    cluster.press("\x03");
+    cluster.finish();
 }
 
 #[test]
 #[ignore = "thorough"]
 fn commands_typed_in_a_lesson_print_as_outside_of_it() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
-    let mut lesson = terminal(120, &home, "learn 1").spawn().expect("script runs");
-    let (mut input, mut output) =
-        (lesson.stdin.take().expect("it is piped"), lesson.stdout.take().expect("it is piped"));
+    let lesson = Terminal::raftctl(120, &home, "learn 1");
     // Answers the question, and runs the command that pauses n1.
-    input.write_all(b"3\r\r").expect("it takes what is typed");
-    read_until(&mut output, "resume it with");
+    lesson.press("3\r\r");
+    lesson.read_until("resume it with");
     let clusters = home.json(&["cluster", "ls"]);
     let name = clusters["clusters"][0]["name"].as_str().expect("the lesson has a cluster");
     let typed = format!("status\rget nokey\rcluster down\rraftctl cluster resume --cluster {name} n1\r");
-    input.write_all(typed.as_bytes()).expect("it takes what is typed");
-    let shown = read_until(&mut output, "n1: resumed");
-    let shown = String::from_utf8_lossy(&shown);
+    lesson.press(&typed);
+    let shown = lesson.read_until("n1: resumed");
     assert!(shown.lines().any(|line| line.contains("NODE") && line.contains("PID")), "no line is broken: {shown}");
     assert!(shown.contains("key `nokey` not found") && shown.contains("is not available in a lesson"), "{shown}");
-    input.write_all(b"q\r").expect("it takes what is typed");
-    read_until(&mut output, "your guesses are kept");
-    lesson.wait().expect("it ends");
+    lesson.press("q\r");
+    lesson.read_until("your guesses are kept");
+    lesson.finish();
 }
 
 /// Learners may change the nodes in another way than the lesson. Then only a command of theirs can help. At the end,
@@ -650,27 +591,22 @@ fn commands_typed_in_a_lesson_print_as_outside_of_it() {
 #[test]
 #[ignore = "thorough"]
 fn a_lesson_that_waits_takes_commands_and_ends_with_an_exercise() {
-    if !has_program("script") {
-        return;
-    }
     let home = Home::new();
     let steps = "steps:\n  - do: status\n    expect: {get: colour, is: green}\n";
     let exercise = "{ask: Who leads?, script: \"cluster 3\\nelect n1\\nexpect leader …\", answer: n1, why: It won.}";
     let text = format!("lesson: Mine\ncluster: {{nodes: 1}}\n{steps}exercises: {exercise}\n");
     let file = path(&home, "mine.yaml");
     fs::write(file, text).expect("it can be written");
-    let mut lesson = terminal(120, &home, &format!("learn {file}")).spawn().expect("script runs");
-    let (mut input, mut output) =
-        (lesson.stdin.take().expect("it is piped"), lesson.stdout.take().expect("it is piped"));
-    input.write_all(b"\r").expect("it takes what is typed");
-    read_until(&mut output, "The lesson waits");
-    input.write_all(b"submit put colour green\r").expect("it takes what is typed");
-    let shown = String::from_utf8_lossy(&read_until(&mut output, "Enter shows it")).into_owned();
+    let lesson = Terminal::raftctl(120, &home, &format!("learn {file}"));
+    lesson.press("\r");
+    lesson.read_until("The lesson waits");
+    lesson.press("submit put colour green\r");
+    let shown = lesson.read_until("Enter shows it");
     assert!(!shown.contains("went differently"), "{shown}");
-    input.write_all(b"n2\rn1\r").expect("it takes what is typed");
-    let rest = std::io::read_to_string(output).expect("it can be read");
+    lesson.press("n2\rn1\r");
+    let Ran { exit, stdout: rest, .. } = lesson.finish();
     assert!(rest.contains("✗ Wrong: with n2") && rest.contains("✓ Right. It won."), "{rest}");
-    assert!(lesson.wait().expect("it ends").success());
+    assert_eq!(exit, 0);
 }
 
 /// The output of a command at a terminal, into which the test types at once.
@@ -679,31 +615,15 @@ fn at_terminal(home: &Home, arguments: &str, typed: &str) -> Ran {
 }
 
 fn at_terminal_of(columns: usize, home: &Home, arguments: &str, typed: &str) -> Ran {
-    let mut child = terminal(columns, home, arguments).spawn().expect("script runs");
-    let mut input = child.stdin.take().expect("stdin is piped");
-    input.write_all(typed.as_bytes()).expect("it takes what is typed");
-    let ran = Ran::from(child.wait_with_output().expect("it ends"));
-    drop(input);
-    ran
-}
-
-/// A command that runs raftctl at a terminal of its own.
-fn terminal(columns: usize, home: &Home, arguments: &str) -> Command {
-    // A script that runs the tests in the background makes them, and all that they start, ignore Ctrl-C.
-    let program = format!("env --default-signal=INT {}", env!("CARGO_BIN_EXE_raftctl"));
-    let line = format!("stty cols {columns} rows 24; exec {program} {arguments}");
-    let mut command = Command::new("/usr/bin/script");
-    command.args(["-qec", &line, "/dev/null"]).env("RAFTCTL_HOME", home.0.path()).env("TERM", "xterm");
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command
+    let terminal = Terminal::raftctl(columns as u16, home, arguments);
+    terminal.press(typed);
+    terminal.finish()
 }
 
 #[test]
 fn a_backup_is_not_written_to_a_terminal() {
-    if has_program("script") {
-        let output = terminal(80, &Home::new(), "snapshot save -").output().unwrap();
-        assert!(String::from_utf8_lossy(&output.stdout).contains("would damage the backup"), "{output:?}");
-    }
+    let refused = at_terminal(&Home::new(), "snapshot save -", "");
+    assert!(refused.stdout.contains("would damage the backup"), "{refused:?}");
 }
 
 fn with_program(program: &Path, home: &Home, arguments: &[&str]) -> Command {

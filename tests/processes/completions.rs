@@ -5,14 +5,13 @@
 //! would get. If a TAB takes too long and offers nothing, the test presses it again, however busy the machine is.
 
 use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::common::{Home, Ran, TIMEOUT, found_cluster, has_program, is_given, pipe, raftctl, wait_until};
+use crate::common::{Home, Ran, TIMEOUT, Terminal, found_cluster, has_program, pipe, raftctl, wait_until};
 
 /// Beginnings that are typed after `get`, and the key of each. No two keys begin alike.
 const KEYS: &[(&str, &str)] = &[
@@ -35,8 +34,7 @@ const LINE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A shell at a terminal.
 struct Shell {
-    process: Child,
-    input: ChildStdin,
+    terminal: Terminal,
     place: PathBuf,
 }
 
@@ -54,15 +52,12 @@ impl Shell {
             "zsh" => "zsh -i".to_owned(),
             _ => format!("fish --no-config --interactive --init-command 'source {setup}'"),
         };
-        // The program `script` provides the terminal.
-        let mut terminal = Command::new("script");
-        terminal.args(["-qec", &command, "/dev/null"]).current_dir(&place);
+        let mut terminal = Command::new("sh");
+        terminal.args(["-c", &format!("exec {command}")]).current_dir(&place);
         terminal.env("RAFTCTL_HOME", home.0.path()).env("ZDOTDIR", &place).env("HOME", &place).env("TERM", "dumb");
-        let terminal = terminal.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        let mut process = terminal.spawn().expect("`script` runs");
-        let input = process.stdin.take().expect("stdin is piped");
+        let terminal = Terminal::open(80, terminal);
         wait_until("the shell has read its setup", || place.join("ready").exists());
-        Shell { process, input, place }
+        Shell { terminal, place }
     }
 
     /// Types `line`, with its TABs, and returns the words that the command gets.
@@ -70,7 +65,7 @@ impl Shell {
         let words = self.place.join("words");
         let began = Instant::now();
         loop {
-            self.input.write_all(format!("{line}\r").as_bytes()).expect("the shell reads");
+            self.terminal.press(&format!("{line}\r"));
             let typed_at = Instant::now();
             while typed_at.elapsed() < LINE_TIMEOUT {
                 if let Ok(text) = fs::read_to_string(&words)
@@ -83,7 +78,7 @@ impl Shell {
             }
             assert!(began.elapsed() < TIMEOUT, "{line:?} was never run");
             // An open quote or a question would take the next line as input.
-            self.input.write_all(b"\x03").expect("the shell reads");
+            self.terminal.press("\x03");
         }
     }
 
@@ -100,17 +95,6 @@ impl Shell {
             assert!(is_as_typed && began.elapsed() < TIMEOUT, "{typed}: {words:?}, not {expected:?}");
         }
     }
-}
-
-impl Drop for Shell {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-fn can_have_terminals() -> bool {
-    has_program("script") && is_given(Path::new("/dev/ptmx").exists(), "there are no terminals here")
 }
 
 /// A cluster with all the keys, and a file with an odd name beside each shell.
@@ -159,9 +143,6 @@ fn shells() -> Vec<(&'static str, String)> {
 
 #[test]
 fn paths_below_the_home_directory_are_completed_in_every_shell() {
-    if !can_have_terminals() {
-        return;
-    }
     let home = Home::new();
     for (program, setup) in shells() {
         // Within an open quote, the usual first TAB of zsh only expands the variable.
@@ -206,9 +187,6 @@ fn flags_are_offered_only_after_a_dash() {
 #[test]
 #[ignore = "thorough"]
 fn a_completed_key_is_one_word_in_every_shell() {
-    if !can_have_terminals() {
-        return;
-    }
     let home = cluster();
     a_script_of_an_earlier_version_gets_plain_keys_only(&home);
     for (program, setup) in shells() {
@@ -231,7 +209,7 @@ fn a_script_of_an_earlier_version_gets_plain_keys_only(home: &Home) {
 /// The fixed script in `completions/` knows commands and flags, but no keys. It also completes names of files.
 #[test]
 fn the_fixed_script_of_bash_quotes_files() {
-    if !can_have_terminals() || !has_program("bash") {
+    if !has_program("bash") {
         return;
     }
     let home = Home::new();

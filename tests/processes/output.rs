@@ -1,26 +1,20 @@
 //! What people read every day: the verdict comes first, each fact is said once, and `-v` has the details.
 
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 
 use raftctl::raft::Index;
 use raftctl::storage::layout;
 
-use crate::common::{Home, found_cluster, has_program, is_given};
+use crate::common::{Home, Terminal, found_cluster};
 
-/// The lines of a command at a terminal of 80 columns, without those that it has erased. None without a terminal.
-fn on_screen(home: &Home, line: &str) -> Option<Vec<String>> {
-    if !has_program("script") || !is_given(Path::new("/dev/ptmx").exists(), "there are no terminals here") {
-        return None;
-    }
-    let line = format!("stty cols 80 rows 24; '{}' {line}", env!("CARGO_BIN_EXE_raftctl"));
-    let mut terminal = Command::new("script");
-    terminal.args(["-qec", &line, "/dev/null"]).env("RAFTCTL_HOME", home.0.path());
-    let output = terminal.env("NO_COLOR", "1").env("TERM", "xterm").output().expect("`script` runs");
-    let text = String::from_utf8(output.stdout).expect("the output is UTF-8");
-    let visible = |line: &str| line.rsplit("\x1b[2K").next().unwrap_or_default().trim_end().to_owned();
-    Some(text.lines().map(visible).collect())
+/// The lines of a command at a terminal of 80 columns, without those that it has erased.
+fn on_screen(home: &Home, line: &str) -> Vec<String> {
+    let text = Terminal::raftctl(80, home, line).finish().stdout;
+    let visible = |line: &str| {
+        let last = line.rsplit("\x1b[2K").next().unwrap_or_default();
+        anstream::adapter::strip_str(last).to_string().trim_end().to_owned()
+    };
+    text.lines().map(visible).collect()
 }
 
 fn stopped_cluster() -> Home {
@@ -34,12 +28,11 @@ fn a_running_node_is_inspected_on_one_screen_and_no_label_repeats() {
     let home = Home::alone(&[]);
     home.ok(&["submit", "put", "colour", "green"]);
     home.ok(&["snapshot", "save", &home.0.path().join("saved.snap").display().to_string()]);
-    if let Some(lines) = on_screen(&home, "inspect n1") {
-        assert!(lines[0].ends_with("n1: no damage found"), "{lines:#?}");
-        assert!(lines.len() < 24 && lines[1..].iter().all(|line| line.chars().count() <= 80), "{lines:#?}");
-        for fact in ["running as", "voted for n1", "with 1 key", "expires"] {
-            assert_eq!(lines.iter().filter(|line| line.contains(fact)).count(), 1, "{fact}: {lines:#?}");
-        }
+    let lines = on_screen(&home, "inspect n1");
+    assert!(lines[0].ends_with("n1: no damage found"), "{lines:#?}");
+    assert!(lines.len() < 24 && lines[1..].iter().all(|line| line.chars().count() <= 80), "{lines:#?}");
+    for fact in ["running as", "voted for n1", "with 1 key", "expires"] {
+        assert_eq!(lines.iter().filter(|line| line.contains(fact)).count(), 1, "{fact}: {lines:#?}");
     }
     let details = home.ok(&["inspect", "n1", "-v"]).stdout;
     assert!(details.contains("key.pem  a private key") && details.contains("lock  locked by"), "{details}");
@@ -122,9 +115,8 @@ fn status_says_once_that_a_node_is_down_and_a_start_says_what_it_did() {
     let home = Home::up(&[]);
     assert_eq!(home.ok(&["cluster", "up", "-d"]).stderr.matches("already running").count(), 1);
     home.ok(&["snapshot", "save", &home.0.path().join("saved.snap").display().to_string()]);
-    if let Some(lines) = on_screen(&home, "status") {
-        assert_eq!(lines.iter().filter(|line| line.starts_with("NODE")).count(), 1, "{lines:#?}");
-    }
+    let lines = on_screen(&home, "status");
+    assert_eq!(lines.iter().filter(|line| line.starts_with("NODE")).count(), 1, "{lines:#?}");
     let leader = home.ok(&["leader"]).stdout;
     let node = if leader.trim() == "n1" { "n2" } else { "n1" };
     for (fault, state, repair) in [("pause", "paused", "resume"), ("kill", "down", "start")] {
@@ -136,9 +128,8 @@ fn status_says_once_that_a_node_is_down_and_a_start_says_what_it_did() {
         assert!(text.contains(&format!("try: raftctl cluster {repair} {node}")), "{text}");
         assert!(home.ok(&["status", "-v"]).stdout.contains(&format!("error: {node} is {state}")));
     }
-    if let Some(lines) = on_screen(&home, &format!("cluster start {node}")) {
-        assert_eq!(lines, [format!("{node}: started")]);
-    }
+    let lines = on_screen(&home, &format!("cluster start {node}"));
+    assert_eq!(lines, [format!("{node}: started")]);
 }
 
 #[test]

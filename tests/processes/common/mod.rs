@@ -21,6 +21,7 @@ mod reader;
 mod relay;
 mod signals;
 mod small_disk;
+mod terminal;
 mod wait;
 mod writer;
 
@@ -34,6 +35,7 @@ pub use ran::Ran;
 pub use reader::Reader;
 pub use relay::{Datagram, relay};
 pub use small_disk::{SmallDisk, noise};
+pub use terminal::Terminal;
 pub use wait::{TIMEOUT, wait_for, wait_until};
 pub use writer::Writer;
 
