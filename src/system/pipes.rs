@@ -5,6 +5,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileTypeExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
 
@@ -18,12 +19,24 @@ const PIPE_BYTES_MAX: u64 = 1 << 36;
 /// content, which would look damaged.
 static COPIES: Mutex<BTreeMap<PathBuf, io::Result<Arc<File>>>> = Mutex::new(BTreeMap::new());
 
+static ARE_REFUSED: AtomicBool = AtomicBool::new(false);
+
+/// From now on, `open_seekable` neither waits for a pipe nor copies it, and reading one fails. A process needs this if
+/// it reads files that less privileged users can replace.
+pub fn refuse() {
+    ARE_REFUSED.store(true, Ordering::Relaxed);
+}
+
 /// Opens a file for reads at given offsets. A pipe is first copied to a private temporary file without a name, which
 /// lasts until the process ends.
 ///
 /// # Errors
 /// The file cannot be opened, or the pipe is empty or cannot be copied.
 pub fn open_seekable(path: &Path) -> io::Result<Arc<File>> {
+    if ARE_REFUSED.load(Ordering::Relaxed) {
+        let without_waiting = rustix::fs::OFlags::NONBLOCK.bits().cast_signed();
+        return OpenOptions::new().read(true).custom_flags(without_waiting).open(path).map(Arc::new);
+    }
     let kind = fs::metadata(path)?.file_type();
     // Some programs give their children a socket as standard input.
     if !kind.is_fifo() && !kind.is_socket() {

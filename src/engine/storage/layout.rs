@@ -208,7 +208,7 @@ pub fn run_file(dir: &Path) -> PathBuf {
 }
 
 /// `DIR/program.yaml`.
-fn program_file(dir: &Path) -> PathBuf {
+pub fn program_file(dir: &Path) -> PathBuf {
     dir.join("program.yaml")
 }
 
@@ -658,8 +658,13 @@ fn read_small_on(disk: &dyn Disk, path: &Path) -> Result<Vec<u8>, FileError> {
     }
 }
 
+/// Writes nothing if the file has this content. A node that gets its settings at every start needs no free space then.
 fn replace_small(path: PathBuf, content: &[u8]) -> Result<(), FileError> {
-    disk::replace(&RealDisk, &path, content).map_err(|source| FileError::Io { path, source })
+    if read_small(&path).is_ok_and(|stored| stored == content) {
+        return Ok(());
+    }
+    with_reserve(&RealDisk, &data_dir(disk::parent(&path)), || disk::replace(&RealDisk, &path, content))
+        .map_err(|source| FileError::Io { path, source })
 }
 
 mod cluster_id_as_text {

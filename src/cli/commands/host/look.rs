@@ -376,6 +376,7 @@ pub(super) fn set_aside(cluster: &str, directory: &Path) -> Vec<PathBuf> {
 
 fn ca_made_s(directory: &Path) -> Option<i64> {
     let identity = Some(layout::identity_dir(directory)).filter(|identity| identity.join("ca-key.pem").exists())?;
+    trust::refuse_special(&identity.join("ca.pem")).ok()?;
     let certificates = read_certificates(&identity.join("ca.pem")).ok()?;
     Some(CertificateFacts::of(certificates.first()?).ok()?.not_before.as_second())
 }

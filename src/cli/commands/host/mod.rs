@@ -75,6 +75,7 @@ struct Agent {
 }
 
 fn serve() -> Result<(), Failure> {
+    crate::system::pipes::refuse();
     let store = Store::new()?;
     let mut agent = Agent { wire: Wire::open(store.agent())?, store, lock: None, listener: None };
     while let Some(message) = agent.wire.next_message() {

@@ -147,6 +147,7 @@ fn is_command_shared() -> Result<bool, Failure> {
 
 /// A recovery has disabled the service of such a node on purpose.
 fn refuse_superseded(directory: &Path) -> Result<(), Failure> {
+    trust::refuse_special(&layout::superseded_file(directory)).map_err(failed_at("read", directory))?;
     let Some(note) = layout::superseded(directory).map_err(failed_at("read", directory))? else { return Ok(()) };
     Err(Failure::new("E0610", "its node must not run again").cause(note).fix(format!(
         "give the cluster file the name of that cluster; only if the recovery was a mistake, delete {}",

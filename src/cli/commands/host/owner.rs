@@ -96,9 +96,19 @@ impl User {
             }
             data => data.unwrap_or(facts),
         };
-        let (state, is_ours) = User::find(&facts.uid().to_string())
-            .map_or_else(|| (PathBuf::from("/nonexistent"), false), |user| (user.state, user.is_ours));
-        Ok(User { uid: facts.uid(), gid: facts.gid(), state, is_ours })
+        let (uid, gid) = (facts.uid(), facts.gid());
+        Ok(match User::find(&uid.to_string()) {
+            Some(user) if user.gid != gid && user.groups().contains(&gid) => User { gid, ..user },
+            // `chown USER` leaves the group root, which the user must not gain.
+            Some(user) => user,
+            None => User { uid, gid: if gid == 0 { NOBODY } else { gid }, ..User::nobody() },
+        })
+    }
+
+    /// Empty if the system does not know this user.
+    fn groups(&self) -> Vec<u32> {
+        let groups = output_of(Command::new("id").args(["-G", &self.uid.to_string()]), &[]).unwrap_or_default();
+        groups.split_whitespace().filter_map(|group| group.parse().ok()).collect()
     }
 
     /// The directory in which this user's commands keep a cluster.
@@ -116,8 +126,7 @@ impl User {
     pub(super) fn command(&self, binary: &Path) -> Command {
         let (uid, gid) = (self.uid.to_string(), self.gid.to_string());
         // Like its service, it gets the groups of the user, which a directory above the node may ask for.
-        let groups = output_of(Command::new("id").args(["-G", &uid]), &[]).unwrap_or_default();
-        let has_groups = self.uid != 0 && groups.split_whitespace().any(|group| group != gid);
+        let has_groups = self.uid != 0 && self.groups().iter().any(|group| *group != self.gid);
         let mut command;
         if has_groups && output_of(Command::new("setpriv").arg("--version"), &[]).is_ok() {
             command = Command::new("setpriv");

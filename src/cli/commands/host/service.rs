@@ -152,6 +152,7 @@ pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
     let (directory, binary) = (&record.data_dir, store::path(&record.release.binary.hash)?);
     let start = format!("ExecStart={}", command(record)?);
     let mut command = format!("{HEADER}# Changes to this file are overwritten.\n[Service]\nExecStart=\n{start}\n");
+    trust::refuse_special(&layout::program_file(directory)).map_err(failed_at("read", directory))?;
     let program = layout::program(directory).map_err(failed_at("read", directory))?;
     if record.is_foreign_unit {
         if program.is_some() {

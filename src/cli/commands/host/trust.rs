@@ -96,8 +96,9 @@ pub(super) fn node_process(directory: &Path) -> Option<RunFile> {
     open.contains(&identity).then_some(run)
 }
 
-/// Opening a pipe or a device may never return.
-fn refuse_special(path: &Path) -> io::Result<()> {
+/// Call this before root reads a file of a node. Opening a pipe or a device may never return, and a link may lead to a
+/// file that only root can read.
+pub(super) fn refuse_special(path: &Path) -> io::Result<()> {
     match fs::metadata(resolve(path)?) {
         Ok(facts) if !facts.is_file() => Err(io::Error::other(format!("{} is not a regular file", path.display()))),
         // The reader reports a file that is missing or unreadable.

@@ -20,9 +20,22 @@ fn the_node_and_the_binary_of_another_user_are_taken_over_only_once_root_vouches
     machines.fails("cluster up prod.yaml", &["cannot trust the binary", "/home/eve/raftctl"]);
     assert!(is_empty(&machines, 1));
 
-    machines.on(1, "install /home/eve/raftctl /usr/local/bin/");
+    machines.on(1, "install /home/eve/raftctl /usr/local/bin/ && chgrp root /home/eve/trial");
     assert_has(&machines.ok("cluster up prod.yaml").stderr, &["run it as its owner, eve"]);
     machines.ok("cluster restart n1 --wait healthy --cluster prod");
+    machines.on(1, "pgrep --euid eve --group eve raftctl");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn root_reads_no_pipe_and_no_file_of_its_own_for_the_user_of_a_node() {
+    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+    machines.on(1, "systemctl stop raftctl-prod-n1");
+    machines.on(
+        1,
+        "cd /var/lib/raftctl/prod && mkfifo keep-logs && ln -s /etc/sudoers superseded && chown -h raftctl superseded",
+    );
+    machines.fails("cluster start n1 --cluster prod", &["belongs to raftctl, but its target does not"]);
 }
 
 #[test]
