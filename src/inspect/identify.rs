@@ -21,7 +21,7 @@ use super::picture::{SegmentMapBuilder, SegmentPicture};
 use super::recovery_plan::Plan;
 use super::snapshot;
 use super::stat::{Counter, LogStat};
-use super::survivor::Scan;
+use super::survivor::{Scan, apply_furthest};
 use super::unreadable::is_unreadable;
 use crate::codec::Kind;
 use crate::codec::entry::decode_config;
@@ -208,6 +208,16 @@ fn data_directory(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
     let finding = Finding::new(path, "data-directory", "the persistent state of a node: term, vote, snapshots and log");
     let overview = read_log(disk, path);
     let mut finding = overview.describe(finding);
+    let source = Source::on(disk.clone(), path);
+    // Operators compare survivors by the end of the log. In these cases, a recovery gets more or less than that.
+    if source.is_recovering()
+        || !overview.damage.is_empty()
+        || overview.stat.as_ref().is_some_and(|stat| stat.entries == 0)
+    {
+        let last = apply_furthest(&source, &|_| {}).ok().map(|(replay, ..)| replay.at());
+        finding =
+            finding.fact("recoverable", json!({"index": last.map(|id| id.index.0), "term": last.map(|id| id.term.0)}));
+    }
     if let Some(config) = overview.config.clone().or_else(|| newest_config_of_snapshots(disk, path)) {
         finding = finding.fact("members", json!(config.members));
     }

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl::storage::layout::set_keep_logs_bytes;
+
 use crate::common::{Home, SmallDisk, copy, noise, wait_until};
 
 #[test]
@@ -40,7 +42,12 @@ fn a_start_removes_snapshots_that_have_filled_the_disk() {
     copy(&pile, &data.join("snapshots"));
     assert_eq!(snapshots_in(&data), 8);
     fs::remove_file(data.join("reserve")).expect("the node has a reserve");
+    // In containers, every start saves the settings again.
+    let save_settings =
+        || set_keep_logs_bytes(&home.0.path().join("demo/nodes/n1"), 1 << 20).expect("it needs no space");
+    save_settings();
     disk.fill();
+    save_settings();
 
     home.ok(&["cluster", "start"]);
     assert_eq!(snapshots_in(&data), 2);

@@ -443,6 +443,7 @@ fn a_backup_without_the_program_says_which_calls_it_lacks() {
         saved.stderr.contains(&format!("the state of the program is that of entry {},", first["last"])),
         "{saved:?}"
     );
+    assert!(home.json(&["snapshot", "show", text(&second)])["complete_until"].is_null(), "it lacks calls");
 }
 
 #[test]

@@ -158,6 +158,33 @@ fn the_part_of_a_damaged_log_that_a_start_has_set_aside_is_still_restored() {
     recover_from_damaged_logs(true);
 }
 
+#[test]
+fn inspect_says_how_far_a_survivor_reaches_after_its_own_repair() {
+    let home = crate::common::Home::new();
+    home.ok(&["cluster", "up", "-d", "--nodes", "2"]);
+    home.ok(&["submit", "put", "early", "FIRST"]);
+    home.ok(&["snapshot", "save", text(&home.0.path().join("backup.snap")), "--node", "n1"]);
+    home.ok(&["submit", "put", "late", "SECOND"]);
+    home.ok(&["cluster", "down"]);
+    let last = || home.json(&["recover", "scan", "n1"])["last"].as_u64().expect("a scan has a last entry");
+    let before = last();
+    damage_value(&home.0.path().join("demo/nodes/n1"), "FIRST");
+    home.ok(&["cluster", "start", "n1"]);
+    home.ok(&["cluster", "down"]);
+    let shown = home.run(&["inspect", "n1"]).stdout;
+    assert!(shown.contains("recovering") && shown.contains(&format!("up to entry {before}, in term")), "{shown}");
+    assert_eq!(last(), before);
+}
+
+fn damage_value(node: &Path, value: &str) {
+    let mut segments = std::fs::read_dir(node.join("data/log")).expect("there is a log").flatten();
+    let segment = segments.find(|file| text(&file.path()).ends_with(".seg")).expect("it has a segment").path();
+    let mut bytes = std::fs::read(&segment).expect("it can be read");
+    let at = bytes.windows(value.len()).position(|part| part == value.as_bytes()).expect("it has the value");
+    bytes[at] ^= 1;
+    std::fs::write(&segment, bytes).expect("it can be written");
+}
+
 fn recover_from_damaged_logs(is_started: bool) {
     let home = crate::common::Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "2"]);
@@ -165,14 +192,7 @@ fn recover_from_damaged_logs(is_started: bool) {
     let revisions = values.map(|value| home.json(&["put", &value.to_lowercase(), value])["revision"].clone());
     home.ok(&["cluster", "down"]);
     let node = |name: &str| home.0.path().join("demo/nodes").join(name);
-    let damage = |name: &str, value: &str| {
-        let mut segments = std::fs::read_dir(node(name).join("data/log")).expect("there is a log").flatten();
-        let segment = segments.find(|file| text(&file.path()).ends_with(".seg")).expect("it has a segment").path();
-        let mut bytes = std::fs::read(&segment).expect("it can be read");
-        let at = bytes.windows(value.len()).position(|part| part == value.as_bytes()).expect("it has the value");
-        bytes[at] ^= 1;
-        std::fs::write(&segment, bytes).expect("it can be written");
-    };
+    let damage = |name: &str, value: &str| damage_value(&node(name), value);
     damage("n1", if is_started { "SECOND" } else { "FIRST" });
     damage("n2", if is_started { "THIRD" } else { "SECOND" });
     let plan = home.0.path().join("plan.json");

@@ -381,9 +381,10 @@ fn search(
                 let judged =
                     judge(moment, last, &[Coverage::new(last, written_ms), Coverage::new(committed, Some(began_ms))]);
                 let of_program = program.complete(context, &source, &mut state, None)?;
+                let complete_until_ms = judged.complete_until_ms.filter(|_| of_program.is_none());
                 let doubts =
                     [of_program, dated, judged.shortfall.map(Doubt::EndsEarlier)].into_iter().flatten().collect();
-                let (complete_until_ms, cluster_name) = (judged.complete_until_ms, Some(cluster_name.clone()));
+                let cluster_name = Some(cluster_name.clone());
                 let promised = oldest.filter(|oldest| oldest.index >= state.loaded.meta.last.index);
                 let since_ms = state.since_ms(&source).or(promised.map(|oldest| oldest.wall_ms));
                 return Ok(Found { state, from: name.clone(), doubts, since_ms, complete_until_ms, cluster_name });
@@ -471,8 +472,11 @@ pub fn in_directories(
     let mut found =
         with_spinner(context, "applying the log", || nodes.state(target, wall_ms(), &|_| {})).map_err(failed)?;
     let source = found.source.map(|at| &sources[at]);
-    if let Some(source) = source {
-        found.doubts.extend(program.complete(context, source, &mut found.state, backup_last)?);
+    if let Some(source) = source
+        && let Some(lost_calls) = program.complete(context, source, &mut found.state, backup_last)?
+    {
+        found.doubts.push(lost_calls);
+        found.complete_until_ms = None;
     }
     let since_ms = sources.iter().filter_map(|source| found.state.since_ms(source)).min();
     Ok(Found {

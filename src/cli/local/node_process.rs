@@ -143,7 +143,7 @@ pub fn remember_in(
     let saved = program
         .map_or(Ok(()), |program| layout::set_program(dir, program))
         .and_then(|()| keep_logs.map_or(Ok(()), |bytes| layout::set_keep_logs_bytes(dir, bytes)))
-        .and_then(|()| new.write(dir));
+        .and_then(|()| if new == known { Ok(()) } else { new.write(dir) });
     saved.map_err(|error| Failure::new("E0108", "cannot save the settings").because(&error))
 }
 

@@ -142,6 +142,7 @@ pub(super) fn open(
     let chosen = inspection.choose()?;
     let mut clean_end = inspection.clean_end(&chosen);
     let snapshots = SnapshotStore::new(disk.clone(), data_dir, chosen.slot.cluster_id, options.sync);
+    check_access(disk.as_ref(), data_dir)?;
     let restored = match on_corruption {
         OnCorruption::Recover => salvage::restore_first_header(disk.as_ref(), data_dir, &chosen).map_err(io_failed)?,
         OnCorruption::Refuse => None,
@@ -301,6 +302,17 @@ fn lock(disk: &dyn Disk, data_dir: &Path) -> Result<Box<dyn DiskLock>, OpenError
         thread::sleep(LOCK_PAUSE);
     }
     Err(OpenError::Locked { path: data_dir.to_path_buf() })
+}
+
+/// Fails if a segment cannot be opened. That says nothing about its bytes, so it must not begin a repair.
+fn check_access(disk: &dyn Disk, data_dir: &Path) -> Result<(), OpenError> {
+    let log_dir = layout::log_dir(data_dir);
+    let segments =
+        salvage::segments_in(disk, &log_dir).map_err(|source| OpenError::Io { path: log_dir.clone(), source })?;
+    for path in segments.into_iter().map(|(_, name)| log_dir.join(name)) {
+        disk.open(&path).map_err(|source| OpenError::Io { path, source })?;
+    }
+    Ok(())
 }
 
 /// Reads the whole log; fails at the first damage.

@@ -467,3 +467,17 @@ fn starts_that_fail_during_a_repair_are_not_counted() {
     let is_in = |all: &[u8], record: &Bytes| all.windows(record.len()).any(|window| window == &record[..]);
     assert!(bench.records.iter().all(|record| is_in(&before, record) == is_in(&after, record)));
 }
+
+/// A link to itself stands in for a file of another owner, which root could open.
+#[test]
+fn a_segment_that_cannot_be_opened_begins_no_repair() {
+    let bench = Bench::new(3);
+    let (segment, away) = (bench.segments().remove(1), bench.data().join("away"));
+    fs::rename(&segment, &away).unwrap();
+    std::os::unix::fs::symlink(&segment, &segment).unwrap();
+    for on_corruption in [OnCorruption::Refuse, OnCorruption::Recover] {
+        assert!(matches!(bench.open(on_corruption), Err(OpenError::Io { path, .. }) if path == segment));
+    }
+    fs::rename(&away, &segment).unwrap();
+    assert!(!bench.open(OnCorruption::Refuse).unwrap().1.is_recovering);
+}

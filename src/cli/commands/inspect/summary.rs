@@ -220,6 +220,11 @@ fn log_rows(log: &Finding) -> Vec<Row> {
     if !fact(log, "last_time").is_null() {
         rows.push(("last entry", format!("{}, in term {}", time(log, "last_time"), text(log, "last_term"))));
     }
+    match fact(log, "recoverable") {
+        Value::Null => {}
+        last if last["index"].is_null() => rows.push(("recoverable", "unknown".to_owned())),
+        last => rows.push(("recoverable", format!("up to entry {}, in term {}", last["index"], last["term"]))),
+    }
     let intact = |kind: &'static str| log.inside.iter().filter(move |one| one.kind == kind && one.damage.is_empty());
     if let Some(snapshot) = intact("snapshot").max_by_key(|one| fact(one, "last").as_u64()) {
         let keys = counted(text(snapshot, "keys"), "key");
