@@ -18,10 +18,10 @@ const EVERYDAY: [(&str, &str); 12] = [
     ("delete", "Delete a key, or all keys with a prefix"),
     ("scan", "List keys and values"),
     ("watch", "Print changes as they happen"),
-    ("snapshot save", "Save a backup"),
-    ("restore", "Bring back deleted or overwritten keys"),
-    ("log show", "Show the Raft log of a node"),
-    ("explain", "Explain an error code or a term"),
+    ("snapshot save", "Save a backup (to restore it: cluster up --restore FILE)"),
+    ("restore", "Undo changes to keys in a running cluster"),
+    ("cluster logs", "Show the log messages of the nodes"),
+    ("explain", "Explain an error code, or a word such as quorum"),
 ];
 
 const FIRST_SCREEN_END: &str = "\
@@ -62,7 +62,8 @@ pub fn shown() -> Command {
 pub fn with_first_screen() -> Command {
     let lines = EVERYDAY.map(|(words, about)| format!("  {words:<15}{about}\n")).concat();
     shown().help_template(format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\nEveryday commands:\n{lines}\n{FIRST_SCREEN_END}"
+        "{{about-with-newline}}A cluster is a replicated key-value store that can serve the etcd API.\n\n\
+         {{usage-heading}} {{usage}}\n\nEveryday commands:\n{lines}\n{FIRST_SCREEN_END}"
     ))
 }
 
