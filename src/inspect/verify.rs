@@ -129,7 +129,8 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
         found.notes.push(REDACTED.to_owned());
     }
     if source.is_recovering() {
-        let note = "the log may lack acknowledged entries until a leader has repaired it; keep data/damaged until then";
+        let note = "the log may lack acknowledged entries until a leader has repaired it; keep data/damaged until then, \
+                    because `snapshot save --from` and `recover` read it";
         found.notes.push(note.to_owned());
     }
     if source.is_of_etcd() {

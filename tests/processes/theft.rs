@@ -79,6 +79,11 @@ fn a_stolen_host_is_locked_out() {
         assert_copy_is_refused(&mut reader, endpoint);
     }
     assert_eq!(reader.ok("raftctl get colour --cluster prod"), "green");
+
+    // The file still lists the stolen host.
+    bed.ok("on", &["n3"]);
+    let (printed, code) = reader.run("raftctl cluster up prod.yaml");
+    assert!(code != 0 && printed.join(" ").contains("trust ops@n3 again"), "{printed:#?}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 pub mod rescued;
 
+use std::io::IsTerminal as _;
 use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -26,6 +27,7 @@ use crate::storage::restore::ETCD_CLUSTER;
 use crate::storage::snapshot_file::label::{self, BackupLabel};
 use crate::storage::snapshot_file::{self, SnapshotError};
 use crate::system::disk::sync;
+use crate::system::pipes::STDIN;
 use crate::terminal::progress::{Progress, with_spinner};
 use crate::text::words::quoted_path;
 
@@ -243,9 +245,24 @@ fn refuse_compressed(file: &Path) -> Result<(), Failure> {
     let mut start = [0; 8];
     RealDisk.open(file).and_then(|file| file.read_at(&mut start, 0)).map_err(|error| cannot_read(file, &error))?;
     match COMPRESSED_FORMATS.iter().find(|(first, _)| start.starts_with(first)) {
-        Some((_, program)) => Err(Failure::new("E0404", format!("{} is compressed", file.display()))
-            .fix(format!("unpack it first: {program} {}", quoted_path(file)))),
+        Some((_, program)) => Err(Failure::new("E0404", format!("{} is compressed", file.display())).fix(
+            match file.is_file() && file != Path::new(STDIN) {
+                true => format!("unpack it first: {program} {}", quoted_path(file)),
+                false => format!("unpack it with {program} before you pass it to this command"),
+            },
+        )),
         None => Ok(()),
+    }
+}
+
+/// The file that an argument names; `-` is stdin.
+pub fn file_or_stdin(argument: &Path) -> Result<&Path, Failure> {
+    match argument == Path::new("-") {
+        true if std::io::stdin().is_terminal() => {
+            Err(Failure::new("E0101", "stdin is a terminal").fix("pipe the backup into this command, or name its file"))
+        }
+        true => Ok(Path::new(STDIN)),
+        false => Ok(argument),
     }
 }
 

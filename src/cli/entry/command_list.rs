@@ -96,7 +96,7 @@ commands! {
     Leave(member::LeaveArgs) => member::leave(context, arguments),
     #[command(subcommand)] Cert(cert::Command) => cert::run(context, arguments),
     #[command(subcommand)] Snapshot(snapshot::Command) => snapshot::run(context, arguments),
-    Restore(restore::Args) => restore::run(context, &arguments),
+    Restore(restore::Args) => restore::run(context, arguments),
     #[command(subcommand)] Recover(recover::Command) => recover::run(context, arguments),
     #[command(subcommand)] Log(log::Command) => log::run(context, arguments),
     Inspect(inspect::Args) => inspect::run(context, arguments),

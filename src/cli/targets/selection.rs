@@ -385,7 +385,13 @@ fn with_running_node(failure: Failure, home: &Path) -> Failure {
     let empty = format!("{} contains no clusters", home.display());
     let Some((way, running)) = joined::running_node().and_then(|node| Some((node.status_command()?, node.directory)))
     else {
-        return failure.cause(empty).fix(raftctl("cluster up"));
+        // On a host, a new local cluster would get the commands that are meant for the cluster there.
+        return match joined::managed_clusters().join(" ").as_str() {
+            "" => failure.cause(empty).fix(raftctl("cluster up")),
+            names => failure
+                .cause(format!("{empty}; this machine is a host of {names}, and no running node was found"))
+                .fix("run this on the machine with the cluster file; `systemctl list-units --all 'raftctl*'` lists the nodes here"),
+        };
     };
     let failure =
         failure.cause(format!("{empty}; the node in {} is running, but is not recorded there", running.display()));

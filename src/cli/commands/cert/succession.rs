@@ -215,7 +215,7 @@ pub(super) async fn finish(context: &Context, external: Option<ExternalAuthority
     }
     if authorities.names.len() > 1 {
         context.printer.note(
-            "identities from the old CA are refused now; others also trust the old CA until they are renewed again",
+            "the nodes refuse the old CA now; a client whose ca.pem still lists it trusts it until its identity is replaced",
         );
     }
     Ok(Rotated { also_trusted: Vec::new(), ..authorities.rotated(renewed) })

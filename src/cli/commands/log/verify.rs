@@ -34,30 +34,33 @@ pub struct Args {
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let mut logs = Vec::new();
     let mut damage = Vec::new();
+    let mut recovering = Vec::new();
     let began = Instant::now();
     for source in sources(context, &arguments.sources)? {
         let progress = Progress::new(context, format!("verifying {}", source.name()), source.length_bytes());
         let (log, found) =
             verify(&source, &|bytes| progress.advance(bytes)).map_err(|error| walk_failure(&source, &error))?;
         logs.push(log);
+        recovering.push(source.is_recovering());
         damage.extend(found);
     }
     let seconds = began.elapsed().as_secs_f64();
     let bytes: u64 = logs.iter().map(|log| log.checked_bytes).sum();
     context.printer.detail(format_args!("{bytes} bytes in {seconds:.2} s: {:.0} MB/s", bytes as f64 / seconds / 1e6));
     match context.printer.is_table() {
-        true => print(context, &logs)?,
+        true => print(context, &logs, &recovering)?,
         false => context.printer.document("raftctl.log-verify/v1", &object! { logs })?,
     }
     worst(&damage).map_or(Ok(Exit::Done), |first| Err(damaged(first)))
 }
 
-fn print(context: &Context, logs: &[Verification]) -> Result<(), Failure> {
+fn print(context: &Context, logs: &[Verification], recovering: &[bool]) -> Result<(), Failure> {
     let printer = &context.printer;
     let mut table =
         Table::new(&["LOG", "VERDICT", ">ENTRIES", ">FIRST", ">LAST", ">COMMIT", ">SEGMENTS", ">SNAPSHOTS", ">BYTES"]);
-    for log in logs {
+    for (log, is_recovering) in logs.iter().zip(recovering) {
         let verdict = match log.damage.iter().filter(|finding| is_damage(finding)).count() {
+            0 if log.whole && *is_recovering => "recovering".to_owned(),
             0 if log.whole => "intact".to_owned(),
             0 => "not fully read".to_owned(),
             places => format!("DAMAGED in {}", counted(places, "place")),

@@ -20,7 +20,7 @@ use crate::base::threads;
 use crate::codec::Settings;
 use crate::codec::text::values::encode_base64;
 use crate::connection::backup::rescued::read_with_warnings;
-use crate::connection::backup::{read_for_cluster, read_label, warning_for_database};
+use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_database};
 use crate::connection::earlier_state::{
     Found, MomentArgs, ProgramUse, in_cluster, in_directories, is_backup_file, since_ms_in_cluster,
 };
@@ -121,7 +121,14 @@ struct AsOf {
     warnings: Vec<String>,
 }
 
-pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
+    for place in &mut arguments.from {
+        *place = file_or_stdin(place)?.to_owned();
+    }
+    restore_keys(context, &arguments)
+}
+
+fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let keys = wanted(arguments)?;
     let (mut interrupt, is_writing) = listen(context)?;
     let mut warnings = Vec::new();

@@ -6,7 +6,6 @@ mod keep;
 mod restore;
 mod save;
 
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
@@ -15,13 +14,12 @@ use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::cluster::make::Backup;
-use crate::connection::backup::{open_etcd, read_any, read_label, refused};
+use crate::connection::backup::{file_or_stdin, open_etcd, read_any, read_label, refused};
 use crate::inspect::entry::{ConfigView, MemberView, time_text};
 use crate::inspect::moment::Target;
 use crate::inspect::stopped_nodes::{are_of_etcd, logs_at};
 use crate::raft::SnapshotMeta;
 use crate::storage::snapshot_file;
-use crate::system::pipes::STDIN;
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::with_spinner;
 use crate::terminal::values::{self, ItemView};
@@ -170,7 +168,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
 }
 
 fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
-    let file = input(&arguments.file)?;
+    let file = file_or_stdin(&arguments.file)?;
     let backup = read_any(context, file)?;
     let loaded = &backup.loaded;
     let snapshot = Snapshot::new(arguments, &backup, LabelView::read(file)?);
@@ -210,17 +208,6 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// The file that an argument names; `-` is stdin.
-fn input(argument: &Path) -> Result<&Path, Failure> {
-    match argument == Path::new("-") {
-        true if std::io::stdin().is_terminal() => {
-            Err(Failure::new("E0101", "stdin is a terminal").fix("pipe the backup into this command, or name its file"))
-        }
-        true => Ok(Path::new(STDIN)),
-        false => Ok(argument),
-    }
-}
-
 /// Checks a snapshot without unpacking it, or a backup of etcd with everything in it.
 fn check(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Failure> {
     if open_etcd(file)?.is_some() {
@@ -235,7 +222,7 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
     let mut worst: Option<Failure> = None;
     for file in &arguments.files {
         let path = file.display().to_string();
-        snapshots.push(match check(context, input(file)?) {
+        snapshots.push(match check(context, file_or_stdin(file)?) {
             Ok((meta, label)) => Verified::intact(path, &meta, label),
             Err(failure) => {
                 let problem = failure.cause.clone().unwrap_or_else(|| failure.what.clone());

@@ -75,6 +75,7 @@ fn an_old_context_finds_the_host_that_has_replaced_another() {
     let Some(machines) = Machines::with_cluster(3, WITH_LEARNER) else { return };
     assert_eq!(machines.colleague("cluster up prod.yaml").exit, 0);
     machines.ok("cluster stop n2 --cluster prod");
+    machines.on(2, "raftctl status 2>&1 | grep 'is a host of prod'");
     let keys = machines.file(2, "/root/.ssh/authorized_keys");
     fs::rename(&keys, machines.path("away")).unwrap();
     machines.write("prod.yaml", &WITH_LEARNER.replace("h2", "h3"));

@@ -81,6 +81,7 @@ pub(super) fn plan(
             directory.display()
         ))
     }));
+    more_questions.extend(joining(&steps).filter_map(|node| readmission(fleet, fleet.machine(&node.name).ok()?)));
     steps.more_questions = more_questions;
     if is_creating {
         // A corrected file may repair the program of the first node, without which no other one can join.
@@ -88,6 +89,15 @@ pub(super) fn plan(
     }
     addresses::complete(fleet, spec, &mut steps.differences);
     Ok(steps)
+}
+
+/// The question before a host joins whose former member has the key of a replaced CA. The CA may have been replaced to
+/// lock out this very host, which an outdated cluster file still lists.
+fn readmission(fleet: &Fleet, machine: &Machine) -> Option<String> {
+    let ca_made_s = |machine: &Machine| machine.state.node.as_ref()?.ca_made_s;
+    let is_replaced = ca_made_s(machine)? < fleet.machines.iter().filter_map(ca_made_s).max()?;
+    let host = &machine.place.destination;
+    is_replaced.then(|| format!("trust {host} again, although the CA was replaced after it left, as after a theft"))
 }
 
 /// One question for each member that is not on its host.
