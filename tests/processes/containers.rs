@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::{Bed, Reader, has_program, is_given};
+use crate::common::{Bed, Reader, has_program, is_given, wait_until};
 
 mod docker;
 mod kubernetes;
@@ -27,4 +27,11 @@ fn start(kind: &'static str) -> Option<(Bed, Reader)> {
     // The beds copy the whole image for each container.
     reader.ok(r#"strip -o small "$(command -v raftctl)""#);
     Some((bed, reader))
+}
+
+/// Other beds stall the disk when they copy images. An election would interrupt a CA rotation, which the operator must
+/// then run again.
+fn keep_leader(reader: &mut Reader, raftctl: &str) {
+    let set = format!("{raftctl} config set raft.election_timeout=3s");
+    wait_until("the election timeout is longer", || reader.run(&set).1 == 0);
 }

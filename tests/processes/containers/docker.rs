@@ -1,7 +1,7 @@
 //! The images and the generated Compose file under a real Docker engine.
 
 use super::writer::Writer;
-use super::{PROJECT, RECOVERY, start};
+use super::{PROJECT, RECOVERY, keep_leader, start};
 use crate::common::{Bed, Reader, wait_until};
 use crate::theft::{self, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
 
@@ -52,6 +52,7 @@ fn a_stolen_copy_of_a_volume_is_locked_out() {
     reader.ok("mkdir stolen && docker cp demo-n1-1:/data/node/identity stolen/ && docker cp demo-n1-1:/etc/raftctl/secret stolen/");
     let second = endpoint(&mut reader, "n2");
     assert_copy_has_access(&mut reader, &second);
+    keep_leader(&mut reader, RAFTCTL);
     reader.follow(theft::PAGE, &["## 2c."]);
     for node in ["n2", "n3"] {
         let endpoint = endpoint(&mut reader, node);

@@ -1,7 +1,7 @@
 //! The generated manifest under a real kubelet, with RBAC.
 
 use super::writer::Writer;
-use super::{PROJECT, RECOVERY, start};
+use super::{PROJECT, RECOVERY, keep_leader, start};
 use crate::common::{Bed, Reader, wait_until};
 use crate::theft::{self, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
 
@@ -68,6 +68,7 @@ fn a_stolen_volume_is_locked_out_and_no_pod_joins_beyond_the_replicas() {
     assert_cannot_join(&mut reader, "demo", "demo-3", &format!("demo-0={first}"), "its list of peers lacks demo-3");
     assert!(!reader.ok("kubectl logs demo-0").contains("other users"), "a mounted Secret needs no warning");
 
+    keep_leader(&mut reader, RAFTCTL);
     reader.follow(theft::PAGE, &["## 2d."]);
     for pod in ["demo-0", "demo-1", "demo-2"] {
         let endpoint = endpoint(&mut reader, pod);
