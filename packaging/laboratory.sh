@@ -71,8 +71,10 @@ package of your distribution (libstd-rust-dev-wasm32 on Debian and Ubuntu), and 
 fi
 
 if [ -n "$quick" ]; then
-  profile=(--config profile.dev.package.raftctl-engine.opt-level=0 --config profile.dev.package.raftctl-raft.opt-level=0
-    --config profile.dev.incremental=false)
+  profile=(--config profile.dev.incremental=false)
+  for crate in kv raft replica router storage; do
+    profile+=(--config "profile.dev.package.raftctl-$crate.opt-level=0")
+  done
   built=$folder/$target/debug packing=-1
 else
   profile=(--profile laboratory)

@@ -38,7 +38,7 @@
 /// }
 /// ```
 #[doc(inline)]
-pub use raftctl_engine::api;
+pub use raftctl_kv::api;
 
 /// Writes, transactions and their outcomes.
 ///
@@ -56,7 +56,7 @@ pub use raftctl_engine::api;
 /// });
 /// ```
 #[doc(inline)]
-pub use raftctl_engine::state_machine;
+pub use raftctl_kv::state_machine;
 
 /// Reads the files of nodes, without a running cluster.
 ///
@@ -111,7 +111,7 @@ pub use raftctl_inspect as inspect;
 /// # }
 /// ```
 #[doc(inline)]
-pub use raftctl_network::client;
+pub use raftctl_client as client;
 
 /// A program of your own in Rust, of which raftctl keeps a copy on each node.
 ///
@@ -123,7 +123,7 @@ pub use raftctl_network::client;
 /// ```
 pub mod program {
     pub use raftctl_cli::main_with as main;
-    pub use raftctl_network::rust_program::{Call, Error, Program};
+    pub use raftctl_node::rust_program::{Call, Error, Program};
 }
 
 /// Creates local clusters from cluster files, runs their processes, and changes them step by step.
@@ -136,13 +136,33 @@ pub mod cluster {
     };
 }
 
+/// The API of etcd v3, on a port and a thread of its own.
+pub mod etcd {
+    #[doc(inline)]
+    pub use raftctl_etcd::*;
+    #[doc(inline)]
+    pub use raftctl_etcd_protocol as meaning;
+}
+
 #[doc(inline)]
 pub use raftctl_cli as cli;
 #[doc(inline)]
-pub use raftctl_engine::{codec, raft, replica, storage, story, watchers};
+pub use raftctl_kv::{codec, watchers};
 #[doc(inline)]
-pub use raftctl_network::{etcd, node, observe, transport};
+pub use raftctl_node as node;
+#[doc(inline)]
+pub use raftctl_observe as observe;
+#[doc(inline)]
+pub use raftctl_raft as raft;
+#[doc(inline)]
+pub use raftctl_replica as replica;
 #[doc(inline)]
 pub use raftctl_simulator::{judge, learn, sim};
+#[doc(inline)]
+pub use raftctl_storage as storage;
+#[doc(inline)]
+pub use raftctl_story as story;
+#[doc(inline)]
+pub use raftctl_transport as transport;
 #[doc(inline)]
 pub use raftctl_view as view;

@@ -1,5 +1,6 @@
-//! The structure of the project, checked on the source text: which module may use which, what pure modules may not
-//! name, what stays private, and how long functions and files may be without a reason.
+//! The structure of the project, checked on the source text: the layers inside a crate, what pure code may not
+//! name, what stays private, and how long functions and files may be without a reason. Cargo checks which crate may use
+//! which.
 //!
 //! It reads text, not syntax trees: a reader can check such simple rules by eye, and a parser might silently skip code
 //! that it does not know.
@@ -27,130 +28,9 @@ const PAGES_ABOUT_CODE: &[&str] = &[
     "src/raft/rules.md",
 ];
 
-/// Dependencies between modules: `(module, what it may name)`. All others are forbidden. `docs/architecture.md` shows
-/// the same table, and a test below checks that the two agree. `a/b` allows only that file of a module.
-const ARROWS: &[(&str, &[&str])] = &[
-    ("system", &[]),
-    ("raft", &[]),
-    ("state_machine", &[]),
-    ("api", &["raft", "state_machine"]),
-    ("codec", &["raft", "state_machine", "api"]),
-    ("storage", &["codec", "raft", "api", "system"]),
-    ("replica", &["raft", "state_machine", "codec", "api", "watchers"]),
-    ("router", &["raft", "state_machine", "codec", "api"]),
-    ("formation", &["raft"]),
-    ("peers", &["formation", "transport", "witness/http"]),
-    ("transport", &["codec", "raft", "api", "state_machine", "system"]),
-    ("observe", &["raft", "api", "system"]),
-    ("rust_program", &[]),
-    ("witness", &["raft", "api", "transport/host_names", "system"]),
-    (
-        "node",
-        &[
-            "replica",
-            "storage",
-            "transport",
-            "client",
-            "codec",
-            "observe",
-            "raft",
-            "api",
-            "state_machine",
-            "story",
-            "rust_program",
-            "witness",
-            "system",
-        ],
-    ),
-    ("client", &["router", "transport", "codec", "raft", "api", "state_machine", "story", "system"]),
-    (
-        "cluster",
-        &[
-            "client",
-            "inspect/outline",
-            "observe",
-            "transport/connection_threads",
-            "transport/free_port",
-            "transport/identity",
-            "witness",
-            "storage/bootstrap",
-            "storage/disk",
-            "storage/disk_space",
-            "storage/layout",
-            "storage/restore",
-            "raft",
-            "api",
-            "codec/settings",
-            "codec/text",
-            "formation",
-            "system",
-        ],
-    ),
-    ("inspect", &["storage", "codec", "state_machine", "raft", "api", "observe", "story", "etcd/meaning"]),
-    ("archive", &["node", "witness", "observe", "storage", "codec", "raft", "api", "system"]),
-    (
-        "hosts",
-        &[
-            "archive",
-            "cluster",
-            "inspect",
-            "node/former_nodes",
-            "transport",
-            "witness",
-            "storage",
-            "codec",
-            "raft",
-            "api",
-            "system",
-        ],
-    ),
-    (
-        "etcd",
-        &["client", "node", "transport", "observe", "codec", "state_machine", "raft", "api", "watchers", "system"],
-    ),
-    ("story", &["raft", "codec/text"]),
-    ("watchers", &["state_machine", "raft"]),
-    ("judge", &["raft", "story", "sim/rng", "codec/text"]),
-    (
-        "sim",
-        &["replica", "router", "storage", "codec", "raft", "state_machine", "api", "story", "watchers", "formation"],
-    ),
-    ("learn", &["story", "sim", "raft"]),
-    ("laboratory", &["learn", "raft", "sim", "story"]),
-    ("view", &["story", "raft", "codec/text", "system"]),
-    (
-        "cli",
-        &[
-            "raft",
-            "state_machine",
-            "api",
-            "codec",
-            "storage",
-            "transport/free_port",
-            "transport/host_names",
-            "transport/identity",
-            "transport/tunnel",
-            "node",
-            "rust_program",
-            "client",
-            "observe",
-            "cluster",
-            "hosts",
-            "archive",
-            "inspect",
-            "etcd",
-            "witness",
-            "sim",
-            "story",
-            "learn",
-            "view",
-            "judge",
-            "formation",
-            "peers",
-            "system",
-        ],
-    ),
-];
+/// The modules of the crates that have several, from the lowest layer up. Each uses only those before it.
+const MODULE_LAYERS: &[&[&str]] =
+    &[&["state_machine", "read_cost", "watchers", "api", "codec"], &["sim", "judge", "learn"]];
 
 /// The folders of `src/cli/`, from the lowest layer up. Each uses only those before it.
 const CLI_LAYERS: &[&str] =
@@ -167,16 +47,17 @@ const PURE: &[&str] = &[
     "sim",
     "api",
     "codec",
+    "read_cost",
     "story",
     "watchers",
     "learn",
     "judge",
     "formation",
-    "etcd/meaning",
+    "etcd_protocol",
 ];
 
 /// Folders of packages that hold several modules. Every other package in `src/` is one module.
-const PACKAGES: &[&str] = &["src/engine", "src/network", "src/simulator"];
+const PACKAGES: &[&str] = &["src/kv", "src/simulator"];
 
 const IMPURE_WORDS: &[&str] = &[
     "tokio",
@@ -221,17 +102,33 @@ const REPLICA_FIELDS_MAX: usize = 12;
 /// Structs of `replica` that have more fields, and keep them because they are public and released.
 const RELEASED_LARGE_STRUCTS: &[&str] = &["Limits", "Outputs"];
 
+/// The crates whose code runs beside the event loop of a node.
+const CRATES_OF_A_NODE: &[&str] = &[
+    "client",
+    "etcd",
+    "etcd_protocol",
+    "kv",
+    "node",
+    "objects",
+    "observe",
+    "peers",
+    "replica",
+    "storage",
+    "transport",
+    "witness",
+];
+
 /// Files that start the threads which live as long as a node or its program.
 const LASTING_THREADS: &[&str] = &[
-    "src/network/etcd/mod.rs",
-    "src/network/node/journal_thread.rs",
-    "src/network/transport/connection_threads.rs",
-    "src/network/node/program/feeder.rs",
-    "src/network/node/program/mod.rs",
-    "src/network/node/program/running.rs",
-    "src/network/node/lost_directory.rs",
-    "src/network/node/worker.rs",
-    "src/network/observe/log.rs",
+    "src/etcd/lib.rs",
+    "src/node/journal_thread.rs",
+    "src/transport/connection_threads.rs",
+    "src/node/program/feeder.rs",
+    "src/node/program/mod.rs",
+    "src/node/program/running.rs",
+    "src/node/lost_directory.rs",
+    "src/node/worker.rs",
+    "src/observe/log.rs",
 ];
 
 struct Source {
@@ -241,43 +138,35 @@ struct Source {
 }
 
 #[test]
-fn modules_use_only_what_the_table_allows() {
-    let allowed: BTreeMap<&str, &[&str]> = ARROWS.iter().copied().collect();
+fn the_modules_of_a_crate_use_only_lower_layers() {
     let mut wrong = Vec::new();
     for source in sources() {
-        if matches!(source.module.as_str(), "main" | "lib") {
+        let Some(layers) = MODULE_LAYERS.iter().find(|layers| layers.contains(&source.module.as_str())) else {
             continue;
-        }
-        let may = allowed.get(source.module.as_str()).unwrap_or_else(|| panic!("{} is in the table", source.module));
-        for (number, line) in code_lines(&source.text) {
-            for used in modules_named(line) {
-                let whole = used.split('/').next().expect("split gives at least one part");
-                if whole == source.module || !allowed.contains_key(whole) {
-                    continue;
-                }
-                let file_allowed = may.iter().any(|one| used == *one || used.starts_with(&format!("{one}/")));
-                if !may.contains(&whole) && !file_allowed {
-                    wrong.push(format!("{}:{number}: {} may not use {used}", source.path.display(), source.module));
-                }
+        };
+        let higher: Vec<&&str> = layers.iter().skip_while(|layer| **layer != source.module).skip(1).collect();
+        for used in named_below("crate::", &source.text) {
+            if higher.contains(&&used.as_str()) {
+                wrong.push(format!("{}: may not use {used}", source.path.display()));
             }
         }
     }
-    assert_none("forbidden arrows", &wrong);
+    assert_none("modules that use a higher layer", &wrong);
 }
 
+/// An import says where its item lives only if crates go by their own names.
 #[test]
-fn the_table_in_the_documentation_is_this_table() {
-    let text = fs::read_to_string(root().join("docs/architecture.md")).expect("docs/architecture.md is there");
-    let shown: BTreeSet<String> = text.lines().filter(|line| line.contains(" ─► ")).map(str::to_owned).collect();
-    let real: BTreeSet<String> = ARROWS
-        .iter()
-        .map(|(module, uses)| match uses.is_empty() {
-            true => format!("{module} ─► nothing"),
-            false => format!("{module} ─► {}", uses.join(" ")),
-        })
-        .collect();
-    let wrong: Vec<String> = real.symmetric_difference(&shown).cloned().collect();
-    assert_none("arrows that the table and docs/architecture.md do not share", &wrong);
+fn no_crate_has_an_alias() {
+    let mut wrong = Vec::new();
+    for source in sources().into_iter().filter(|source| source.path != Path::new("src/lib.rs")) {
+        for (number, line) in code_lines(&source.text) {
+            let name = line.split_once("use raftctl_").and_then(|(_, rest)| rest.split_once(" as "));
+            if name.is_some_and(|(name, _)| !name.contains(':')) {
+                wrong.push(format!("{}:{number}", source.path.display()));
+            }
+        }
+    }
+    assert_none("crates that are imported under another name", &wrong);
 }
 
 #[test]
@@ -363,7 +252,7 @@ fn only_the_disk_file_touches_files_in_storage() {
             }
         }
     }
-    assert_none("std::fs outside src/engine/storage/disk.rs", &wrong);
+    assert_none("std::fs outside src/storage/disk.rs", &wrong);
 }
 
 /// Otherwise, only the users of another system would notice what does not work there.
@@ -415,7 +304,7 @@ fn the_replica_has_its_methods_in_one_file_and_no_large_struct() {
 /// Threads that are started elsewhere have no limit, and a runtime waits for those of `spawn_blocking` when it ends.
 #[test]
 fn work_off_the_event_loop_goes_through_one_module() {
-    let is_of_node = |path: &Path| path.starts_with("src/engine") || path.starts_with("src/network");
+    let is_of_node = |path: &Path| CRATES_OF_A_NODE.iter().any(|name| path.starts_with(format!("src/{name}")));
     let mut wrong = Vec::new();
     for source in sources().into_iter().filter(|source| is_of_node(&source.path) && !is_for_tests(&source.path)) {
         let may_start = LASTING_THREADS.iter().any(|path| source.path == Path::new(path));
@@ -833,23 +722,6 @@ fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .enumerate()
         .filter(|(_, line)| !line.trim_start().starts_with("//"))
         .map(|(number, line)| (number + 1, line))
-}
-
-/// Modules that a line names: `a/b` for `crate::a::b`, and each part of `crate::{a, b}`.
-fn modules_named(line: &str) -> Vec<String> {
-    let mut named = Vec::new();
-    for rest in line.split("crate::").skip(1) {
-        if let Some(group) = rest.strip_prefix('{') {
-            for part in group.split(['}', ';']).next().unwrap_or("").split(',') {
-                named.push(part.trim().split("::").take(2).collect::<Vec<_>>().join("/"));
-            }
-        } else {
-            let path: String =
-                rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_' || *c == ':').collect();
-            named.push(path.split("::").filter(|part| !part.is_empty()).take(2).collect::<Vec<_>>().join("/"));
-        }
-    }
-    named
 }
 
 /// For each file of a command, the others that it names. A file may use what the `mod.rs` above it offers.

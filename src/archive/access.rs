@@ -4,15 +4,15 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
+use raftctl_kv::codec::text;
+use raftctl_storage::disk::{self, RealDisk};
+use raftctl_storage::layout::{BackupConfig, identity_dir};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::text;
 use crate::folder::{Folder, FolderName};
 use crate::rules::{ArchiveError, Head, Result};
 use crate::seal::Key;
-use crate::storage::disk::{self, RealDisk};
-use crate::storage::layout::{BackupConfig, identity_dir};
 use crate::store::{Address, unusable};
 
 /// The names of the copies.

@@ -4,12 +4,13 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use crate::raft::{Index, NodeId};
+use raftctl_raft::{Index, NodeId};
+use raftctl_storage::rebuild::Rebuild;
+use raftctl_storage::{layout, snapshot_file};
+
 use crate::rules::chain::records;
 use crate::rules::restore::Sink;
 use crate::rules::{ArchiveError, Result};
-use crate::storage::rebuild::Rebuild;
-use crate::storage::{layout, snapshot_file};
 
 const UNFINISHED: &str = "snapshot.part";
 

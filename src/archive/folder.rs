@@ -3,7 +3,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use crate::raft::ClusterId;
+use raftctl_raft::ClusterId;
+
 use crate::rules::names::{Name, Place};
 use crate::rules::{ArchiveError, Objects, Page, Result};
 use crate::seal::{self, Key};

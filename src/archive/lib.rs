@@ -6,10 +6,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_engine::{api, codec, raft, storage};
-use raftctl_network::{node, observe, witness};
-use raftctl_system as system;
-
 pub mod access;
 pub mod download;
 pub mod folder;

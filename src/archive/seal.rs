@@ -3,11 +3,11 @@
 //! Each object has a key of its own, derived from a random salt. So the number of objects has no limit, as it would
 //! have with random nonces. `docs/internals/archive.md` describes the bytes.
 
+use raftctl_raft::ClusterId;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use ring::{digest, hkdf, hmac};
 
-use crate::raft::ClusterId;
 use crate::rules::names::Name;
 use crate::rules::{ArchiveError, Result};
 

@@ -8,27 +8,27 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
+use raftctl_kv::api::{Answer, Consistency, NodeStatus};
+use raftctl_node::{ArchiverReport, ArchiverSetup, StateQueryError, wall_ms};
+use raftctl_observe::Level;
+use raftctl_raft::{Index, Term};
+use raftctl_storage::log_tail::LogTail;
+use raftctl_storage::snapshot_file::comparison::Comparison;
+use raftctl_storage::{layout, snapshot_file};
+use raftctl_system::threads::Threads;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
 use crate::access::Access;
-use crate::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
-use crate::api::{Answer, Consistency, NodeStatus};
 use crate::folder::{Folder, FolderName};
-use crate::node::{ArchiverReport, ArchiverSetup, StateQueryError, wall_ms};
-use crate::observe::Level;
-use crate::raft::{Index, Term};
 use crate::rules::archiver::{Archiver, Committed, Node, Policy};
 use crate::rules::catalog::gaps;
 use crate::rules::chain::{Point, records};
 use crate::rules::follower::Follower;
 use crate::rules::names::Snapshot;
 use crate::rules::{ArchiveError, Head, Result};
-use crate::storage::log_tail::LogTail;
-use crate::storage::snapshot_file::comparison::Comparison;
-use crate::storage::{layout, snapshot_file};
 use crate::store::{runtime, unusable};
-use crate::system::threads::Threads;
 
 /// Time from one upload to the next.
 const INTERVAL: Duration = Duration::from_secs(1);

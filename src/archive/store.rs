@@ -6,12 +6,13 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_objects::StoreError;
+use raftctl_objects::s3::{S3Folder, S3Objects};
+use raftctl_storage::disk::{Disk as _, RealDisk};
+use raftctl_system::disk::{sync, sync_shared_directory};
 use tokio::runtime::Runtime;
 
 use crate::rules::{ArchiveError, Page, Result};
-use crate::storage::disk::{Disk as _, RealDisk};
-use crate::system::disk::{sync, sync_shared_directory};
-use crate::witness::{Cause, S3Folder, S3Objects};
 
 /// No object is larger: a full one, and then the longest record.
 const OBJECT_BYTES_MAX: usize = 24 << 20;
@@ -33,11 +34,11 @@ pub enum Store {
     S3(Box<S3Objects>, Runtime),
 }
 
-impl From<Cause> for ArchiveError {
-    fn from(cause: Cause) -> ArchiveError {
+impl From<StoreError> for ArchiveError {
+    fn from(cause: StoreError) -> ArchiveError {
         let fix = match &cause {
-            Cause::Misconfigured { fix, .. } => fix,
-            Cause::Refused(_) => "use credentials that may list, read, write and delete objects there",
+            StoreError::Misconfigured { fix, .. } => fix,
+            StoreError::Refused(_) => "use credentials that may list, read, write and delete objects there",
             _ => "check the address, the network, and the free space and the log of the store",
         };
         ArchiveError::unavailable(format!("the store {cause}"), fix)

@@ -5,15 +5,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_archive as archive;
-use raftctl_cluster as cluster;
-use raftctl_engine::{api, codec, formation, raft, state_machine, storage, story};
-use raftctl_inspect as inspect;
-use raftctl_network::{client, etcd, node, observe, peers, rust_program, transport, witness};
-use raftctl_simulator::{judge, learn, sim};
-use raftctl_system as system;
-use raftctl_view as view;
-
 // The layers, from the lowest up. Each uses only those before it.
 mod text;
 

@@ -5,12 +5,11 @@ use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_storage::disk::{self, Disk as _, RealDisk};
+use raftctl_system::disk::{sync, sync_shared_directory};
+use raftctl_system::files::names_open_file;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-
-use crate::storage::disk::{self, Disk as _, RealDisk};
-use crate::system::disk::{sync, sync_shared_directory};
-use crate::system::files::names_open_file;
 
 /// Writes a file that only its owner can read.
 ///

@@ -10,14 +10,15 @@ use super::newcomers;
 use super::operator::{NewNode, Operator};
 use super::order::NodeUpdate;
 pub use super::plan::safety::needs_every_voter;
+use raftctl_kv::api::MemberChange;
+use raftctl_raft::{Config, Member};
+use raftctl_storage::layout::NodeFile;
+use raftctl_transport::free_port;
+
 use super::rolling::{self, RestartOptions};
 use super::spec::{MemberRole, NodeConfig, at_port};
 use super::steps::{JoiningNode, Step};
 use super::work_error::WorkError;
-use crate::api::MemberChange;
-use crate::raft::{Config, Member};
-use crate::storage::layout::NodeFile;
-use crate::transport::free_port;
 
 /// Time for a learner to catch up before it becomes a voter.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -161,8 +162,9 @@ fn write_file(node: &LocalNode, config: &NodeConfig) -> Result<(), Box<dyn Error
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{ClusterId, NodeId};
+
     use super::*;
-    use crate::raft::{ClusterId, NodeId};
 
     #[test]
     fn a_node_that_listens_on_all_addresses_keeps_its_advertised_host() {

@@ -8,8 +8,8 @@ use std::net::{AddrParseError, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::storage::layout::{self, FileError, NodeFile};
-use crate::transport::identity::{Identity, IdentityError};
+use raftctl_storage::layout::{self, FileError, NodeFile};
+use raftctl_transport::identity::{Identity, IdentityError};
 
 /// Why a node would not start.
 #[derive(Debug, thiserror::Error)]

@@ -5,8 +5,9 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_observe::LINE_BYTES_MAX;
+
 use super::logged::{self, LineFilter, NodeLog};
-use crate::observe::LINE_BYTES_MAX;
 
 /// Maximum number of bytes read from one log at once, so that a busy node does not hide the others.
 const READ_BYTES_MAX: u64 = 256 * 1024;
@@ -89,8 +90,9 @@ pub fn last_lines(path: &Path, count: usize) -> Vec<String> {
 mod tests {
     use std::io::Write as _;
 
+    use raftctl_observe::old_log_file;
+
     use super::*;
-    use crate::observe::old_log_file;
 
     #[test]
     fn lines_are_complete_and_rotation_loses_none() {

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
+use raftctl_inspect::outline::Outline;
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::OldNode;
 use serde::{Deserialize, Serialize};
 
 use super::record::FlatSettings;
-use crate::inspect::outline::Outline;
-use crate::raft::ClusterId;
-use crate::storage::layout::OldNode;
 
 /// Version of the record. An agent refuses a newer one.
 pub const FORMAT: u32 = 1;
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_successor_keeps_nothing_of_the_clusters_after_its_source() {
-        let until = |index| Outline::ending_at(crate::raft::LogId::new(index, 1));
+        let until = |index| Outline::ending_at(raftctl_raft::LogId::new(index, 1));
         let ends = |files: &AppliedFiles| {
             let end = |id| files.kept.get(id).map(|outline| outline.last().index.0);
             files.replaced.iter().map(end).collect::<Vec<_>>()

@@ -4,10 +4,11 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout;
+
 use crate::make::{self, AUTHORITY_DIRECTORY};
-use crate::raft::ClusterId;
 use crate::record::{CLUSTER_FILE, ClusterRecord};
-use crate::storage::layout;
 use crate::{local, place};
 
 /// Maximum number of processes that are searched for nodes without a record.

@@ -7,10 +7,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl_storage::layout::RunFile;
+
 use super::local::{self, LocalCluster};
 use super::process;
 use super::stop::{StopError, remove_directory};
-use crate::storage::layout::RunFile;
 
 /// Notes that this process has created the cluster and will remove it.
 pub fn note_owner(cluster: &Path) {

@@ -17,11 +17,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_engine::{api, codec, formation, raft, storage};
-use raftctl_inspect as inspect;
-use raftctl_network::{client, observe, transport, witness};
-use raftctl_system as system;
-
 pub mod applied;
 pub mod atomic_file;
 pub mod carry_out;

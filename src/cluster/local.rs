@@ -5,10 +5,11 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_storage::layout::{self, FileError, NodeFile};
+
 use super::record::CLUSTER_FILE;
 use super::spec::is_name;
 use super::{make, slow_disks};
-use crate::storage::layout::{self, FileError, NodeFile};
 
 /// A folder of clusters or nodes that cannot be listed.
 #[derive(Debug, thiserror::Error)]

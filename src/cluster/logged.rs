@@ -10,9 +10,9 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 
 use jiff::{SignedDuration, Timestamp};
+use raftctl_observe::{Level, LogLine, old_log_file, read_line};
 
 use super::follow::LogTailer;
-use crate::observe::{Level, LogLine, old_log_file, read_line};
 
 /// Number of bytes that are read from a log at once.
 const PIECE_BYTES: usize = 64 * 1024;
@@ -319,8 +319,9 @@ impl<'a> Backwards<'a> {
 mod tests {
     use std::fs;
 
+    use raftctl_observe::LINE_BYTES_MAX;
+
     use super::*;
-    use crate::observe::LINE_BYTES_MAX;
 
     /// `count` lines of a node, one each `step_s` seconds from the beginning of the day on.
     fn text(node: &str, count: u64, step_s: u64, rest: &str) -> String {

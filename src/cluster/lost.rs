@@ -4,14 +4,15 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use raftctl_client::view::{ClusterView, MemberView};
+use raftctl_kv::api::MemberKind;
+use raftctl_raft::Config;
+use raftctl_storage::layout::{self, FileError, NodeFile};
+use raftctl_transport::identity::IdentityError;
+
 use super::check::{self, Obstacle};
 use super::local::{LocalCluster, LocalNode};
 use super::spec::is_name;
-use crate::api::MemberKind;
-use crate::client::view::{ClusterView, MemberView};
-use crate::raft::Config;
-use crate::storage::layout::{self, FileError, NodeFile};
-use crate::transport::identity::IdentityError;
 
 /// A node that cannot run because of its directory.
 #[derive(Debug)]
@@ -187,8 +188,9 @@ pub fn others_have_quorum(view: &ClusterView, lost: &[LostNode]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{Member, NodeId, StorageId};
+
     use super::*;
-    use crate::raft::{Member, NodeId, StorageId};
 
     #[test]
     fn a_member_on_another_machine_is_not_lost_although_an_earlier_one_had_its_name_here() {

@@ -8,6 +8,12 @@ use std::io;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 
+use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Index, Member, NodeId, SettingsRevision, StorageId};
+use raftctl_storage::bootstrap::{self, Bootstrap, BootstrapError};
+use raftctl_storage::layout::{self, FileError, NodeFile};
+use raftctl_storage::restore::{self, Loaded};
+use raftctl_transport::free_port;
+use raftctl_transport::identity::{Authority, ClientRole, IdentityError, LOCAL_ADMIN, host_of};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -15,12 +21,6 @@ use super::atomic_file::write_public;
 use super::place::{self, NODE_FILE, Place};
 use super::record::{CLUSTER_FILE, ClusterRecord, FlatSettings, RestoredFrom};
 use super::spec::{MemberRole, NodeConfig, NodeSpec, Spec, is_same_port, with_advertised_port};
-use crate::raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Index, Member, NodeId, SettingsRevision, StorageId};
-use crate::storage::bootstrap::{self, Bootstrap, BootstrapError};
-use crate::storage::layout::{self, FileError, NodeFile};
-use crate::storage::restore::{self, Loaded};
-use crate::transport::free_port;
-use crate::transport::identity::{Authority, ClientRole, IdentityError, LOCAL_ADMIN, host_of};
 
 /// Directory in the cluster's directory with the certificate authority, if the admin keeps its key and no node has it.
 pub const AUTHORITY_DIRECTORY: &str = "ca";

@@ -8,6 +8,14 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
+use raftctl_client::view::ClusterReport;
+use raftctl_kv::api::problems::Problem;
+use raftctl_kv::api::{MemberChange, MemberKind, ProblemKind};
+use raftctl_raft::{Config, Member};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::free_port;
+use raftctl_transport::identity::{Identity, Subject};
+
 use super::local::{self, LocalCluster, LocalNode, Unreadable};
 use super::operator::{NewNode, Operator};
 use super::place;
@@ -17,13 +25,6 @@ use super::spec::{NodeConfig, at_port, with_advertised_port};
 use super::start::start;
 use super::stop::{remove_directory, retire, stop_removed};
 use super::work_error::WorkError;
-use crate::api::problems::Problem;
-use crate::api::{MemberChange, MemberKind, ProblemKind};
-use crate::client::view::ClusterReport;
-use crate::raft::{Config, Member};
-use crate::storage::layout::{self, NodeFile};
-use crate::transport::free_port;
-use crate::transport::identity::{Identity, Subject};
 
 /// Time for a new node to join, catch up and become a voter.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -259,11 +260,12 @@ pub fn hand_over_leadership<O: Operator>(
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{ClusterId, NodeId, StorageId};
+    use raftctl_transport::identity::Authority;
+
     use super::*;
     use crate::place::{NODE_FILE, Place};
-    use crate::raft::{ClusterId, NodeId, StorageId};
     use crate::testing::TestOperator;
-    use crate::transport::identity::Authority;
 
     #[test]
     fn a_member_that_may_be_joining_on_another_machine_is_not_removed() {

@@ -4,11 +4,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use raftctl_client::view::ClusterReport;
+use raftctl_kv::api::MemberChange;
+use raftctl_raft::Config;
+
 use super::local::{LocalCluster, LocalNode};
 use super::progress::Progress;
-use crate::api::MemberChange;
-use crate::client::view::ClusterReport;
-use crate::raft::Config;
 
 /// The settings that the user chose for a new node. The others have defaults.
 #[derive(Clone, Copy, Debug, Default)]

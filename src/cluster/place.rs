@@ -11,8 +11,8 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use crate::lock::Lock;
-pub use crate::storage::layout::NODE_FILE;
-use crate::storage::layout::{BACKUP_SEEN_FILE, OLD_NODES_FILE};
+pub use raftctl_storage::layout::NODE_FILE;
+use raftctl_storage::layout::{BACKUP_SEEN_FILE, OLD_NODES_FILE};
 
 /// Directory to which all files are written first.
 pub const STAGING_DIRECTORY: &str = ".raftctl-new";
@@ -181,7 +181,7 @@ pub fn listed(names: &[String]) -> String {
 /// # Errors
 /// A file system is mounted below this directory. It may have the files of others, which a removal would delete.
 pub fn refuse_mounts(directory: &Path) -> io::Result<()> {
-    match crate::system::files::mount_below(directory) {
+    match raftctl_system::files::mount_below(directory) {
         Some(point) => {
             Err(io::Error::other(format!("a file system is mounted at {}; unmount it first", point.display())))
         }

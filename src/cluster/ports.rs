@@ -4,11 +4,12 @@
 use std::io;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 
+use raftctl_storage::layout::EtcdAddress;
+
 use super::order::NodeUpdate;
 use super::present::PresentState;
 use super::spec::{NodeConfig, is_same_port};
 use super::steps::{JoiningNode, Step, Steps};
-use crate::storage::layout::EtcdAddress;
 
 /// An address that a node cannot use. Nothing was changed.
 #[derive(Debug, thiserror::Error)]

@@ -1,13 +1,14 @@
 //! The present state of a cluster, with which `steps` compares the desired one. The program that calls this library
 //! reads it, because it sends the requests to the leader.
 
+use raftctl_raft::{ClusterId, Config, Member};
+
 use super::local::{LocalCluster, LocalNode};
 use super::lost::{self, LostNode};
 use super::plan::remains::Remains;
 use super::process;
 use super::record::{ClusterRecord, FlatSettings};
 use super::spec::{MemberRole, NodeConfig, Spec};
-use crate::raft::{ClusterId, Config, Member};
 
 /// The present state of a cluster. The default is that of a cluster that does not exist.
 #[derive(Debug, Default)]

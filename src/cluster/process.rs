@@ -8,13 +8,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use raftctl_storage::layout::{self, RunFile};
+use raftctl_system::files::inherited_descriptors;
+use raftctl_system::process::{OwnedCommand, ProcessHandle, entry_of, own_program};
+use raftctl_transport::connection_threads::THREADS_VARIABLE;
 use rustix::process::Signal;
-
-use crate::storage::layout::{self, RunFile};
-use crate::system;
-use crate::system::files::inherited_descriptors;
-use crate::system::process::{OwnedCommand, ProcessHandle, entry_of, own_program};
-use crate::transport::connection_threads::THREADS_VARIABLE;
 
 /// Time for a node to stop cleanly before it is killed.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -59,7 +57,7 @@ pub fn spawn(program: &Path, dir: &Path, mode: ProcessMode) -> io::Result<Child>
     // Output of a node before its log is open, or during a panic, must not be lost.
     let log = std::fs::OpenOptions::new().create(true).append(true).open(layout::node_log(dir))?;
     let stdin = match mode {
-        ProcessMode::WithThisProcess => system::parent::stdin_of_child()?,
+        ProcessMode::WithThisProcess => raftctl_system::parent::stdin_of_child()?,
         ProcessMode::Alone => Stdio::null(),
     };
     command.stdin(stdin).stdout(Stdio::null()).stderr(log).spawn()
@@ -88,12 +86,12 @@ fn remove_variables(command: &mut Command, kept: &[&str]) {
 
 /// Whether the process in `run` was started from the same file as this one.
 pub fn is_same_program(run: &RunFile) -> bool {
-    system::process::runs_own_program(run.pid)
+    raftctl_system::process::runs_own_program(run.pid)
 }
 
 /// The arguments with which a process was started; empty if the process has ended.
 pub fn arguments_of(run: &RunFile) -> Vec<String> {
-    system::process::arguments_of(run.pid)
+    raftctl_system::process::arguments_of(run.pid)
 }
 
 /// Whether `cluster` commands manage a node that was started with these arguments: they add one of these options.
@@ -107,7 +105,7 @@ pub fn service_of(run: &RunFile) -> Option<String> {
     if is_managed(&arguments_of(run)) {
         return None;
     }
-    system::process::service_of(run.pid)
+    raftctl_system::process::service_of(run.pid)
 }
 
 /// Returns a command that starts `program` without these file descriptors, which this process has inherited. Otherwise,
@@ -151,7 +149,7 @@ pub fn is_hidden(dir: &Path) -> bool {
     layout::node_process(dir).is_none()
         && is_held(dir)
         && !is_ending()
-        && !system::process::commands(PROCESSES_MAX).any(names_it)
+        && !raftctl_system::process::commands(PROCESSES_MAX).any(names_it)
         && layout::node_process(dir).is_none()
         && is_held(dir)
 }
@@ -164,7 +162,7 @@ pub fn signal(run: &RunFile, signal: Signal) -> io::Result<()> {
     let process = ProcessHandle::open(run.pid)?;
     // From now on, the handle belongs to the same process, so this check shows whether it is the right one.
     if !run.is_alive().map_err(io::Error::other)? {
-        return Err(system::process::exited(run.pid));
+        return Err(raftctl_system::process::exited(run.pid));
     }
     process.signal(signal)
 }

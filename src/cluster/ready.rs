@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_kv::api::ProblemKind;
+use raftctl_kv::api::problems::Problem;
+
 use super::local::{self, LocalNode, Unreadable};
 use super::lost::{self, LostNode};
 use super::operator::Operator;
 use super::progress::Progress;
 use super::settle;
-use crate::api::ProblemKind;
-use crate::api::problems::Problem;
-use crate::client::view::{ClusterReport, ClusterView};
 
 /// Time for a cluster to become ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);

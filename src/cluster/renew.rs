@@ -5,11 +5,12 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::make::CLIENT_DIRECTORY;
-use crate::storage::layout;
-use crate::transport::identity::{
+use raftctl_storage::layout;
+use raftctl_transport::identity::{
     Authority, CertificateFacts, ClientRole, Identity, IdentityError, LOCAL_ADMIN, Subject,
 };
+
+use super::make::CLIENT_DIRECTORY;
 
 /// File that is locked while the identity is replaced, so that two commands do not mix their files.
 const LOCK_FILE: &str = "client.lock";
@@ -72,9 +73,10 @@ fn nodes(cluster: &Path) -> io::Result<Vec<PathBuf>> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{ClusterId, NodeId};
+    use raftctl_transport::identity::SigningRequest;
+
     use super::*;
-    use crate::raft::{ClusterId, NodeId};
-    use crate::transport::identity::SigningRequest;
 
     #[test]
     fn an_expired_identity_is_renewed_if_a_node_has_the_key() {

@@ -6,10 +6,10 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use raftctl_client::restarts::NodeRestarts;
+use raftctl_observe::{Level, LogLine};
 
 use super::follow::last_lines;
-use crate::client::restarts::NodeRestarts;
-use crate::observe::{Level, LogLine};
 
 /// Maximum length of a stored error, in characters.
 const REASON_CHARACTERS_MAX: usize = 300;

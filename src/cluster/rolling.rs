@@ -8,6 +8,9 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use raftctl_client::view::ClusterReport;
+use raftctl_raft::Index;
+
 use super::local::LocalNode;
 use super::lock::lock_restarts;
 use super::operator::Operator;
@@ -17,8 +20,6 @@ use super::start::{StartError, start};
 use super::stop::stop;
 use super::work_error::WorkError;
 use super::{process, settle};
-use crate::client::view::ClusterReport;
-use crate::raft::Index;
 
 /// Time for a restarted node to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -200,11 +201,12 @@ mod tests {
     use std::cell::RefCell;
     use std::path::PathBuf;
 
+    use raftctl_client::view::Evidence;
+    use raftctl_client::{Cause, ClientError, Endpoint};
+    use raftctl_kv::api::{MemberStatus, NodeStatus, ProgramFacts};
+    use raftctl_raft::NodeId;
+
     use super::*;
-    use crate::api::{MemberStatus, NodeStatus, ProgramFacts};
-    use crate::client::view::Evidence;
-    use crate::client::{Cause, ClientError, Endpoint};
-    use crate::raft::NodeId;
     use crate::testing::TestOperator;
 
     /// The report of a cluster with three members. n1 leads, and is in touch with some of those that answer.

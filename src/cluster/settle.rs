@@ -5,13 +5,14 @@ use std::cell::Cell;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use raftctl_client::view::{ClusterReport, MemberView};
+use raftctl_kv::api::{MemberKind, NodeState};
+use raftctl_storage::layout::{self, RunFile};
+
 use super::local::LocalNode;
 use super::operator::Operator;
 use super::start::StartError;
 use super::{process, supervisor};
-use crate::api::{MemberKind, NodeState};
-use crate::client::view::{ClusterReport, MemberView};
-use crate::storage::layout::{self, RunFile};
 
 /// Time to wait until the leader has heard from a node. A node that needs longer has much to catch up with, or its
 /// links are cut, and counts as started.

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::time::{Duration, Instant};
 
+use raftctl_storage::layout;
+
 use super::check::{self, Obstacle};
 use super::local::LocalNode;
 use super::process::{self, POLL_INTERVAL, ProcessMode, START_TIMEOUT, Started};
 use super::progress::{OnProgress, Progress};
 use super::{keep_running, lost, supervisor};
-use crate::storage::layout;
-use crate::system;
 
 /// Why nodes do not run.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +58,7 @@ pub fn start(cluster: &Path, nodes: &[LocalNode], on_progress: OnProgress<'_>) -
         on_progress(Progress::OldSupervisor { pid: supervisor.pid });
         return start_alone(cluster, nodes, on_progress);
     }
-    let program = system::process::own_program().map_err(StartError::Supervisor)?;
+    let program = raftctl_system::process::own_program().map_err(StartError::Supervisor)?;
     let request = |node: &LocalNode| supervisor::request_start(cluster, &node.name, &program);
     nodes.iter().try_for_each(request).map_err(StartError::Supervisor)?;
     let began = Instant::now();
@@ -140,7 +140,7 @@ pub fn start_processes_until(
     pause: &mut dyn FnMut(Duration) -> bool,
 ) -> Result<StartedNodes, StartError> {
     check(nodes)?;
-    let program = system::process::own_program().map_err(StartError::Program)?;
+    let program = raftctl_system::process::own_program().map_err(StartError::Program)?;
     on_progress(Progress::Starting(nodes));
     let started = spawn_and_wait(&program, nodes, mode, on_progress, pause);
     on_progress(Progress::StartFinished);

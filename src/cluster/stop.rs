@@ -3,13 +3,13 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use raftctl_storage::layout::{self, FileError};
 use rustix::process::Signal;
 
 use super::local::{self, LocalCluster, LocalNode, Unreadable};
 use super::process::{self, POLL_INTERVAL, STOP_TIMEOUT};
 use super::progress::{OnProgress, Progress};
 use super::{place, supervisor};
-use crate::storage::layout::{self, FileError};
 
 /// Why a node could not be stopped, or its data not be deleted.
 #[derive(Debug, thiserror::Error)]

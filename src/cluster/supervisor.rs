@@ -13,11 +13,12 @@ use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_client::restarts::NodeRestarts;
+use raftctl_storage::layout::{self, RunFile};
+
 use super::atomic_file::Temporary;
 use super::local::{self, LocalNode};
 use super::{process, restarts};
-use crate::client::restarts::NodeRestarts;
-use crate::storage::layout::{self, RunFile};
 
 /// File in `requests/` that shows that the supervisor can start another program than its own. Older supervisors cannot,
 /// and remove this file like any other request.

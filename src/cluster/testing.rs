@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use raftctl_client::view::ClusterReport;
+use raftctl_kv::api::MemberChange;
+use raftctl_raft::Config;
+
 use super::local::{LocalCluster, LocalNode};
 use super::operator::{NewNode, Operator};
 use super::progress::Progress;
-use crate::api::MemberChange;
-use crate::client::view::ClusterReport;
-use crate::raft::Config;
 
 pub(crate) struct TestOperator<'a> {
     pub cluster: LocalCluster,

@@ -9,13 +9,14 @@ use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::time::{Duration, Instant};
 
+use raftctl_client::restarts::NodeRestarts;
+use raftctl_storage::layout::{self, RunFile};
+use raftctl_system::process::own_program;
+
 use super::local::LocalNode;
 use super::process::{self, ProcessMode};
 use super::restarts::{self, Record};
 use super::supervisor::{self, Request};
-use crate::client::restarts::NodeRestarts;
-use crate::storage::layout::{self, RunFile};
-use crate::system::process::own_program;
 
 /// A node that dies after this time has started well, so its next restart needs no pause.
 const HEALTHY_RUN: Duration = Duration::from_secs(10);

@@ -4,11 +4,12 @@ use std::error::Error;
 use std::io;
 use std::path::PathBuf;
 
+use raftctl_client::view::ClusterReport;
+
 use super::local::Unreadable;
 use super::lock::LockError;
 use super::start::StartError;
 use super::stop::StopError;
-use crate::client::view::ClusterReport;
 
 /// Why work on a cluster has stopped before its end.
 #[derive(Debug)]

@@ -4,12 +4,12 @@ use std::fs::File;
 use std::io::Write as _;
 use std::path::Path;
 
+use raftctl_cluster::host_record::{Binary, HostRecord, Release};
+use raftctl_cluster::plan::action::{self, Action, Start};
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::private_file;
 use serde::de::DeserializeOwned;
 
-use crate::cluster::host_record::{Binary, HostRecord, Release};
-use crate::cluster::plan::action::{self, Action, Start};
-use crate::cluster::plan::site::Route;
-use crate::cluster::private_file;
 use crate::error::{HostError, unwritable};
 use crate::fleet::{Fleet, Machine, Notice, Notify};
 use crate::parallel::{at_once, on_all};
@@ -114,7 +114,7 @@ fn receive<T: DeserializeOwned>(machine: &Machine, request: &Request, path: &Pat
     let failed = |error| unwritable(path, &error);
     let mut file: File = private_file::create(path).map_err(failed)?;
     let answer = machine.session.stream(request, None, &mut |_, bytes| file.write_all(bytes).map_err(failed))?;
-    crate::system::disk::sync(&file).map_err(failed).map(|()| answer)
+    raftctl_system::disk::sync(&file).map_err(failed).map(|()| answer)
 }
 
 fn start(fleet: &mut Fleet, starts: &[Start], restart: bool, notify: Notify<'_>) -> Result<(), HostError> {
@@ -136,7 +136,7 @@ fn create(fleet: &mut Fleet, new: &action::NewNode, supplies: Supplies<'_>) -> R
         action::Origin::Empty => (Origin::Bootstrap, None),
         action::Origin::Backup => (Origin::Backup, supplies.backup),
         action::Origin::Join { node, .. } => {
-            let is_learner = node.role == crate::cluster::spec::MemberRole::Learner;
+            let is_learner = node.role == raftctl_cluster::spec::MemberRole::Learner;
             (Origin::Join { token: supplies.token.to_owned(), is_learner }, None)
         }
     };

@@ -1,15 +1,16 @@
 //! Tries the store of the continuous backup from hosts, and gives their nodes its key and its credentials.
 
-use crate::archive::access::{Secrets, Trial};
-use crate::archive::folder::FolderName;
-use crate::archive::rules::ArchiveError;
-use crate::cluster::plan::site::Route;
+use raftctl_archive::access::{Secrets, Trial};
+use raftctl_archive::folder::FolderName;
+use raftctl_archive::rules::ArchiveError;
+use raftctl_cluster::plan::site::Route;
+use raftctl_storage::layout::BackupConfig;
+
 use crate::error::{ErrorKind, HostError};
 use crate::fleet::{Fleet, Machine};
 use crate::parallel::on_all;
 use crate::protocol::{Request, StoreTrial};
 use crate::site::no_node;
-use crate::storage::layout::BackupConfig;
 
 impl From<ArchiveError> for HostError {
     fn from(error: ArchiveError) -> HostError {

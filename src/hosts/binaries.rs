@@ -9,7 +9,6 @@ use ring::digest::{Context as Digest, SHA256};
 
 use super::protocol::in_pieces;
 use crate::error::{ErrorKind, HostError, unreadable};
-use crate::system;
 
 /// Number of bytes of a SHA-256 that name a binary.
 const HASH_BYTES: usize = 8;
@@ -67,7 +66,7 @@ impl Binaries {
     /// # Errors
     /// A file cannot be read.
     pub fn new(given: &[PathBuf]) -> Result<Binaries, HostError> {
-        let own = system::process::present_program().map_err(|error| unreadable("this binary", &error))?;
+        let own = raftctl_system::process::present_program().map_err(|error| unreadable("this binary", &error))?;
         let given = given.iter().map(|path| LocalBinary::open(path.clone(), path.display().to_string()));
         Ok(Binaries { own: LocalBinary::open(own, "this binary".to_owned())?, given: given.collect::<Result<_, _>>()? })
     }

@@ -5,7 +5,7 @@ use std::fmt::{self, Write as _};
 use std::io;
 use std::path::Path;
 
-use crate::api::advice::Advice;
+use raftctl_kv::api::advice::Advice;
 
 /// The part of an error on which callers may decide. A new kind needs a code in `protocol`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,13 +4,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::host_record::{Binary, HostRecord};
+use raftctl_cluster::plan::hosts::Hosts;
+use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::plan::site::{Offer, Route, Site, SiteState};
+use raftctl_cluster::plan::survey::{Known, survey};
+use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
+
 use crate::binaries::Binaries;
-use crate::cluster::host_record::{Binary, HostRecord};
-use crate::cluster::plan::hosts::Hosts;
-use crate::cluster::plan::remains::Log;
-use crate::cluster::plan::site::{Offer, Route, Site, SiteState};
-use crate::cluster::plan::survey::{Known, survey};
-use crate::cluster::plan::witness::{NamedWitness, WitnessContents};
 use crate::error::{ErrorKind, HostError};
 use crate::parallel::at_once;
 use crate::protocol::{DISK_FIX, Examined, HostState, Locked, Request, SILENCE_MAX};

@@ -9,13 +9,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_archive as archive;
-use raftctl_cluster as cluster;
-use raftctl_engine::{api, codec, raft, storage};
-use raftctl_inspect as inspect;
-use raftctl_network::{node, transport, witness};
-use raftctl_system as system;
-
 pub mod act;
 pub mod agent;
 pub mod backup;
@@ -34,7 +27,8 @@ pub mod ssh;
 pub mod tunnel;
 pub mod unit;
 
-use crate::cluster::atomic_file::TemporaryDirectory;
+use raftctl_cluster::atomic_file::TemporaryDirectory;
+
 use crate::error::{ErrorKind, HostError, unwritable};
 
 /// A private directory for the files of this command.

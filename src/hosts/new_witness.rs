@@ -1,8 +1,9 @@
 //! Checks the witness of a new cluster, on the machine of one of its nodes.
 
+use raftctl_raft::ClusterId;
+use raftctl_witness::{Cause, WitnessError, WitnessStore};
+
 use crate::error::{ErrorKind, HostError};
-use crate::raft::ClusterId;
-use crate::witness::{Cause, WitnessError, WitnessStore};
 
 /// # Errors
 /// The witness belongs to another cluster.

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use crate::cluster::plan::witness::{NamedWitness, WitnessContents};
-use crate::raft::{ClusterId, Config, WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessState};
-use crate::storage::disk::RealDisk;
-use crate::storage::{layout, witness_seen};
-use crate::witness::{Cause, WitnessAddress, WitnessStore};
+use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
+use raftctl_raft::{ClusterId, Config, WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessState};
+use raftctl_storage::disk::RealDisk;
+use raftctl_storage::{layout, witness_seen};
+use raftctl_witness::{Cause, WitnessAddress, WitnessStore};
 
 /// The witness in the newest configuration of the node in `directory`. Damage may hide a later configuration, so then
 /// the witness that the node has used last counts too.

@@ -11,19 +11,19 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_archive::access::{Secrets, Trial};
+use raftctl_cluster::host_record::HostRecord;
+use raftctl_cluster::plan::readiness::Demand;
+use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::plan::witness::NamedWitness;
+use raftctl_cluster::spec::NodeConfig;
+use raftctl_inspect::outline::Outline;
+use raftctl_raft::{ClusterId, LogId, NodeId};
+use raftctl_storage::layout::{BackupConfig, NodeFile, OldNode, ProgramCommand};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::archive::access::{Secrets, Trial};
-use crate::cluster::host_record::HostRecord;
-use crate::cluster::plan::readiness::Demand;
-use crate::cluster::plan::remains::Log;
-use crate::cluster::plan::site::Route;
-use crate::cluster::plan::witness::NamedWitness;
-use crate::cluster::spec::NodeConfig;
 use crate::error::{ErrorKind, HostError};
-use crate::inspect::outline::Outline;
-use crate::raft::{ClusterId, LogId, NodeId};
-use crate::storage::layout::{BackupConfig, NodeFile, OldNode, ProgramCommand};
 
 /// The line with which an agent begins.
 pub const GREETING: &str = "raftctl-agent";

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::cluster::plan::readiness::{Probe, Readiness, Responder};
+use raftctl_cluster::plan::readiness::{Probe, Readiness, Responder};
+
 use crate::error::{ErrorKind, HostError};
 use crate::fleet::{Fleet, Machine};
 use crate::parallel::on_all;

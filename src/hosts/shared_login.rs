@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use crate::cluster::atomic_file::TemporaryDirectory;
+use raftctl_cluster::atomic_file::TemporaryDirectory;
 
 /// The masters of this process by their destinations, each with the path of its socket.
 static MASTERS: Mutex<BTreeMap<String, (Weak<Process>, PathBuf)>> = Mutex::new(BTreeMap::new());

@@ -1,8 +1,9 @@
 //! Turns the report of an agent, which may be of an older release, into the planner's description of a site.
 
-use crate::api::advice::raftctl;
-use crate::cluster::host_record::HostRecord;
-use crate::cluster::plan::site::{Host, Node, Process, Route, Service, Site, SiteState};
+use raftctl_cluster::host_record::HostRecord;
+use raftctl_cluster::plan::site::{Host, Node, Process, Route, Service, Site, SiteState};
+use raftctl_kv::api::advice::raftctl;
+
 use crate::error::{ErrorKind, HostError};
 use crate::protocol::{DAMAGE_FIX, HostState, NodeState};
 use crate::session::Session;

@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::spec::is_destination;
+use raftctl_kv::api::advice::raftctl;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::api::advice::raftctl;
-use crate::cluster::spec::is_destination;
 use crate::error::{ErrorKind, HostError};
 use crate::parallel;
 use crate::shared_login::{Login, Process};

@@ -11,14 +11,14 @@ use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use raftctl_raft::ClusterId;
+use raftctl_transport::tunnel;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::error::{ErrorKind, HostError};
 use crate::parallel;
-use crate::raft::ClusterId;
 use crate::ssh::{Ssh, check_binaries};
-use crate::transport::tunnel;
 
 /// The binary on a host that serves `raftctl host`. The number is the version of its protocol.
 pub const AGENT: &str = "/usr/local/lib/raftctl/agent-1";

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use crate::cluster::spec::is_name;
+use raftctl_cluster::spec::is_name;
+use raftctl_storage::layout::{self, NodeFile, ProgramCommand};
+use raftctl_witness::WitnessAddress;
+
 use crate::error::{ErrorKind, HostError};
-use crate::storage::layout::{self, NodeFile, ProgramCommand};
-use crate::witness::WitnessAddress;
 
 /// The text of a unit, with placeholders.
 pub const TEMPLATE: &str = include_str!("node.service");
@@ -160,9 +161,10 @@ pub fn escaped(path: &Path) -> Result<String, HostError> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{ClusterId, NodeId};
+    use raftctl_storage::layout::{ProgramCommand, StorageSection};
+
     use super::*;
-    use crate::raft::{ClusterId, NodeId};
-    use crate::storage::layout::{ProgramCommand, StorageSection};
 
     fn node() -> NodeFile {
         NodeFile {

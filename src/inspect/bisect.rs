@@ -3,10 +3,11 @@
 //! The search applies the log from the earliest state on the disk, and checks the condition after every entry that
 //! writes to its key. A condition may become false again, so no entry can be skipped.
 
+use raftctl_kv::state_machine::{Entry, StateMachine};
+use raftctl_raft::LogId;
+
 use super::log::{Progress, Source};
 use super::replay::{Begin, Replay, ReplayError, Step};
-use crate::raft::LogId;
-use crate::state_machine::{Entry, StateMachine};
 
 /// A condition on one key. All tests must hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,8 +145,9 @@ fn search(source: &Source, condition: &Condition, progress: &Progress<'_>) -> Re
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::{CommandRef, OperationRef, SessionLimits, UpdateRef, WriteRef};
+
     use super::*;
-    use crate::state_machine::{CommandRef, OperationRef, SessionLimits, UpdateRef, WriteRef};
 
     fn condition(text: &str) -> Result<Condition, ConditionError> {
         Condition::parse(text.split(' ').map(str::as_bytes))

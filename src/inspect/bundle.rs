@@ -7,15 +7,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftctl_storage::archive::{Archive, ArchiveError, INSIDE_SEPARATOR, is_archive};
+use raftctl_storage::disk::{self, Disk, RealDisk};
+use raftctl_storage::layout;
+use raftctl_storage::ustar::BLOCK_BYTES;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::identify::{Finding, INSIDE_MAX, IdentifyError, identify_on, push_inside};
 use super::log::Source;
-use crate::storage::archive::{Archive, ArchiveError, INSIDE_SEPARATOR, is_archive};
-use crate::storage::disk::{self, Disk, RealDisk};
-use crate::storage::layout;
-use crate::storage::ustar::BLOCK_BYTES;
 
 /// Name of the list of files, at the top of a bundle.
 pub const MANIFEST_FILE: &str = "manifest.json";

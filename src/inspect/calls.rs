@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::entry::decode_command;
+use raftctl_kv::state_machine::calls::seed_of_call;
+use raftctl_kv::state_machine::{Applied, ProgramAnswer, ProgramDecision, ProgramState, StateMachine};
+use raftctl_storage::reader::WalkError;
+use raftctl_storage::snapshot_file;
 
 use super::log::{Source, StoredEntry};
 use super::replay::Step;
-use crate::codec::Kind;
-use crate::codec::entry::decode_command;
-use crate::state_machine::calls::seed_of_call;
-use crate::state_machine::{Applied, ProgramAnswer, ProgramDecision, ProgramState, StateMachine};
-use crate::storage::reader::WalkError;
-use crate::storage::snapshot_file;
 
 /// Largest snapshot that is read to find the program's answers, in bytes.
 const SNAPSHOT_BYTES_MAX: u64 = 256 << 20;

@@ -10,10 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use super::member_log::MemberLog;
+use raftctl_raft::quorum::{Tally, tally};
+use raftctl_raft::{Config, Index, LogId, NodeId, Term};
+
 use super::tails::{self, CommitStatus, Run, Tail};
 use super::votes::{self, Election};
-use crate::raft::quorum::{Tally, tally};
-use crate::raft::{Config, Index, LogId, NodeId, Term};
 
 /// Which entries count. Logs are named by their positions in the input.
 #[derive(Clone, Debug)]

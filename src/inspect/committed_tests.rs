@@ -1,7 +1,8 @@
 //! Tests of which entries count, with logs that are given as the terms of their entries.
 
+use raftctl_raft::{ClusterId, Member, StorageId, WITNESS};
+
 use super::*;
-use crate::raft::{ClusterId, Member, StorageId, WITNESS};
 
 fn config(voters: &[u64], learners: &[u64]) -> Config {
     let member =

@@ -4,11 +4,12 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use raftctl_kv::codec::entry::decode_config;
+use raftctl_kv::codec::{Kind, Settings};
+use raftctl_raft::{Config, Index, LogId, Member, WitnessId};
+use raftctl_storage::snapshot_file;
+
 use super::log::Source;
-use crate::codec::entry::decode_config;
-use crate::codec::{Kind, Settings};
-use crate::raft::{Config, Index, LogId, Member, WitnessId};
-use crate::storage::snapshot_file;
 
 /// Changes in a configuration entry, except those of members and votes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -152,8 +153,9 @@ impl ConfigChange {
 mod tests {
     use core::time::Duration;
 
+    use raftctl_raft::{Goal, Invitation, InvitationId, NodeId, Revoked, SettingsRevision, StorageId, WITNESS};
+
     use super::*;
-    use crate::raft::{Goal, Invitation, InvitationId, NodeId, Revoked, SettingsRevision, StorageId, WITNESS};
 
     fn member(id: u64) -> Member {
         let (name, address) = (format!("n{id}"), format!("host{id}:7101"));

@@ -10,9 +10,10 @@
 //! | a backup | the time in its label |
 //! | a snapshot or backup without a label, and all files of etcd | an unknown time |
 
+use raftctl_raft::Index;
+
 use super::entry::time_text;
 use super::moment::Target;
-use crate::raft::Index;
 
 /// A proof that every write acknowledged before `until_ms` is in the committed entries up to `last`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,6 +7,11 @@
 
 use std::sync::Arc;
 
+use raftctl_kv::codec::entry::decode_config;
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_raft::LogId;
+use raftctl_storage::reader::{Damage, Item, WalkError};
+use raftctl_storage::{layout, snapshot_file};
 use serde::Serialize;
 
 use super::committed::{MemberLog, decide};
@@ -14,11 +19,6 @@ use super::log::{Progress, Source, watch};
 use super::tails::{CommitStatus, Tail};
 use super::unreadable::is_unreadable;
 use super::votes::Election;
-use crate::codec::entry::decode_config;
-use crate::codec::{Kind, RecordHeader};
-use crate::raft::LogId;
-use crate::storage::reader::{Damage, Item, WalkError};
-use crate::storage::{layout, snapshot_file};
 
 /// Result of the comparison of all logs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

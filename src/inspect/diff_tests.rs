@@ -4,18 +4,18 @@
 use std::path::Path;
 
 use bytes::BytesMut;
+use raftctl_kv::codec::{RecordHeader, Settings, WriteBatch, append_record};
+use raftctl_raft::{ClusterId, Config, HardState, Index, Member, NodeId, Rules, StorageId, Term, WriteSeq};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::layout;
+use raftctl_storage::reader::walk;
+use raftctl_storage::{Journal, JournalOptions, SyncMode};
 
 use super::super::moment::Target;
 use super::super::stopped_nodes::{Doubt, StoppedError, StoppedNodes};
 use super::super::tails::{CommitStatus, Tail};
 use super::super::votes::Outcome;
 use super::*;
-use crate::codec::{RecordHeader, Settings, WriteBatch, append_record};
-use crate::raft::{ClusterId, Config, HardState, Index, Member, NodeId, Rules, StorageId, Term, WriteSeq};
-use crate::storage::bootstrap::{self, Bootstrap};
-use crate::storage::layout;
-use crate::storage::reader::walk;
-use crate::storage::{Journal, JournalOptions, SyncMode};
 
 /// The log of node `id`: the first entry, which has the initial configuration, and then no-ops of these terms.
 #[derive(Clone, Copy)]

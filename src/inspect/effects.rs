@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use super::log::{SnapshotName, Source, StoredEntry};
-use super::replay::{Begin, Replay, Step};
-use crate::codec::entry::{refused_user, unpack_response};
-use crate::codec::{Entry, Kind};
-use crate::raft::Index;
-use crate::state_machine::{
+use raftctl_kv::codec::entry::{refused_user, unpack_response};
+use raftctl_kv::codec::{Entry, Kind};
+use raftctl_kv::state_machine::{
     Applied, Branch, Outcome, Rejection, StateMachine, StepOutcome, StepResponse, StoreRequest, StoreResponse,
 };
-use crate::storage::snapshot_file::stated_image_bytes;
+use raftctl_raft::Index;
+use raftctl_storage::snapshot_file::stated_image_bytes;
+
+use super::log::{SnapshotName, Source, StoredEntry};
+use super::replay::{Begin, Replay, Step};
 
 /// Largest state that is built to find effects. A listing often runs beside a node, and must not take its memory.
 pub const STATE_BYTES_MAX: u64 = 32 * 1024 * 1024;

@@ -5,17 +5,17 @@ use std::fmt::Display;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftctl_kv::codec::entry::{decode_command, decode_write, user_of};
+use raftctl_kv::codec::{Entry, Kind, RecordHeader, decode_entry};
+use raftctl_kv::state_machine::{
+    Command, Condition, Expect, Need, Operation, SessionTag, Step, Test, Transaction, UpdateRef,
+};
+use raftctl_raft::Config;
 use serde::Serialize;
 
 use super::etcd_member::{is_of_etcd, note_in};
 use super::requests;
 use super::text::printable;
-use crate::codec::entry::{decode_command, decode_write, user_of};
-use crate::codec::{Entry, Kind, RecordHeader, decode_entry};
-use crate::raft::Config;
-use crate::state_machine::{
-    Command, Condition, Expect, Need, Operation, SessionTag, Step, Test, Transaction, UpdateRef,
-};
 
 /// `raftctl.entry/v1`. What does not apply or is not known is null.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -372,7 +372,7 @@ impl ConditionView {
 
 impl ConfigView {
     pub fn new(config: &Config) -> ConfigView {
-        let member = |member: &crate::raft::Member| MemberView {
+        let member = |member: &raftctl_raft::Member| MemberView {
             name: member.name.clone(),
             id: member.id.0.to_string(),
             role: if config.is_voter(member.id) { "voter" } else { "learner" },
@@ -432,18 +432,19 @@ pub fn attaches_lease(kind: Kind, payload: &[u8]) -> bool {
 
 /// The name of the identity that made a write. None for other entries, and for writes before entry version 14.
 pub fn author_of(kind: Kind, payload: &[u8]) -> Option<String> {
-    let name = crate::codec::entry::author_of(payload).filter(|_| kind == Kind::Command)?;
+    let name = raftctl_kv::codec::entry::author_of(payload).filter(|_| kind == Kind::Command)?;
     Some(printable(name.as_bytes(), false))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::codec::entry::{append_session, encode_store_request, encode_update};
-    use crate::raft::LogId;
-    use crate::state_machine::{
+    use raftctl_kv::codec::entry::{append_session, encode_store_request, encode_update};
+    use raftctl_kv::state_machine::{
         Compare, CompareTo, KeyRange, Put, Relation, SessionId, StoreRequest, Txn, TxnStep, Update,
     };
+    use raftctl_raft::LogId;
+
+    use super::*;
 
     fn command(key: &[u8], operation: Operation) -> Command {
         Command { key: key.to_vec(), operation }

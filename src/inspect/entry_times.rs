@@ -3,13 +3,14 @@
 //! Where these times fall, a clock was wrong, and the log may not show which one. A time that then fits two states is
 //! refused.
 
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_raft::{Index, LogId};
+use raftctl_storage::reader::{Damage, Item, SegmentItem};
+use raftctl_storage::segment::SEGMENT_HEADER_BYTES;
+
 use super::log::{Progress, Source, read_entry, watch};
 use super::moment::{Cursor, FindError, Search};
 use super::replay::ReplayError;
-use crate::codec::{Kind, RecordHeader};
-use crate::raft::{Index, LogId};
-use crate::storage::reader::{Damage, Item, SegmentItem};
-use crate::storage::segment::SEGMENT_HEADER_BYTES;
 
 /// Difference between two clocks up to which neither counts as wrong.
 const SLACK_MS: u64 = 1_000;

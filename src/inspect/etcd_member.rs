@@ -28,14 +28,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-
-use crate::codec::etcd_backup::MemberFacts;
-use crate::codec::{Kind, RecordHeader};
-use crate::raft::{ClusterId, Config, Index, LogId, NodeId, StorageId, Term};
-use crate::storage::disk::Disk;
-use crate::storage::etcd_file::{EtcdFile, EtcdFileError};
-use crate::storage::reader::{SegmentItem, Walk};
-use crate::storage::segment::{Cause, SegmentHeader};
+use raftctl_kv::codec::etcd_backup::MemberFacts;
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_raft::{ClusterId, Config, Index, LogId, NodeId, StorageId, Term};
+use raftctl_storage::disk::Disk;
+use raftctl_storage::etcd_file::{EtcdFile, EtcdFileError};
+use raftctl_storage::reader::{SegmentItem, Walk};
+use raftctl_storage::segment::{Cause, SegmentHeader};
 
 pub(super) use database::Database;
 pub(super) use facts::{LogFacts, StateFacts};
@@ -48,7 +47,7 @@ pub(super) use store::{Row, Store, is_stopped_by};
 pub(super) const RECORD_VERSION_OF_ETCD: u8 = 0;
 
 /// Kind of an entry that changes no key, such as the version of the cluster. Its payload is a text for users.
-const KIND_NOTE: Kind = Kind::Unknown(crate::codec::record::KIND_MAX);
+const KIND_NOTE: Kind = Kind::Unknown(raftctl_kv::codec::record::KIND_MAX);
 
 /// Kind of a request that cannot be translated. Its payload says why.
 pub(super) const KIND_UNTRANSLATED: Kind = Kind::Unknown(0);
@@ -303,13 +302,14 @@ pub fn note_in<'a>(header: &RecordHeader, payload: &'a [u8]) -> Option<&'a str> 
 
 #[cfg(test)]
 mod tests {
+    use raftctl_storage::disk::RealDisk;
+
     use super::super::diff::{Verdict, diff};
     use super::super::etcd_samples::{Cluster, data};
     use super::super::identify::identify;
     use super::super::log::Source;
     use super::super::verify::verify;
     use super::*;
-    use crate::storage::disk::RealDisk;
 
     fn says(source: &Source) -> Vec<String> {
         source.entries().unwrap().flatten().map(|entry| entry.view(None, false).says).collect()
@@ -390,7 +390,7 @@ mod tests {
     /// etcd 3.6 adds a row to the database of 3.5, and no longer writes requests to the store of etcd 2.
     #[test]
     fn a_database_of_etcd_3_6_reads_like_one_of_3_5() {
-        use crate::codec::bolt::{BoltError, BoltWriter, Rows};
+        use raftctl_kv::codec::bolt::{BoltError, BoltWriter, Rows};
         type Table = Vec<(Vec<u8>, Vec<u8>)>;
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("db");
@@ -421,6 +421,6 @@ mod tests {
         std::fs::write(&path, bytes).unwrap();
         let facts = Arc::new(EtcdMember::find(&(Arc::new(RealDisk) as Arc<dyn Disk>), folder.path()).unwrap());
         assert_eq!(facts.state_facts().storage_version.as_deref(), Some("3.6.0"));
-        assert!(facts.load(&crate::codec::Settings::default()).is_ok() && !identify(&path).unwrap().is_damaged());
+        assert!(facts.load(&raftctl_kv::codec::Settings::default()).is_ok() && !identify(&path).unwrap().is_damaged());
     }
 }

@@ -8,13 +8,13 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::BytesMut;
+use raftctl_kv::codec::record::{KIND_MAX, LINK_ORIGIN, RECORD_PAYLOAD_BYTES_MAX};
+use raftctl_kv::codec::{Kind, RecordHeader, append_record, decode_entry};
+use raftctl_raft::{ClusterId, LogId, NodeId, Term};
 use serde::{Deserialize, Serialize};
 
 use super::entry::describe;
 use super::log::StoredEntry;
-use crate::codec::record::{KIND_MAX, LINK_ORIGIN, RECORD_PAYLOAD_BYTES_MAX};
-use crate::codec::{Kind, RecordHeader, append_record, decode_entry};
-use crate::raft::{ClusterId, LogId, NodeId, Term};
 
 /// Schemas of the lines.
 pub const EXPORT_SCHEMA: &str = "raftctl.log-export/v1";
@@ -246,8 +246,9 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
+    use raftctl_kv::codec::RECORD_HEADER_BYTES;
+
     use super::*;
-    use crate::codec::RECORD_HEADER_BYTES;
 
     fn lines() -> (BytesMut, Vec<String>) {
         let mut record = BytesMut::new();
@@ -255,7 +256,7 @@ mod tests {
         let entry = StoredEntry {
             file: Arc::from(Path::new("a.seg")),
             offset: 0,
-            header: RecordHeader::read(&record, crate::raft::Index(1)).unwrap(),
+            header: RecordHeader::read(&record, raftctl_raft::Index(1)).unwrap(),
             payload: record.clone().freeze().slice(RECORD_HEADER_BYTES..),
         };
         let header = ExportHeader {

@@ -1,14 +1,15 @@
 //! Selects entries by conditions.
 
+use raftctl_kv::codec::entry::{LoggedWrite, decode_command};
+use raftctl_kv::codec::{Entry, Kind, RecordHeader, decode_entry};
+use raftctl_kv::state_machine::{
+    CommandRef, ExpectRef, KeyRange, OperationRef, Step, StoreRequest, Test, Transaction, UpdateRef,
+};
+use raftctl_raft::{Index, Member};
+
 use super::entry::{Style, concerns, describe, session_of};
 use super::etcd_member::KIND_UNTRANSLATED;
 use super::requests::{describe as describe_request, mentions_keys};
-use crate::codec::entry::{LoggedWrite, decode_command};
-use crate::codec::{Entry, Kind, RecordHeader, decode_entry};
-use crate::raft::{Index, Member};
-use crate::state_machine::{
-    CommandRef, ExpectRef, KeyRange, OperationRef, Step, StoreRequest, Test, Transaction, UpdateRef,
-};
 
 /// Conditions that an entry must all fulfil. Ranges include both ends.
 #[derive(Clone, Debug, Default)]
@@ -157,12 +158,12 @@ fn contains(bytes: &[u8], wanted: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use bytes::BytesMut;
+    use raftctl_kv::codec::entry::{append_session, encode_command, encode_store_request};
+    use raftctl_kv::codec::record::{RECORD_HEADER_BYTES, append_record};
+    use raftctl_kv::state_machine::{Command, Operation, SessionId, SessionTag, UserChange};
+    use raftctl_raft::LogId;
 
     use super::*;
-    use crate::codec::entry::{append_session, encode_command, encode_store_request};
-    use crate::codec::record::{RECORD_HEADER_BYTES, append_record};
-    use crate::raft::LogId;
-    use crate::state_machine::{Command, Operation, SessionId, SessionTag, UserChange};
 
     #[test]
     fn every_condition_must_hold() {

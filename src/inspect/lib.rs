@@ -22,9 +22,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_engine::{api, codec, raft, state_machine, storage, story};
-use raftctl_network::{etcd, observe};
-
 pub mod bisect;
 pub mod bundle;
 pub mod calls;

@@ -8,17 +8,17 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use raftctl_kv::codec::{Entry, EntryError, RECORD_HEADER_BYTES, RecordHeader, decode_entry};
+use raftctl_raft::{ClusterId, HardState, Index, LogId, NodeId, StorageId, Term};
+use raftctl_storage::before_repair::BeforeRepair;
+use raftctl_storage::disk::{Disk, DiskFile, RealDisk};
+use raftctl_storage::hard_state::{self, Inspection, Slot};
+use raftctl_storage::layout;
+use raftctl_storage::reader::{self, Damage, Item, Walk, WalkError};
 
 use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
 use super::unreadable::{drop_consequences, refuse_forbidden};
-use crate::codec::{Entry, EntryError, RECORD_HEADER_BYTES, RecordHeader, decode_entry};
-use crate::raft::{ClusterId, HardState, Index, LogId, NodeId, StorageId, Term};
-use crate::storage::before_repair::BeforeRepair;
-use crate::storage::disk::{Disk, DiskFile, RealDisk};
-use crate::storage::hard_state::{self, Inspection, Slot};
-use crate::storage::layout;
-use crate::storage::reader::{self, Damage, Item, Walk, WalkError};
 
 /// Number of further walks that must find damage in the log of a running node before it counts.
 const CONFIRMING_WALKS: usize = 3;

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use crate::raft::{ClusterId, Config, Index, LogId, NodeId, Term};
+use raftctl_raft::{ClusterId, Config, Index, LogId, NodeId, Term};
 
 /// The log of one member. Set what is known, and `push` the entries that are readable.
 #[derive(Clone, Debug)]

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use super::entry_times::last_at;
 pub use super::entry_times::{check_other_clock, time_of, written_at};
+use raftctl_kv::api::OldestState;
+use raftctl_kv::codec::Kind;
+use raftctl_raft::{ClusterId, Index, SnapshotMeta, Term};
+use raftctl_storage::snapshot_file::Loaded;
+
 use super::log::{Progress, Source};
 use super::replay::{Begin, Replay, ReplayError};
 use super::survivor::Found;
-use crate::api::OldestState;
-use crate::codec::Kind;
-use crate::raft::{ClusterId, Index, SnapshotMeta, Term};
-use crate::storage::snapshot_file::Loaded;
 
 /// The state that a user asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

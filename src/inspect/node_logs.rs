@@ -9,14 +9,14 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftctl_observe::{LogLine, read_line};
+use raftctl_storage::archive::ArchiveError;
+use raftctl_storage::disk::{Disk, DiskFile, RealDisk};
+use raftctl_storage::layout::NodeFile;
+use raftctl_story::{Logged, Logs, Names};
 use serde_json::Value;
 
 use super::bundle;
-use crate::observe::{LogLine, read_line};
-use crate::storage::archive::ArchiveError;
-use crate::storage::disk::{Disk, DiskFile, RealDisk};
-use crate::storage::layout::NodeFile;
-use crate::story::{Logged, Logs, Names};
 
 /// Depth of the search for logs below the directory that the user named: a cluster has them in `nodes/n1/node.log`.
 const DEPTH_MAX: usize = 4;
@@ -223,8 +223,9 @@ mod tests {
     use std::io::Write as _;
     use std::os::fd::AsRawFd as _;
 
+    use raftctl_story::What;
+
     use super::*;
-    use crate::story::What;
 
     fn line(second: u64, node: &str, text: &str) -> String {
         format!("2026-11-24T20:40:{second:02}.000Z INFO {node} {text}\n")

@@ -1,11 +1,11 @@
 //! The outline of a log: its terms and its end, without its entries. It is small enough to travel between machines, and
 //! shows whether two logs belong to one history.
 
+use raftctl_raft::{Index, LogId, Term};
 use serde::{Deserialize, Serialize};
 
 use super::committed::{MemberLog, decide};
 use super::survivor::{Scan, TermRun};
-use crate::raft::{Index, LogId, Term};
 
 /// The default is the outline of an empty log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,11 +8,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_raft::Index;
+use raftctl_storage::reader::Item;
+use raftctl_storage::segment::SEGMENT_HEADER_BYTES;
 use serde::Serialize;
-
-use crate::raft::Index;
-use crate::storage::reader::Item;
-use crate::storage::segment::SEGMENT_HEADER_BYTES;
 
 /// Pieces in the picture of one segment.
 pub const PIECES: usize = 50;
@@ -161,12 +160,12 @@ impl Piece {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use raftctl_kv::codec::{Kind, RecordHeader};
+    use raftctl_raft::{ClusterId, LogId, NodeId, StorageId, Term};
+    use raftctl_storage::reader::{Damage, DamageKind, SegmentItem};
+    use raftctl_storage::segment::{Cause, Marker, SegmentHeader};
 
     use super::*;
-    use crate::codec::{Kind, RecordHeader};
-    use crate::raft::{ClusterId, LogId, NodeId, StorageId, Term};
-    use crate::storage::reader::{Damage, DamageKind, SegmentItem};
-    use crate::storage::segment::{Cause, Marker, SegmentHeader};
 
     #[test]
     fn every_piece_shows_what_lies_in_it() {

@@ -1,12 +1,13 @@
 //! Decides whether the history in a node's memory shows keys as a replay of its log would.
 
+use raftctl_kv::codec::{Entry, RecordHeader, decode_entry};
+use raftctl_kv::state_machine::{Command, Operation, Step};
+use raftctl_raft::Index;
+use raftctl_storage::reader::Item;
+
 use super::entry_times::last_at;
 use super::log::Source;
 use super::moment::{Numbering, Search, Target};
-use crate::codec::{Entry, RecordHeader, decode_entry};
-use crate::raft::Index;
-use crate::state_machine::{Command, Operation, Step};
-use crate::storage::reader::Item;
 
 /// The last entry of the state at `target`, found without a replay. A plain number counts as an index.
 ///

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use raftctl_raft::{Config, Index, LogId, NodeId, Term, WitnessId};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -15,7 +16,6 @@ use super::committed::{Decision, MemberLog, decide};
 use super::outline::Outline;
 use super::survivor::{MemberIds, Scan};
 use super::votes::Outcome;
-use crate::raft::{Config, Index, LogId, NodeId, Term, WitnessId};
 
 /// What to do, and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

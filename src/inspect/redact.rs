@@ -10,21 +10,21 @@
 use std::path::Path;
 
 use bytes::BytesMut;
-
-use super::log::{Progress, Source, watch};
-use super::requests;
-use crate::codec::entry::{
+use raftctl_kv::codec::entry::{
     LoggedWrite, append_author, append_prefixes, append_session, append_stamp, append_user, author_of, decode_command,
     decode_config, decode_stamp, encode_config, encode_store_request, encode_update, prefixes_of, user_of,
 };
-use crate::codec::record::{KIND_MAX, LINK_ORIGIN, RECORD_PAYLOAD_BYTES_MAX};
-use crate::codec::{EntryError, Kind, RecordHeader, append_record};
-use crate::raft::{ClusterId, Index, LogId, NodeId, Term};
-use crate::state_machine::{Command, Condition, Expect, Operation, Step, Test, Transaction, Update};
-use crate::storage::layout::SEGMENT_SIZE_BYTES_DEFAULT;
-use crate::storage::reader::{Item, WalkError};
-use crate::storage::rebuild::{Rebuild, RebuildError};
-use crate::storage::segment::SegmentHeader;
+use raftctl_kv::codec::record::{KIND_MAX, LINK_ORIGIN, RECORD_PAYLOAD_BYTES_MAX};
+use raftctl_kv::codec::{EntryError, Kind, RecordHeader, append_record};
+use raftctl_kv::state_machine::{Command, Condition, Expect, Operation, Step, Test, Transaction, Update};
+use raftctl_raft::{ClusterId, Index, LogId, NodeId, Term};
+use raftctl_storage::layout::SEGMENT_SIZE_BYTES_DEFAULT;
+use raftctl_storage::reader::{Item, WalkError};
+use raftctl_storage::rebuild::{Rebuild, RebuildError};
+use raftctl_storage::segment::SegmentHeader;
+
+use super::log::{Progress, Source, watch};
+use super::requests;
 
 /// Replacement for each byte of a value.
 const BLANK: u8 = b'x';

@@ -3,13 +3,14 @@
 use std::fs;
 use std::path::PathBuf;
 
+use raftctl_kv::codec::entry::decode_write;
+use raftctl_kv::state_machine::{SessionId, SessionTag};
+use raftctl_storage::layout::redacted_file;
+
 use super::super::diff::{DiffError, Verdict, diff};
 use super::super::log::StoredEntry;
 use super::super::verify::verify;
 use super::*;
-use crate::codec::entry::decode_write;
-use crate::state_machine::{SessionId, SessionTag};
-use crate::storage::layout::redacted_file;
 
 /// Part of every value, and of nothing else.
 const MARKER: &[u8] = b"SECRET";

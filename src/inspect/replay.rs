@@ -7,6 +7,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftctl_kv::codec::entry::{configure, decode_command, decode_config, decode_stamp};
+use raftctl_kv::codec::record::LINK_ORIGIN;
+use raftctl_kv::codec::{EntryError, Kind, Settings};
+use raftctl_kv::state_machine::{Applied, Entry, KeyRange, SessionLimits, StateMachine};
+use raftctl_raft::{Index, LogId};
+use raftctl_storage::reader::{Damage, DamageKind, Item, Walk, WalkError};
+use raftctl_storage::snapshot_file::{self, Loaded};
 
 use super::calls::call_in;
 use super::entry::concerns;
@@ -14,13 +21,6 @@ use super::etcd_member::{EtcdMember, EtcdState, is_of_etcd};
 use super::log::{Progress, Source, StoredEntry, watch};
 use super::requests::mentions_keys;
 use super::unreadable::in_snapshot;
-use crate::codec::entry::{configure, decode_command, decode_config, decode_stamp};
-use crate::codec::record::LINK_ORIGIN;
-use crate::codec::{EntryError, Kind, Settings};
-use crate::raft::{Index, LogId};
-use crate::state_machine::{Applied, Entry, KeyRange, SessionLimits, StateMachine};
-use crate::storage::reader::{Damage, DamageKind, Item, Walk, WalkError};
-use crate::storage::snapshot_file::{self, Loaded};
 
 /// Where a replay begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -444,13 +444,13 @@ mod tests {
     use std::path::Path;
 
     use bytes::BytesMut;
+    use raftctl_kv::codec::{WriteBatch, append_record};
+    use raftctl_raft::{ClusterId, Config, HardState, Member, NodeId, Rules, SnapshotMeta, StorageId, Term, WriteSeq};
+    use raftctl_storage::bootstrap::{Bootstrap, bootstrap};
+    use raftctl_storage::restore::{bootstrap_from_snapshot, bootstrap_joining};
+    use raftctl_storage::{Journal, JournalOptions, SyncMode, layout};
 
     use super::*;
-    use crate::codec::{WriteBatch, append_record};
-    use crate::raft::{ClusterId, Config, HardState, Member, NodeId, Rules, SnapshotMeta, StorageId, Term, WriteSeq};
-    use crate::storage::bootstrap::{Bootstrap, bootstrap};
-    use crate::storage::restore::{bootstrap_from_snapshot, bootstrap_joining};
-    use crate::storage::{Journal, JournalOptions, SyncMode, layout};
 
     fn founding() -> Bootstrap {
         let (id, storage) = (NodeId(1), StorageId(7));

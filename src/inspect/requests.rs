@@ -1,12 +1,13 @@
 //! Store requests in the views of a log: their description, the keys that they name, and their form without values.
 
-use super::entry::{Form, Style, show, transaction_text};
-use crate::codec::Kind;
-use crate::codec::entry::{LoggedWrite, decode_command};
-use crate::state_machine::{
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::entry::{LoggedWrite, decode_command};
+use raftctl_kv::state_machine::{
     Access, Command, Compare, CompareTo, KeyRange, LeaseId, Operation, ProgramDecision, Put, Relation, StoreRequest,
     Txn, TxnPart, TxnStep, UserChange,
 };
+
+use super::entry::{Form, Style, show, transaction_text};
 
 /// Description of a part that only a later version knows.
 const UNKNOWN: &str = "something that this version does not know";
@@ -196,10 +197,10 @@ fn lease_hex(id: LeaseId) -> String {
 #[cfg(test)]
 mod tests {
     use bytes::BytesMut;
+    use raftctl_kv::codec::entry::encode_store_request;
+    use raftctl_kv::state_machine::{DeleteRange, Put, RangeQuery};
 
     use super::*;
-    use crate::codec::entry::encode_store_request;
-    use crate::state_machine::{DeleteRange, Put, RangeQuery};
 
     fn sample() -> StoreRequest {
         let compare = Compare::new(KeyRange::one("colour"), Relation::Equal, CompareTo::Value(b"green".to_vec()));

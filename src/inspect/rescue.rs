@@ -43,10 +43,11 @@ pub use self::report::{
     Unused, Verdict,
 };
 pub use self::sources::Sources;
+use raftctl_kv::codec::Settings;
+use raftctl_kv::state_machine::StateMachine;
+
 use super::log::{Progress, Source};
 use super::moment::Target;
-use crate::codec::Settings;
-use crate::state_machine::StateMachine;
 
 /// What was found in the directories.
 #[derive(Debug)]

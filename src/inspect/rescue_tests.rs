@@ -1,8 +1,9 @@
 //! Damages members of etcd in many ways, and looks at what comes back.
 
+use raftctl_kv::codec::etcd_log::{Records, crc32c};
+
 use super::super::etcd_samples::Cluster;
 use super::*;
-use crate::codec::etcd_log::{Records, crc32c};
 
 impl Cluster {
     /// Changes a byte in a value.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::state_machine::{Entry, KeyRange, LeaseId, LeaseInfo, StateMachine};
+use raftctl_kv::state_machine::{Entry, KeyRange, LeaseId, LeaseInfo, StateMachine};
 
 /// Difference up to which two leases count as ending at the same time.
 const LEASE_SLACK_MS: u64 = 2_000;

@@ -1,8 +1,11 @@
 //! Packs the changes that put keys back into transactions.
 
+use raftctl_kv::state_machine::requests::{TXN_PARTS_IN_ALL_MAX, TXN_PARTS_MAX};
+use raftctl_kv::state_machine::{
+    Compare, CompareTo, DeleteRange, Entry, KeyRange, LeaseId, Put, Relation, Txn, TxnStep,
+};
+
 use super::restore_plan::KeyPlan;
-use crate::state_machine::requests::{TXN_PARTS_IN_ALL_MAX, TXN_PARTS_MAX};
-use crate::state_machine::{Compare, CompareTo, DeleteRange, Entry, KeyRange, LeaseId, Put, Relation, Txn, TxnStep};
 
 /// Maximum number of keys in a group. A group is one inner transaction, whose conditions protect all its keys.
 const GROUP_KEYS_MAX: usize = TXN_PARTS_MAX / 2;
@@ -110,8 +113,9 @@ pub fn pieces(changes: Vec<Change>, bytes_max: u64) -> Vec<Piece> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::StoreRequest;
+
     use super::*;
-    use crate::state_machine::StoreRequest;
 
     #[test]
     fn only_puts_whose_lease_has_ended_are_removed() {

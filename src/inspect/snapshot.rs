@@ -3,15 +3,15 @@
 use std::io;
 use std::path::Path;
 
+use raftctl_kv::codec::Settings;
+use raftctl_storage::disk::{Disk, TEMPORARY_ENDING};
+use raftctl_storage::etcd_file::{EtcdContent, EtcdFile};
+use raftctl_storage::layout::{self, parse_partial_name, parse_snapshot_name};
+use raftctl_storage::snapshot_file::{self, SNAPSHOT_MAGIC, SnapshotError};
 use serde_json::{Value, json};
 
 use super::entry::{ConfigView, time_text};
 use super::identify::Finding;
-use crate::codec::Settings;
-use crate::storage::disk::{Disk, TEMPORARY_ENDING};
-use crate::storage::etcd_file::{EtcdContent, EtcdFile};
-use crate::storage::layout::{self, parse_partial_name, parse_snapshot_name};
-use crate::storage::snapshot_file::{self, SNAPSHOT_MAGIC, SnapshotError};
 
 /// Whether a file is a complete or partial snapshot, by its first bytes or its name.
 pub(super) fn is_snapshot(name: &str, start: &[u8]) -> bool {
@@ -104,13 +104,14 @@ mod tests {
     use std::fs;
     use std::sync::Arc;
 
+    use raftctl_kv::state_machine::{SessionLimits, StateMachine};
+    use raftctl_raft::{ClusterId, Config, Index, LogId, Member, NodeId, Rules, StorageId};
+    use raftctl_storage::bootstrap::{self, Bootstrap};
+    use raftctl_storage::layout::SyncMode;
+    use raftctl_storage::{Journal, JournalOptions, SnapshotHead};
+
     use super::super::identify::identify;
     use super::*;
-    use crate::raft::{ClusterId, Config, Index, LogId, Member, NodeId, Rules, StorageId};
-    use crate::state_machine::{SessionLimits, StateMachine};
-    use crate::storage::bootstrap::{self, Bootstrap};
-    use crate::storage::layout::SyncMode;
-    use crate::storage::{Journal, JournalOptions, SnapshotHead};
 
     /// The data directory of a new node, with a snapshot that ends with entry 2.
     fn node_with_snapshot() -> (tempfile::TempDir, std::path::PathBuf) {

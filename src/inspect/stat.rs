@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_storage::reader::{Damage, Item, WalkError};
 use serde::Serialize;
 
 use super::entry::time_text;
 use super::log::{Progress, Source, watch};
 use super::unreadable::is_unreadable;
-use crate::codec::{Kind, RecordHeader};
-use crate::storage::reader::{Damage, Item, WalkError};
 
 /// Maximum number of terms with counts of their own; entries of later terms count only in the totals.
 const TERMS_MAX: usize = 10_000;
@@ -239,8 +239,9 @@ fn size_limit(bucket: usize) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::LogId;
+
     use super::*;
-    use crate::raft::LogId;
 
     fn header(index: u64, term: u64, wall_ms: u64, length_bytes: u32) -> RecordHeader {
         let id = LogId::new(index, term);

@@ -4,6 +4,13 @@
 use std::cmp::max_by_key;
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::api::OldestState;
+use raftctl_raft::{ClusterId, Index, LogId};
+use raftctl_storage::kept_logs::oldest_state;
+use raftctl_storage::reader::{Damage, WalkError};
+use raftctl_storage::snapshot_file::Loaded;
+use raftctl_storage::snapshot_file::label::BackupLabel;
+
 use super::bundle;
 use super::calls::call_in;
 use super::committed::{Completeness, Decision, MemberLog, decide};
@@ -15,12 +22,6 @@ use super::moment::{Cursor, EarlierState, FindError, Numbering, Search, Target, 
 use super::replay::{Begin, Replay, ReplayError};
 use super::rescue::Sources;
 use super::unreadable::is_unreadable;
-use crate::api::OldestState;
-use crate::raft::{ClusterId, Index, LogId};
-use crate::storage::kept_logs::oldest_state;
-use crate::storage::reader::{Damage, WalkError};
-use crate::storage::snapshot_file::Loaded;
-use crate::storage::snapshot_file::label::BackupLabel;
 
 /// Whether these places have members or backups of etcd, and no node of raftctl.
 pub fn are_of_etcd(places: &[PathBuf]) -> bool {

@@ -7,12 +7,13 @@
 use std::path::Path;
 use std::time::SystemTime;
 
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::entry::decode_config;
+use raftctl_raft::{Config, Index};
+use raftctl_storage::reader::{self, Item};
+use raftctl_storage::{hard_state, layout, snapshot_file};
+
 use super::log::Source;
-use crate::codec::Kind;
-use crate::codec::entry::decode_config;
-use crate::raft::{Config, Index};
-use crate::storage::reader::{self, Item};
-use crate::storage::{hard_state, layout, snapshot_file};
 
 /// Size of the log after the newest snapshot above which only the newest segments are read.
 const LOG_BYTES_MAX: u64 = 512 * 1024 * 1024;

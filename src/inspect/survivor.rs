@@ -7,16 +7,16 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use raftctl_kv::codec::entry::decode_config;
+use raftctl_kv::codec::{Kind, Settings};
+use raftctl_raft::{ClusterId, Config, Index, LogId, SnapshotMeta, Term};
+use raftctl_storage::layout::{self, FileError, NodeFile};
+use raftctl_storage::reader::WalkError;
+use raftctl_storage::snapshot_file::{self, Loaded};
 use serde::{Deserialize, Serialize};
 
 use super::log::{Progress, Source};
 use super::replay::{Begin, Replay, ReplayError};
-use crate::codec::entry::decode_config;
-use crate::codec::{Kind, Settings};
-use crate::raft::{ClusterId, Config, Index, LogId, SnapshotMeta, Term};
-use crate::storage::layout::{self, FileError, NodeFile};
-use crate::storage::reader::WalkError;
-use crate::storage::snapshot_file::{self, Loaded};
 
 /// Maximum number of runs of entries of one term in a scan. Older ones are left out.
 pub const TERM_RUNS_MAX: usize = 10_000;
@@ -220,7 +220,7 @@ impl Found {
         }
     }
 
-    pub(super) fn push(&mut self, header: &crate::codec::RecordHeader, payload: &[u8]) {
+    pub(super) fn push(&mut self, header: &raftctl_kv::codec::RecordHeader, payload: &[u8]) {
         let LogId { index, term: Term(term) } = header.id;
         self.log_bytes += header.total_bytes() as u64;
         match self.terms.last_mut() {

@@ -8,12 +8,12 @@
 
 use std::sync::Arc;
 
+use raftctl_raft::quorum::{Tally, majority, tally};
+use raftctl_raft::{Config, Index, LogId, NodeId, Term};
 use serde::Serialize;
 
 use super::committed::{MemberLog, Members};
 use super::votes::{Election, Outcome, voters};
-use crate::raft::quorum::{Tally, majority, tally};
-use crate::raft::{Config, Index, LogId, NodeId, Term};
 
 /// Consecutive entries of one term that are in exactly the same logs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

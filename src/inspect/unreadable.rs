@@ -6,9 +6,9 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use crate::storage::disk::Disk;
-use crate::storage::reader::{Damage, DamageKind, WalkError};
-use crate::storage::snapshot_file::SnapshotError;
+use raftctl_storage::disk::Disk;
+use raftctl_storage::reader::{Damage, DamageKind, WalkError};
+use raftctl_storage::snapshot_file::SnapshotError;
 
 /// Whether the system could not read this place, so that nothing is known about its bytes.
 pub fn is_unreadable(finding: &Damage) -> bool {

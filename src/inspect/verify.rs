@@ -8,17 +8,17 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_kv::codec::entry::{decode_command, decode_config, decode_stamp};
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_raft::{Index, LogId};
+use raftctl_storage::disk::Disk;
+use raftctl_storage::reader::{Damage, DamageKind, Item, WalkError};
+use raftctl_storage::snapshot_file::{self, SnapshotError};
 use serde::Serialize;
 
 use super::etcd_member::note_in;
 use super::log::{Progress, Source, watch};
 use super::unreadable::in_snapshot;
-use crate::codec::entry::{decode_command, decode_config, decode_stamp};
-use crate::codec::{Kind, RecordHeader};
-use crate::raft::{Index, LogId};
-use crate::storage::disk::Disk;
-use crate::storage::reader::{Damage, DamageKind, Item, WalkError};
-use crate::storage::snapshot_file::{self, SnapshotError};
 
 /// Note about a log without values.
 const REDACTED: &str =

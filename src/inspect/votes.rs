@@ -5,11 +5,11 @@
 //! counts as unknown, because it may once have had more entries. This module does not know which nodes run, and which
 //! are connected.
 
+use raftctl_raft::quorum::{Tally, tally};
+use raftctl_raft::{Config, NodeId};
 use serde::Serialize;
 
 use super::committed::{MemberLog, Members};
-use crate::raft::quorum::{Tally, tally};
-use crate::raft::{Config, NodeId};
 
 /// The result that a node's campaign would have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -4,9 +4,6 @@
 
 #![deny(unsafe_code)]
 
-use raftctl_engine::{raft, story};
-use raftctl_simulator::{learn, sim};
-
 mod exports;
 mod site;
 

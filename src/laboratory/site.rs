@@ -3,14 +3,13 @@
 use core::fmt::Write as _;
 use core::time::Duration;
 
+use raftctl_raft::{Rules, Time};
+use raftctl_simulator::learn::{Digest, Kind as EventKind, RIDDLES, Scene, play, shipped};
+use raftctl_simulator::sim::script::record_script_story;
+use raftctl_simulator::sim::{Beginning, Laboratory, Order, Outcome, rules_without};
+use raftctl_story::Story;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-
-use crate::learn::{Digest, Kind as EventKind, RIDDLES, Scene, play, shipped};
-use crate::raft::{Rules, Time};
-use crate::sim::script::record_script_story;
-use crate::sim::{Beginning, Laboratory, Order, Outcome, rules_without};
-use crate::story::Story;
 
 /// Maximum number of records in one answer.
 const RECORDS_MAX: usize = 4_000;

@@ -2,7 +2,7 @@
 //!
 //! Scripts in `tests/scripts/`, logs of nodes, and commands that read data directories show these same sentences.
 //! Programs use the fields, which stories and files of events also contain. Text logs and old stories contain only the
-//! sentences, and `src/engine/story/sentences.rs` reads them. If you change a sentence, add a row with the new wording
+//! sentences, and `src/story/sentences.rs` reads them. If you change a sentence, add a row with the new wording
 //! there, and keep the old row.
 
 use core::fmt::{self, Display};

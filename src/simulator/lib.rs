@@ -2,8 +2,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_engine::{api, codec, formation, raft, replica, router, state_machine, storage, story, watchers};
-
 /// Runs a user's own Raft implementation, and checks whether it keeps Raft's promises. Does no I/O.
 pub mod judge;
 /// Lessons about Raft: what they say, ask and do.

@@ -14,7 +14,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::child;
-use crate::system;
 
 /// Maximum number of bytes that are read from the command's output: enough for the longest entry, as text and as
 /// base64.
@@ -50,7 +49,7 @@ impl DroppedBundle {
     /// # Errors
     /// The operating system provides no memory for the bundle.
     pub(super) fn new(bytes: &[u8], name: &str) -> io::Result<DroppedBundle> {
-        let mut file = system::files::nameless()?;
+        let mut file = raftctl_system::files::nameless()?;
         file.write_all(bytes)?;
         // The page shows commands with this name, which users may copy into a shell.
         Ok(DroppedBundle { file: Arc::new(file), name: if is_plain_path(name) { name } else { "./FILE" }.to_owned() })

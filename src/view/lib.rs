@@ -9,9 +9,6 @@
 
 #![forbid(unsafe_code)]
 
-use raftctl_engine::{codec, raft, story};
-use raftctl_system as system;
-
 mod child;
 mod controls;
 mod entries;

@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hyper::body::Bytes;
+use raftctl_story::{Header, Record, Recorder, State, Story, What};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use super::RECORDS_PER_EVENT;
 use super::controls::Controls;
-use crate::story::{Header, Record, Recorder, State, Story, What};
 
 /// Number of the newest records that a new page gets, including messages.
 const RECENT_MAX: usize = 4_000;

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use base64::Engine as _;
+use raftctl_story::Story;
 use serde::Serialize;
 use serde_json::json;
-
-use crate::story::Story;
 
 /// Parts of the page's script, in the order in which they run. They share one scope. `words.js`, `headline.js`, `film.js`
 /// and `world.js` never access the page, so tests run them without a browser.
@@ -108,7 +107,7 @@ impl RulePage {
     #[must_use]
     pub fn with_parts(mut self, id: &str) -> RulePage {
         let is_of = |part: &str| part.split('-').next() == Some(id);
-        let parts = crate::raft::Rule::all().filter(|rule| is_of(rule.id()));
+        let parts = raftctl_raft::Rule::all().filter(|rule| is_of(rule.id()));
         self.parts = parts.map(|rule| RulePart { id: rule.id(), consequence: rule.consequence() }).collect();
         self
     }

@@ -21,6 +21,7 @@ use hyper::header::{self, HeaderName};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use percent_encoding::percent_decode_str;
+use raftctl_story::{STORY_BYTES_MAX, Story};
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
@@ -33,7 +34,6 @@ use super::controls::ACTION_BYTES_MAX;
 use super::page::{PAGE, POLICY, page_with};
 use super::server::STREAMS_MAX;
 use super::story_store::StoryStore;
-use crate::story::{STORY_BYTES_MAX, Story};
 
 /// Longest pause between two pieces of an uploaded file. All other bodies must arrive within the time limit of a
 /// request.

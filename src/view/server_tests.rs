@@ -7,10 +7,11 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
+use raftctl_story::{Header, NODES_MAX, Record, Recorder, State, Story, What};
+
 use super::page::RulePages;
 use super::server::{CONNECTIONS_MAX, STREAMS_MAX};
 use super::{Controls, EntrySource, LiveStory, Server, Source, StoryStore};
-use crate::story::{Header, NODES_MAX, Record, Recorder, State, Story, What};
 
 /// The port of a server, and the secret in its path.
 struct Site {

@@ -8,6 +8,9 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftctl_kv::codec::text;
+use raftctl_raft::Rule;
+use raftctl_story::{Record, STORY_BYTES_MAX, Story, What};
 use serde::Serialize;
 use tokio::process::Command;
 use tokio::time::timeout;
@@ -19,9 +22,6 @@ use super::lesson::LessonCards;
 use super::library;
 use super::live::LiveStory;
 use super::page::RulePages;
-use crate::codec::text;
-use crate::raft::Rule;
-use crate::story::{Record, STORY_BYTES_MAX, Story, What};
 
 /// Maximum number of dropped files that are kept; a new one replaces the oldest.
 const DROPPED_MAX: usize = 8;

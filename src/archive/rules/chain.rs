@@ -1,9 +1,10 @@
 //! Checks that records continue each other. Each has the checksum of the one before it.
 
+use raftctl_kv::codec::RecordHeader;
+use raftctl_raft::Index;
+
 use super::names::{Log, Name, Snapshot};
 use super::{ArchiveError, Result};
-use crate::codec::RecordHeader;
-use crate::raft::Index;
 
 /// The index and the checksum of an entry. Two histories that share a point are the same up to it.
 pub type Point = (u64, u32);

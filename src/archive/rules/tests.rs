@@ -9,6 +9,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use bytes::BytesMut;
+use raftctl_kv::codec::record::{Kind, append_record};
+use raftctl_raft::LogId;
 
 use super::archiver::{Archiver, Committed, Node, Policy};
 use super::catalog::{Span, gaps};
@@ -17,8 +19,6 @@ use super::follower::Follower;
 use super::names::{Name, Place, Snapshot};
 use super::restore::{Reader, Sink, Wanted};
 use super::{ArchiveError, Objects, Page, Result};
-use crate::codec::record::{Kind, append_record};
-use crate::raft::LogId;
 
 const POLICY: Policy = Policy {
     keep_ms: 30_000,

@@ -14,12 +14,12 @@ use std::time::Duration;
 use base64::Engine as _;
 use clap::ValueEnum;
 use jiff::tz::{Offset, TimeZone};
+use raftctl_kv::api::Consistency;
+use raftctl_kv::codec::settings::parse_duration;
+use raftctl_transport::identity::{host_of, is_for_others};
 
-use crate::api::Consistency;
 use crate::base::facts;
 use crate::base::failure::Failure;
-use crate::codec::settings::parse_duration;
-use crate::transport::identity::{host_of, is_for_others};
 
 /// Options that every command takes.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -254,7 +254,7 @@ pub fn wait(text: &str) -> Result<Duration, String> {
 
 /// Shortest and longest duration of a lease on the command line.
 const TTL_MIN: Duration = Duration::from_millis(100);
-const TTL_MAX: Duration = Duration::from_millis(crate::state_machine::leases::LEASE_MS_MAX);
+const TTL_MAX: Duration = Duration::from_millis(raftctl_kv::state_machine::leases::LEASE_MS_MAX);
 
 /// Time after which a key is deleted.
 pub fn ttl(text: &str) -> Result<Duration, String> {

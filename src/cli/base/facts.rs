@@ -9,8 +9,7 @@
 
 use clap::Command;
 use clap::builder::{ArgExt, CommandExt};
-
-use crate::api::advice::{Advice, CommandLine};
+use raftctl_kv::api::advice::{Advice, CommandLine};
 
 /// Where a command works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,12 +6,12 @@ use std::error::Error;
 use std::fmt::Write as _;
 use std::io;
 
+use raftctl_cluster::spec::SpecError;
 use raftctl_hosts::error::{HostError, with_sources};
+use raftctl_kv::api::advice::Advice;
+use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
 
-use crate::api::advice::Advice;
-use crate::cluster::spec::SpecError;
-use crate::codec::text::json::in_one_line;
 use crate::text::catalogue;
 pub use crate::text::catalogue::Exit;
 

@@ -5,15 +5,16 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::atomic_file::{self, refuse_special};
 use rustix::fs::{Access, access};
 
 use crate::base::failure::Failure;
-use crate::cluster::atomic_file::{self, refuse_special};
-pub use crate::cluster::atomic_file::{Temporary, TemporaryDirectory, publish, publish_new};
-use crate::cluster::place;
-use crate::codec::text::{self, TextError};
-use crate::storage::disk;
-use crate::storage::layout;
+pub use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish, publish_new};
+use raftctl_cluster::place;
+use raftctl_kv::codec::text::{self, TextError};
+use raftctl_storage::disk;
+use raftctl_storage::layout;
+
 use crate::text::words::{self, quoted_path};
 
 /// Checks whether a command can write this file, before it does any work.

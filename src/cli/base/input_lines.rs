@@ -4,11 +4,11 @@
 use std::io::{self, BufRead, BufReader, Read};
 use std::time::Duration;
 
+use raftctl_kv::codec::text::TextReader;
 use tokio::sync::mpsc;
 
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::codec::text::TextReader;
 
 /// Maximum number of lines in a batch, and of batches that wait for the receiver.
 const BATCH_LINES_MAX: usize = 256;

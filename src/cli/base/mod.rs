@@ -8,4 +8,4 @@ pub(crate) mod files;
 pub(crate) mod input_lines;
 pub(crate) mod threads;
 
-pub(crate) use crate::cluster::private_file;
+pub(crate) use raftctl_cluster::private_file;

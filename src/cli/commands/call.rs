@@ -3,22 +3,22 @@
 use std::ffi::OsString;
 use std::io::Read as _;
 
+use raftctl_client::{ClientError, DataRequest, Done};
+use raftctl_kv::api::Unavailability;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::text::TextReader;
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_node::program::lines::{as_json, json_string};
+use raftctl_raft::Index;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::Context;
-use crate::api::Unavailability;
-use crate::api::advice::raftctl;
 use crate::base::arguments::ReadOptions;
 use crate::base::failure::{Exit, Failure};
 use crate::base::{facts, files};
-use crate::client::{ClientError, DataRequest, Done};
-use crate::codec::text::TextReader;
 use crate::connection::remote;
 use crate::connection::requests::write::settle;
-use crate::node::program::lines::{as_json, json_string};
-use crate::raft::Index;
-use crate::state_machine::ProgramAnswer;
 use crate::targets::selection;
 
 /// Longest call that is read from stdin; the cluster's `limits.max_value_size` is lower.

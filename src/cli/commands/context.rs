@@ -2,17 +2,17 @@
 //!
 //! This module has the commands; `contexts` has the files, and `selection` resolves a name for other commands.
 
+use raftctl_transport::identity::Identity;
+
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{TemporaryDirectory, private_temporary_dir};
 use crate::targets::identity_secret;
+use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::selection::{self, Used};
 use crate::terminal::output::{Cell, Table, object};
-use crate::transport::identity::Identity;
-
-use crate::targets::saved_contexts::{self, SavedContext};
 
 /// Manage connections to remote clusters
 #[derive(Clone, Debug, clap::Subcommand)]

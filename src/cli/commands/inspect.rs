@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_inspect::identify::{Finding, IdentifyError, identify};
+use raftctl_inspect::rescue::Sources;
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{AFTER_FAILED_READ, cannot_read};
-use crate::inspect::identify::{Finding, IdentifyError, identify};
-use crate::inspect::rescue::Sources;
 use crate::targets::log_source::AFTER_DAMAGE;
 use crate::targets::log_source::{archive_failure, without_link};
 use crate::targets::selection;

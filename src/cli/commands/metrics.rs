@@ -3,15 +3,16 @@
 //! It uses the connection for clients, not HTTP: by default only the node's own machine can reach the HTTP address, and
 //! HTTP may be off.
 
+use raftctl_client::{Aim, Endpoint, Reply};
+use raftctl_kv::api::{Answer, RequestBody};
+use raftctl_observe::metrics::{self};
+use raftctl_raft::NodeId;
+
 use crate::Context;
-use crate::api::{Answer, RequestBody};
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Endpoint, Reply};
 use crate::connection::remote;
-use crate::observe::metrics::{self};
-use crate::raft::NodeId;
 use crate::targets::selection::{self, Target};
 use crate::terminal::output::object;
 

@@ -1,8 +1,9 @@
 //! `raftctl status`: shows the leader, the progress of all members, and problems.
 
+use raftctl_kv::api::ProblemKind;
+use raftctl_kv::api::problems::BACKUP_STALLED;
+
 use crate::Context;
-use crate::api::ProblemKind;
-use crate::api::problems::BACKUP_STALLED;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;

@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
+use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_raft::{InvitationId, TrustChange};
+
 use crate::Context;
-use crate::api::MemberChange;
-use crate::api::advice::{Advice, CommandLine, raftctl};
 use crate::base::arguments::{are_on_one_machine, node_name, timeout};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::invitations::{InvitationRequest, invitations, invite, table};
 use crate::connection::members;
 use crate::connection::remote;
-use crate::raft::{InvitationId, TrustChange};
 use crate::targets::selection;
 use crate::terminal::output::object;
 

@@ -2,24 +2,25 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_archive::access::{Access, Trial, mounted_key, read_key};
+use raftctl_archive::download::Download;
+use raftctl_archive::folder::{Folder, FolderName};
+use raftctl_archive::rules::catalog::Span;
+use raftctl_archive::rules::histories::{Fork, History};
+use raftctl_archive::rules::names::Name;
+use raftctl_archive::rules::restore::{Reader, Wanted};
+use raftctl_archive::rules::{ArchiveError, Head};
+use raftctl_inspect::entry::time_text;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::{Numbering, Target};
+use raftctl_kv::api::OldestState;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_raft::{ClusterId, Index};
+use raftctl_storage::layout::BackupConfig;
+
 use crate::Context;
-use crate::api::OldestState;
-use crate::api::advice::{Advice, raftctl};
-use crate::archive::access::{Access, Trial, mounted_key, read_key};
-use crate::archive::download::Download;
-use crate::archive::folder::{Folder, FolderName};
-use crate::archive::rules::catalog::Span;
-use crate::archive::rules::histories::{Fork, History};
-use crate::archive::rules::names::Name;
-use crate::archive::rules::restore::{Reader, Wanted};
-use crate::archive::rules::{ArchiveError, Head};
 use crate::base::failure::Failure;
 use crate::base::files::TemporaryDirectory;
-use crate::inspect::entry::time_text;
-use crate::inspect::log::Source;
-use crate::inspect::moment::{Numbering, Target};
-use crate::raft::{ClusterId, Index};
-use crate::storage::layout::BackupConfig;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::quoted;
 

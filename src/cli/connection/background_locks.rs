@@ -4,19 +4,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use raftctl_client::{Client, ClientOptions, Lock, LockError, LockHolder, LockOptions};
+use raftctl_inspect::text::printable;
+use raftctl_kv::api::Consistency;
+use raftctl_kv::state_machine::{Entry, KeyRange, LeaseId, Order, QueryResponse, RangeQuery, StoreQuery};
+use raftctl_raft::Index;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{FileType, fstat};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use crate::api::Consistency;
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::client::{Client, ClientOptions, Lock, LockError, LockHolder, LockOptions};
-use crate::inspect::text::printable;
-use crate::raft::Index;
-use crate::state_machine::{Entry, KeyRange, LeaseId, Order, QueryResponse, RangeQuery, StoreQuery};
 
 /// Maximum number of locks that are held or waited for at the same time.
 pub(crate) const LOCKS_MAX: usize = 64;

@@ -4,37 +4,38 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_archive::folder::Folder;
+use raftctl_archive::rules::ArchiveError;
+use raftctl_archive::rules::restore::Reader;
+use raftctl_client::{Aim, Client};
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::spec::Spec;
+use raftctl_inspect::bundle;
+use raftctl_inspect::coverage::{Coverage, judge};
+use raftctl_inspect::entry::time_text;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::{
+    EarlierState, FindError, NodeClock, Numbering, Search, Target, check_node_clocks, find_state, written_at,
+};
+use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::api::{Answer, Consistency, NodeState, NodeStatus, OldestState, Query, RequestBody};
+use raftctl_kv::codec::Settings;
+use raftctl_kv::state_machine::KeyRange;
+use raftctl_node::wall_ms;
+use raftctl_raft::{Index, NodeId, Term};
+use raftctl_storage::restore::ETCD_CLUSTER;
+use raftctl_storage::snapshot_file::label::BackupLabel;
+
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
-use crate::api::{Answer, Consistency, NodeState, NodeStatus, OldestState, Query, RequestBody};
-use crate::archive::folder::Folder;
-use crate::archive::rules::ArchiveError;
-use crate::archive::rules::restore::Reader;
 use crate::base::arguments::past_instant;
 use crate::base::failure::Failure;
 use crate::base::files::check_readable;
-use crate::client::{Aim, Client};
-use crate::cluster::make::Backup;
-use crate::cluster::spec::Spec;
-use crate::codec::Settings;
 use crate::connection::archives::{Archive, KeyArgs};
 use crate::connection::backup::rescued::{may_have_members, read_as_backup};
 use crate::connection::backup::{STATUS_TIMEOUT, TIMEOUT, read_for_cluster, read_label};
 use crate::connection::remote_log::RemoteLog;
 use crate::connection::{recent_keys, remote};
-use crate::inspect::bundle;
-use crate::inspect::coverage::{Coverage, judge};
-use crate::inspect::entry::time_text;
-use crate::inspect::log::Source;
-use crate::inspect::moment::{
-    EarlierState, FindError, NodeClock, Numbering, Search, Target, check_node_clocks, find_state, written_at,
-};
-use crate::inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
-use crate::node::wall_ms;
-use crate::raft::{Index, NodeId, Term};
-use crate::state_machine::KeyRange;
-use crate::storage::restore::ETCD_CLUSTER;
-use crate::storage::snapshot_file::label::BackupLabel;
 use crate::targets::log_source::{archive_failure, logs_in_bundle, replay_failure, walk_failure};
 use crate::targets::program_calls::complete_program;
 use crate::terminal::progress::{Progress, with_spinner};
@@ -269,7 +270,7 @@ pub fn in_cluster(
         let mut client = remote::open(context, node).await?;
         let read = client.get("-", Consistency::Linearizable, Index(0), timeout).await;
         let failed = |error| match error {
-            crate::client::ClientError::Forbidden { .. } => {
+            raftctl_client::ClientError::Forbidden { .. } => {
                 remote::failure(WHAT, &error).cause("it needs the log, which a limited identity may not read")
             }
             _ => remote::failure(WHAT, &error),

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use raftctl_client::ClientError;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_story::{NodeEvent, Record, What};
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::client::ClientError;
 use crate::connection::live::{LiveRecords, Standing};
 use crate::connection::remote;
-use crate::story::{NodeEvent, Record, What};
 
 /// `raftctl.event/v1` without its schema.
 #[derive(Debug, Serialize)]

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::client::{self, Endpoint, IdentifyError};
-use crate::raft::NodeId;
-use crate::transport::identity::Identity;
+use raftctl_client::{Endpoint, IdentifyError};
+use raftctl_raft::NodeId;
+use raftctl_transport::identity::Identity;
 
 /// Time for an endpoint to say which node it is.
 pub(super) const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -21,7 +21,7 @@ pub(super) async fn identify_until(
 ) -> Result<(Endpoint, Option<Vec<Endpoint>>), IdentifyError> {
     let mut time = IDENTIFY_TIMEOUT;
     loop {
-        let answer = client::identify_with_members(identity.clone(), address, time).await;
+        let answer = raftctl_client::identify_with_members(identity.clone(), address, time).await;
         time = time.min(end.saturating_duration_since(Instant::now() + IDENTIFY_PAUSE));
         if time < IDENTIFY_PAUSE || !answer.as_ref().is_err_and(|error| !error.is_denied()) {
             return answer;

@@ -2,6 +2,11 @@
 
 use std::time::Duration;
 
+use raftctl_client::Client;
+use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::token::{SECRET_BYTES, Token};
+use raftctl_raft::{Config, Goal, Invitation, InvitationId, NodeId, TrustChange};
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
@@ -9,14 +14,9 @@ use ring::digest::{SHA256, digest};
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::MemberChange;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::client::Client;
-use crate::codec::token::{SECRET_BYTES, Token};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
-use crate::raft::{Config, Goal, Invitation, InvitationId, NodeId, TrustChange};
 use crate::terminal::output::{Cell, Table};
 
 /// The node that is invited.
@@ -147,8 +147,9 @@ fn listed(view: &View, invitation: &Invitation) -> InvitationView {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{LogId, Member, PendingPromotion, StorageId};
+
     use super::*;
-    use crate::raft::{LogId, Member, PendingPromotion, StorageId};
 
     /// A machine failed while it joined in place of n3, so `token create --replace n3` is repeated.
     #[test]

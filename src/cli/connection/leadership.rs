@@ -5,17 +5,17 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Aim, Client, ClientError, Endpoint, Reply};
+use raftctl_cluster::local::LocalCluster;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::judgement::standing;
+use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
+use raftctl_raft::NodeId;
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::judgement::standing;
-use crate::api::{Answer, NodeStatus, RequestBody};
 use crate::base::failure::Failure;
-use crate::client::{Aim, Client, ClientError, Endpoint, Reply};
-use crate::cluster::local::LocalCluster;
 use crate::connection::{members, remote, status_report};
-use crate::raft::NodeId;
 use crate::targets::{joined, selection};
 
 /// Time for one round of requests.
@@ -192,10 +192,11 @@ fn newest_leader(answers: &[(Endpoint, Result<NodeStatus, ClientError>)]) -> Opt
 
 #[cfg(test)]
 mod tests {
+    use raftctl_client::Cause;
+    use raftctl_kv::api::MemberStatus;
+    use raftctl_raft::{NodeId, Term};
+
     use super::*;
-    use crate::api::MemberStatus;
-    use crate::client::Cause;
-    use crate::raft::{NodeId, Term};
 
     type Answer = (Endpoint, Result<NodeStatus, ClientError>);
 

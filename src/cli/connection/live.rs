@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_client::story::{Closeness, Follower, News, NodeUpdate, since_boot_us};
+use raftctl_cluster::process;
+use raftctl_storage::layout::{self, RunFile};
+use raftctl_story::{LostMessages, Merger, Record, State, What};
 use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
 
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::client::story::{Closeness, Follower, News, NodeUpdate, since_boot_us};
-use crate::cluster::process;
 use crate::connection::remote;
-use crate::storage::layout::{self, RunFile};
-use crate::story::{LostMessages, Merger, Record, State, What};
 use crate::targets::selection::{self, LocalCluster};
 
 /// Delay before records are passed on, so that those of all nodes come in the right order.
@@ -276,7 +276,7 @@ impl ProcessState {
 
 /// Unlike `RunFile::is_alive`, this asks the system anew each time.
 fn has_exited(pid: u32) -> bool {
-    crate::system::process::entry_of(pid).is_none_or(|process| process.state == 'Z')
+    raftctl_system::process::entry_of(pid).is_none_or(|process| process.state == 'Z')
 }
 
 fn process_state(directory: &Path) -> ProcessState {

@@ -3,19 +3,19 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use raftctl_client::{ClientOptions, LOCK_TTL_MIN, Lock, LockError, LockOptions};
+use raftctl_cluster::spec::duration_text;
+use raftctl_kv::state_machine::LeaseId;
+use raftctl_raft::Index;
+use raftctl_system::process::{ProcessEntry, entry_of, variable_of};
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments;
 use crate::base::failure::{Exit, Failure, FailureKind};
-use crate::client::{ClientOptions, LOCK_TTL_MIN, Lock, LockError, LockOptions};
-use crate::cluster::spec::duration_text;
 use crate::connection::background_locks::{Obstacle, held_within, obstacle};
 use crate::connection::{remote, store};
 use crate::processes::signals::Signals;
-use crate::raft::Index;
-use crate::state_machine::LeaseId;
-use crate::system::process::{ProcessEntry, entry_of, variable_of};
 use crate::terminal::values::as_text;
 
 /// Maximum number of processes above this one that are looked at.

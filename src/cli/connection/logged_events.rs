@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use raftctl_inspect::node_logs::{NodeLogs, NodeLogsError, rotated_by_others};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout;
 
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::inspect::node_logs::{NodeLogs, NodeLogsError, rotated_by_others};
-use crate::storage::layout;
 use crate::targets::log_source::archive_failure;
 use crate::terminal::context::Context;
 use crate::text::words::quoted_path;

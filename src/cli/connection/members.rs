@@ -1,13 +1,14 @@
 //! Functions that the commands about members, tokens and certificates share: they read the configuration of the
 //! cluster, and change it.
 
+use raftctl_client::{Aim, Client, ClientError};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
+use raftctl_raft::{Config, LogId, Member, NodeId, TrustChange};
+
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
 use crate::base::failure::Failure;
-use crate::client::{Aim, Client, ClientError};
 use crate::connection::remote;
-use crate::raft::{Config, LogId, Member, NodeId, TrustChange};
 
 /// The configuration in force at the leader.
 pub struct View {

@@ -9,30 +9,30 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_client::join::{JoinRefusal, JoiningNode, Member, RefusedToJoin, join};
+use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
+use raftctl_cluster::place;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
+use raftctl_kv::codec::token::Token;
+use raftctl_raft::{Config, NodeId, StorageId};
+use raftctl_storage::layout::{self, HTTP_DEFAULT, NodeFile, StorageSection};
+use raftctl_storage::{restore, snapshot_file};
+use raftctl_transport::free_port;
+use raftctl_transport::identity::{Authority, Identity, authority_hash, is_for_others};
 use rustix::process::Signal;
 
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
 use crate::base::arguments::{advertised, are_on_one_machine};
 use crate::base::failure::Failure;
 use crate::base::files::{is_free, refuse_used, unusable};
-use crate::client::join::{JoinRefusal, JoiningNode, Member, RefusedToJoin, join};
-use crate::client::{Aim, Client, ClientOptions, Endpoint};
-use crate::cluster::place;
-use crate::codec::token::Token;
 use crate::connection::backup::{self, fetch_from, verify_received};
 use crate::connection::remote;
 use crate::connection::remote::clocks_differ;
 use crate::processes::signals::Signals;
-use crate::raft::{Config, NodeId, StorageId};
-use crate::storage::layout::{self, HTTP_DEFAULT, NodeFile, StorageSection};
-use crate::storage::{restore, snapshot_file};
 use crate::targets::{joined, selection};
 use crate::terminal::progress::with_spinner;
 use crate::text::words::quoted_path;
-use crate::transport::free_port;
-use crate::transport::identity::{Authority, Identity, authority_hash, is_for_others};
 
 /// Default port of a node, if it is free.
 const PORT_DEFAULT: u16 = 7101;

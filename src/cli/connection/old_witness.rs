@@ -1,11 +1,11 @@
 //! Reads and closes the witness of a replaced cluster from this machine. An error completes the sentence "the witness …".
 
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_hosts::old_witness;
 
 use super::remote;
 use crate::base::failure::Failure;
-use crate::cluster::plan::site::Route;
-use crate::cluster::plan::witness::{NamedWitness, WitnessContents};
 
 pub fn read(witness: &NamedWitness) -> Result<(Route, WitnessContents), String> {
     let contents = remote::block_on(async { Ok(old_witness::read(witness).await) }).map_err(not_asked)??;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use crate::api::advice::{Advice, raftctl};
-use crate::api::{NodeState, ProblemKind};
+use raftctl_client::view::{ClusterView, MemberFault, MemberView};
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::api::{NodeState, ProblemKind};
+
 use crate::base::failure::Failure;
-use crate::client::view::{ClusterView, MemberFault, MemberView};
 use crate::connection::{remote, status_report};
 use crate::targets::selection;
 use crate::terminal::context::Context;

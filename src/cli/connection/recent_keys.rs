@@ -4,19 +4,20 @@
 
 use std::time::Duration;
 
-use crate::Context;
-use crate::api::Consistency;
-use crate::client::Client;
-use crate::codec::{Loaded, Settings};
-use crate::connection::remote_log::RemoteLog;
-use crate::connection::{members, remote};
-use crate::inspect::log::Source;
-use crate::inspect::moment::{EarlierState, Numbering, Search, Target};
-use crate::inspect::recent::last_entry;
-use crate::raft::{Index, SnapshotMeta};
-use crate::state_machine::{
+use raftctl_client::Client;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::{EarlierState, Numbering, Search, Target};
+use raftctl_inspect::recent::last_entry;
+use raftctl_kv::api::Consistency;
+use raftctl_kv::codec::{Loaded, Settings};
+use raftctl_kv::state_machine::{
     ENTRY_VERSION_OF_REQUESTS, KeyRange, QueryResponse, RangeQuery, SessionLimits, StateMachine, StoreQuery,
 };
+use raftctl_raft::{Index, SnapshotMeta};
+
+use crate::Context;
+use crate::connection::remote_log::RemoteLog;
+use crate::connection::{members, remote};
 
 /// A state that has only the values of `keys`. None if the log must be replayed, which also reports any error.
 pub(super) fn read(

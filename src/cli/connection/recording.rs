@@ -4,16 +4,16 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use raftctl_client::story::Closeness;
+use raftctl_story::{Header, Record, Recorder, Story};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::{files, threads};
-use crate::client::story::Closeness;
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::remote;
-use crate::story::{Header, Record, Recorder, Story};
 use crate::text::words::{counted, quoted_path};
 
 /// Time for the nodes to report their past events.

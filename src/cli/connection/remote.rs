@@ -7,26 +7,27 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
-use tokio::runtime::Runtime;
-
-use crate::api::advice::{Advice, CommandLine, raftctl};
-use crate::api::{Answer, ChangeProblem, Consistency, Item, MemberStatus, RequestBody};
-use crate::base::failure::{Failure, FailureKind};
-use crate::client::{
+use raftctl_client::{
     Aim, Cause, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, NotDone,
     Reply,
 };
-use crate::cluster::local::{LocalCluster, LocalNode, original};
-use crate::cluster::make::CLIENT_DIRECTORY;
-use crate::cluster::{check, place, process, renew, supervisor};
+use raftctl_cluster::local::{LocalCluster, LocalNode, original};
+use raftctl_cluster::make::CLIENT_DIRECTORY;
+use raftctl_cluster::{check, place, process, renew, supervisor};
+use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_kv::api::{Answer, ChangeProblem, Consistency, Item, MemberStatus, RequestBody};
+use raftctl_kv::state_machine::{Command, Operation};
+use raftctl_peers::kubernetes::StatefulSet;
+use raftctl_raft::{Index, NodeId};
+use raftctl_system::sockets::is_udp_address_used;
+use raftctl_transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
+use tokio::runtime::Runtime;
+
+use crate::base::failure::{Failure, FailureKind};
 use crate::connection::first_contact::{IDENTIFY_TIMEOUT, identify_until, with_addresses_of};
 use crate::connection::{renewal, store, tunnel};
-use crate::peers::kubernetes::StatefulSet;
 use crate::processes::interrupt::Interrupt;
 use crate::processes::signals::until_ctrl_c;
-use crate::raft::{Index, NodeId};
-use crate::state_machine::{Command, Operation};
-use crate::system::sockets::is_udp_address_used;
 use crate::targets::joined;
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::saved_hosts::SavedHost;
@@ -35,7 +36,6 @@ use crate::terminal::context::Context;
 use crate::text::hints::{issue_options, repeat_only_if_harmless};
 use crate::text::typed_line::as_user;
 use crate::text::words::{counted, quoted_path};
-use crate::transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
 
 /// Default time for one request.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -510,7 +510,7 @@ async fn identify_on_hosts(
     target: &Target,
     identity: &Identity,
 ) -> Result<Vec<Endpoint>, Failure> {
-    if !crate::transport::tunnel::is_set(identity.cluster()) {
+    if !raftctl_transport::tunnel::is_set(identity.cluster()) {
         if let Ok(Ok(answering)) = tokio::time::timeout(DIRECT_TIMEOUT, identify_all(context, target, identity)).await {
             return Ok(answering);
         }
@@ -801,9 +801,10 @@ pub fn clocks_differ(because: &(dyn std::error::Error + 'static)) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::api::{MEMORY_REASON, Refused};
+    use raftctl_raft::ClusterId;
+
     use super::*;
-    use crate::api::{MEMORY_REASON, Refused};
-    use crate::raft::ClusterId;
 
     #[test]
     fn a_certificate_is_renewed_before_it_expires_and_if_it_is_not_valid_yet() {

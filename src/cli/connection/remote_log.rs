@@ -9,13 +9,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftctl_client::{Client, ClientError};
+use raftctl_inspect::log::Source;
+use raftctl_kv::api::{FilePart, SNAPSHOT_PART_BYTES_MAX};
+use raftctl_raft::NodeId;
+use raftctl_storage::disk::{Disk, DiskFile};
 use tokio::runtime::Runtime;
-
-use crate::api::{FilePart, SNAPSHOT_PART_BYTES_MAX};
-use crate::client::{Client, ClientError};
-use crate::inspect::log::Source;
-use crate::raft::NodeId;
-use crate::storage::disk::{Disk, DiskFile};
 
 /// Name under which the data directory of the node appears.
 const DATA: &str = "data";

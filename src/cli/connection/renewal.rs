@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::Duration;
 
-use crate::api::{Administration, AdministrationAnswer, Answer, RequestBody};
+use raftctl_client::{Aim, Client, ClientOptions};
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, RequestBody};
+use raftctl_transport::identity::{Identity, SigningRequest};
+
 use crate::base::threads;
-use crate::client::{Aim, Client, ClientOptions};
 use crate::targets::selection::Target;
 use crate::terminal::context::Context;
-use crate::transport::identity::{Identity, SigningRequest};
 
 /// Time for the leader to answer. The next command tries again.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use raftctl_client::{Client, ClientError, SettingsInForce};
+use raftctl_cluster::spec::{self, Source, WITNESS, shared_facts};
+use raftctl_kv::api::WitnessFacts;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::Settings;
+use raftctl_raft::LogId;
+use raftctl_witness::{CHECK_PAUSE_MIN, failover_time};
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::WitnessFacts;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::client::{Client, ClientError, SettingsInForce};
-use crate::cluster::spec::{self, Source, WITNESS, shared_facts};
-use crate::codec::Settings;
 use crate::connection::{remote, status_report};
-use crate::raft::LogId;
 use crate::targets::selection;
-use crate::witness::{CHECK_PAUSE_MIN, failover_time};
 
 /// Name of the change in error messages.
 pub const CHANGE: &str = "the settings change";

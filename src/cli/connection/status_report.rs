@@ -6,19 +6,19 @@ use std::time::{Duration, Instant};
 
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
+use raftctl_client::restarts::rough;
+use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, Evidence, LocalProcess, MemberView};
+use raftctl_client::{Client, Endpoint};
+use raftctl_cluster::process;
+use raftctl_kv::api::ProblemKind;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_raft::{ENTRY_VERSION_NEWEST, Index, NodeId};
+use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
-use crate::api::ProblemKind;
-use crate::api::advice::raftctl;
-use crate::api::problems::{Problem, Severity};
 use crate::base::failure::Failure;
-use crate::client::restarts::rough;
-use crate::client::view::{BackTo, BackupView, ClusterReport, ClusterView, Evidence, LocalProcess, MemberView};
-use crate::client::{Client, Endpoint};
-use crate::cluster::process;
 use crate::connection::remote;
-use crate::raft::{ENTRY_VERSION_NEWEST, Index, NodeId};
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalNode, Target};
 use crate::targets::waiting::{CONFLICT_FIX, Conflict};
@@ -301,7 +301,7 @@ async fn poll_since(
 fn evidence_of(context: &Context, target: &Target) -> Evidence {
     let mut evidence = Evidence::default();
     evidence.wording = context.printer.lines().wording();
-    evidence.restarts = target.cluster.as_ref().and_then(|one| crate::cluster::supervisor::restarts(&one.directory));
+    evidence.restarts = target.cluster.as_ref().and_then(|one| raftctl_cluster::supervisor::restarts(&one.directory));
     let nodes = target.cluster.iter().flat_map(selection::readable_nodes);
     evidence.hidden = nodes.filter(|node| process::is_hidden(&node.directory)).map(|node| node.name).collect();
     evidence

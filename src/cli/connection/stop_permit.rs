@@ -7,19 +7,19 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_client::Client;
+use raftctl_client::view::ClusterReport;
+use raftctl_cluster::plan::safety::can_spare;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::judgement::MemberHealth;
+use raftctl_kv::api::{Consistency, MemberChange};
+use raftctl_kv::state_machine::{Branch, Command, Condition, Operation, Outcome, Step, Test, Transaction, Update};
+use raftctl_raft::Index;
 use serde::{Deserialize, Serialize};
 
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::judgement::MemberHealth;
-use crate::api::{Consistency, MemberChange};
 use crate::base::failure::Failure;
-use crate::client::Client;
-use crate::client::view::ClusterReport;
-use crate::cluster::plan::safety::can_spare;
 use crate::connection::{members, remote, status_report};
-use crate::raft::Index;
-use crate::state_machine::{Branch, Command, Condition, Operation, Outcome, Step, Test, Transaction, Update};
 
 pub const KEY: &str = "raftctl/stop-permit";
 

@@ -1,9 +1,10 @@
 //! Functions for commands that send requests to the store: they parse ranges of keys and ids of leases, and turn the
 //! store's errors into failures.
 
-use crate::api::advice::raftctl;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::state_machine::{KeyRange, LeaseId, Order, StoreError};
+
 use crate::base::failure::{Exit, Failure};
-use crate::state_machine::{KeyRange, LeaseId, Order, StoreError};
 
 /// The keys from `from` on, up to the one before `to`.
 ///

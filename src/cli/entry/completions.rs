@@ -11,15 +11,15 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap_complete::{CompleteEnv, CompletionCandidate, Shell};
+use raftctl_client::{Client, DataRequest};
+use raftctl_inspect::text;
+use raftctl_kv::api::Consistency;
+use raftctl_raft::Index;
 
 use crate::Context;
-use crate::api::Consistency;
 use crate::base::arguments::{Environment, GlobalArguments};
 use crate::base::failure::Failure;
-use crate::client::{Client, DataRequest};
 use crate::connection::remote;
-use crate::inspect::text;
-use crate::raft::Index;
 use crate::targets::saved_contexts;
 use crate::targets::selection;
 

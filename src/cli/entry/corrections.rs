@@ -3,7 +3,8 @@
 use std::ops::Range;
 use std::path::Path;
 
-use crate::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts;
 use crate::entry::habits::{command_places, refusal_of, translated};

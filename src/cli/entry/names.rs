@@ -5,10 +5,10 @@ use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use clap::ArgMatches;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::problems::FORMER_NODES;
 
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::problems::FORMER_NODES;
 use crate::base::arguments::is_cluster_file;
 use crate::base::facts::{self, Facts, Place};
 use crate::base::failure::Failure;

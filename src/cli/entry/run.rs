@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::{FromArgMatches as _, ValueEnum as _};
+use raftctl_node::rust_program::{LinkedProgram, Program};
 
 use crate::base::arguments::{ColorWhen, Environment, GlobalArguments, OutputFormat};
 use crate::base::failure::{Exit, Failure, FailureKind};
@@ -13,7 +14,6 @@ use crate::entry::names::Line;
 use crate::entry::{completions, habits, help, surroundings, usage};
 use crate::hosts::forward;
 use crate::processes::memory_guard;
-use crate::rust_program::{LinkedProgram, Program};
 use crate::terminal::context::Context;
 use crate::text::builds::Build;
 use crate::text::typed_line::TypedLine;

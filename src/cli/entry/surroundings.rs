@@ -3,12 +3,13 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::make::read_record;
+use raftctl_cluster::spec::{self, Source};
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::Environment;
 use crate::base::failure::Failure;
-use crate::cluster::make::read_record;
-use crate::cluster::spec::{self, Source};
 use crate::entry::habits::{command_places, refusal_of};
 use crate::local::clusters::file_of;
 use crate::targets::joined::is_managed;

@@ -5,16 +5,17 @@
 
 use std::ffi::OsString;
 
+use clap::CommandFactory as _;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use raftctl_kv::api::advice::{Advice, CommandLine, Wording, raftctl};
+
 use crate::Cli;
-use crate::api::advice::{Advice, CommandLine, Wording, raftctl};
 use crate::base::facts::{self, Facts, Offer, Place};
 use crate::base::failure::Failure;
 use crate::entry::{corrections, habits, help};
 use crate::text::hints::did_you_mean;
 use crate::text::typed_line::TypedLine;
 use crate::text::words::quoted;
-use clap::CommandFactory as _;
-use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// Commands that are planned, and that this version does not have.
 const PLANNED_COMMANDS: &[&[&str]] = &[&["chaos"]];

@@ -5,27 +5,27 @@
 use std::cell::RefCell;
 use std::path::PathBuf;
 
+use raftctl_cluster::local::LocalCluster;
+use raftctl_cluster::plan::finding::Refusal;
+use raftctl_cluster::plan::site::Site;
+use raftctl_cluster::spec::NodeConfig;
 use raftctl_hosts::fleet::{Fleet, on_own_host};
 use raftctl_hosts::scratch_directory;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::ClusterId;
+use raftctl_transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
+use raftctl_transport::tunnel::is_set as has_tunnel;
 
 use super::protocol::{Request, Signed};
 use super::wording::Words;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::GlobalArguments;
 use crate::base::failure::Failure;
 use crate::base::files::TemporaryDirectory;
-use crate::cluster::local::LocalCluster;
-use crate::cluster::plan::finding::Refusal;
-use crate::cluster::plan::site::Site;
-use crate::cluster::spec::NodeConfig;
 use crate::connection::tunnel::{self, Gateway};
-use crate::raft::ClusterId;
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::saved_hosts::SavedHost;
 use crate::targets::selection::{self, About};
-use crate::transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
-use crate::transport::tunnel::is_set as has_tunnel;
 
 /// Remaining lifetime below which an identity is replaced.
 const LIFETIME_MIN: jiff::SignedDuration = jiff::SignedDuration::from_hours(14 * 24);

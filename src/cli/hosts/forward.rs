@@ -4,17 +4,16 @@ use std::ffi::OsString;
 use std::io::Write as _;
 
 use clap::ValueEnum as _;
-
+use raftctl_cluster::plan::processes::named;
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::protocol::{Invocation, Kind, Request};
 use raftctl_hosts::session::Sink;
+use raftctl_kv::api::advice::raftctl;
 
 use super::visit::{fleet_to_read, warn_of_former};
 use super::wording::Words;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::plan::processes::named;
 use crate::targets::selection;
 
 /// Maximum number of bytes of a command's stderr that are kept for an error.

@@ -2,24 +2,24 @@
 
 use std::time::Duration;
 
+use raftctl_cluster::plan::finding::Warning;
+use raftctl_cluster::plan::hosts::{Leader, NoLeader};
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::plan::survey::Known;
+use raftctl_cluster::plan::{Patience, old_nodes, processes};
+use raftctl_cluster::spec::Spec;
 use raftctl_hosts::binaries::Binaries;
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::session::Agent;
+use raftctl_storage::layout::OldNode;
 
 use super::access::{Access, saved_context};
 use super::wording::{self, Words};
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::plan::finding::Warning;
-use crate::cluster::plan::hosts::{Leader, NoLeader};
-use crate::cluster::plan::site::Route;
-use crate::cluster::plan::survey::Known;
-use crate::cluster::plan::{Patience, old_nodes, processes};
-use crate::cluster::spec::Spec;
 use crate::connection::shared_settings::Shared;
 use crate::connection::{members, remote};
-use crate::storage::layout::OldNode;
 use crate::targets::saved_contexts::SavedContext;
 use crate::terminal::progress::with_spinner;
 

@@ -4,22 +4,23 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::api::advice::{Advice, raftctl};
+use raftctl_cluster::process;
+use raftctl_cluster::spec::Spec;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_node::{Finished, NodeError, NodeOptions, Supervision};
+use raftctl_observe::Level;
+use raftctl_raft::Fault;
+use raftctl_storage::OpenError;
+use raftctl_storage::layout::{self, NodeFile, ProgramCommand};
+
+use crate::Context;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::process;
-use crate::cluster::spec::Spec;
 use crate::local::clusters::replace_outdated_advice;
 use crate::local::file_access::access_advice;
-use crate::node::{self, Finished, NodeError, NodeOptions, Supervision};
-use crate::observe::Level;
 use crate::processes::child_process::child_step;
 use crate::processes::program_copy::own_command;
-use crate::raft::Fault;
-use crate::storage::OpenError;
-use crate::storage::layout::{self, NodeFile, ProgramCommand};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::text::words::quoted_path;
-use crate::{Context, etcd};
 
 /// Settings that the user gives for a node with an existing directory.
 #[derive(Clone, Copy, Debug)]
@@ -63,7 +64,7 @@ pub fn options(context: &Context, dir: PathBuf, supervision: Supervision, speaks
         speaks,
         program: context.program.clone(),
         make_process: program_process,
-        start_archiver: crate::archive::service::start,
+        start_archiver: raftctl_archive::service::start,
         secret: None,
         shared_port: None,
     })
@@ -71,7 +72,7 @@ pub fn options(context: &Context, dir: PathBuf, supervision: Supervision, speaks
 
 /// The second half of `run`.
 pub fn run_with(context: &Context, options: &NodeOptions) -> Result<Exit, NodeError> {
-    match node::run_with_etcd(options, etcd::serve)? {
+    match raftctl_node::run_with_etcd(options, raftctl_etcd::serve)? {
         Finished::Stopped => Ok(Exit::Done),
         Finished::Interrupted => Ok(Exit::Interrupted),
         Finished::Removed => {
@@ -87,7 +88,7 @@ pub fn run_with(context: &Context, options: &NodeOptions) -> Result<Exit, NodeEr
 /// The process of a program. Some programs close every descriptor that they may have, or use `select`, so the program
 /// gets the limit of open files with which the node was started.
 fn program_process(command: &str) -> Command {
-    let open_files = node::limit_for_children().map(|limit| format!("--open-files={limit}"));
+    let open_files = raftctl_node::limit_for_children().map(|limit| format!("--open-files={limit}"));
     let operands: Vec<&str> = open_files.iter().map(String::as_str).collect();
     child_step(&["sh", "-c", command].map(OsString::from), "judge", &operands)
 }

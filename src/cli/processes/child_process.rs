@@ -7,12 +7,12 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use raftctl_system::parent::signal_after_parent;
+use raftctl_system::process::present_program;
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
-use crate::system::parent::signal_after_parent;
-use crate::system::process::present_program;
 use crate::text::words::quoted;
 
 /// Longest time between the death of a command and the arrival of the SIGINT that this process has got with it.

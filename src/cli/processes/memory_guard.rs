@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
+use raftctl_system::memory::{MemoryLimit, MemoryLimits, MemoryUse};
+use raftctl_system::process::runs_own_program;
+
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::system::memory::{MemoryLimit, MemoryLimits, MemoryUse};
-use crate::system::process::runs_own_program;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 

@@ -11,6 +11,11 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
+use raftctl_inspect::log::Source;
+use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
+use raftctl_node::program::lines::{ENVIRONMENT, Id, Line, add_line, parse, versions_of};
+use raftctl_storage::layout::{self, ProgramCommand};
+use raftctl_system::process::own_program;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionbio};
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -18,12 +23,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::TemporaryDirectory;
-use crate::inspect::log::Source;
-use crate::node::program::lines::{ENVIRONMENT, Id, Line, add_line, parse, versions_of};
 use crate::processes::child_process::child_step;
-use crate::state_machine::{ProgramAnswer, ProgramState};
-use crate::storage::layout::{self, ProgramCommand};
-use crate::system::process::own_program;
 use crate::text::words::quoted_path;
 
 /// Longest time for an answer, unless the user sets --timeout.
@@ -118,7 +118,7 @@ impl ProgramCopy {
         let mut process = child_step(&arguments, "judge", &[]);
         process.current_dir(&command.directory).envs(ENVIRONMENT);
         let entered =
-            crate::node::program::check_directory(command).map_err(|error| Trouble::CannotStart(error.to_string()));
+            raftctl_node::program::check_directory(command).map_err(|error| Trouble::CannotStart(error.to_string()));
         let started = entered.and_then(|()| ProgramCopy::start(process, context.timeout_or(ANSWER_TIMEOUT)));
         let mut copy = started.map_err(|trouble| trouble.failure("its start"))?;
         let Some(state) = state else { return Ok(copy) };

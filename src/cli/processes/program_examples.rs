@@ -2,9 +2,8 @@
 
 use std::time::SystemTime;
 
+use raftctl_node::rust_program::{Call, Error, LinkedProgram, Program};
 use serde_json::{Value, json};
-
-use crate::rust_program::{Call, Error, LinkedProgram, Program};
 
 /// Sells tickets, and writes down when. Every call buys one; a read says how many are sold, and when the last one was.
 #[derive(Default)]

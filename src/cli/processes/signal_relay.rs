@@ -10,12 +10,12 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::Stdio;
 use std::time::Duration;
 
+use raftctl_system::terminal::is_in_foreground;
 use rustix::process::Signal;
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::time::timeout;
 
 use crate::processes::signals::Signals;
-use crate::system::terminal::is_in_foreground;
 
 /// Time in which equal signals count as one. `timeout` signals first the process and then its group.
 const MERGE_TIME: Duration = Duration::from_millis(100);

@@ -5,11 +5,11 @@ use std::future::{pending, poll_fn};
 use std::io;
 use std::task::Poll;
 
+use raftctl_system::terminal::ignores;
 use rustix::process::Signal;
 use tokio::signal::unix::{Signal as Stream, SignalKind, signal};
 
 use crate::base::failure::Failure;
-use crate::system::terminal::ignores;
 
 /// Signals that `Signals::listen` handles; `raftctl lock` and `cluster run` pass them on to their commands.
 const HANDLED: [Signal; 6] = [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT, Signal::USR1, Signal::USR2];

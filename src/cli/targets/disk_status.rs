@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::client::view::{DiskMember, DiskView};
-use crate::inspect::stored_state::{self, StoredState};
-use crate::raft::{Config, NodeId};
-use crate::storage::layout::NodeFile;
+use raftctl_client::view::{DiskMember, DiskView};
+use raftctl_inspect::stored_state::{self, StoredState};
+use raftctl_raft::{Config, NodeId};
+use raftctl_storage::layout::NodeFile;
 
 /// The state of the node, and the voters of the newest configuration: two sets if it is joint.
 pub(crate) fn read(node: &Path, file: &NodeFile) -> (DiskView, Vec<Vec<NodeId>>) {

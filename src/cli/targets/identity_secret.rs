@@ -5,13 +5,13 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_transport::identity::{Identity, Subject};
 use serde_json::{Value, json};
 
-use crate::api::advice::{Advice, raftctl};
 use crate::base::failure::Failure;
 use crate::base::files::{text_in, write_file};
 use crate::text::hints::issue_options;
-use crate::transport::identity::{Identity, Subject};
 
 /// Largest input that is read. A Secret holds at most 1 MiB before it is encoded.
 const BYTES_MAX: u64 = 2 * 1024 * 1024;

@@ -8,22 +8,23 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::api::advice::{Advice, raftctl};
+use raftctl_cluster::check::user_name;
+use raftctl_cluster::joined::{HOST_RECORDS, PROCESSES_MAX, paths_in};
+use raftctl_kv::api::advice::{Advice, raftctl};
+
 use crate::base::arguments::are_on_one_machine;
 use crate::base::failure::Failure;
-use crate::cluster::check::user_name;
-use crate::cluster::joined::{HOST_RECORDS, PROCESSES_MAX, paths_in};
-pub use crate::cluster::joined::{make_room, managed_clusters, record};
-use crate::cluster::local::{self, LocalCluster, LocalNode};
-use crate::cluster::process;
-use crate::raft::Member;
-use crate::storage::layout::{self, NodeFile};
-use crate::system;
+pub use raftctl_cluster::joined::{make_room, managed_clusters, record};
+use raftctl_cluster::local::{self, LocalCluster, LocalNode};
+use raftctl_cluster::process;
+use raftctl_raft::Member;
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::{CertificateFacts, Identity, read_certificates};
+
 use crate::targets::disk_status;
 use crate::targets::local_clusters::Endpoint;
 use crate::text::typed_line::as_user;
 use crate::text::words::quoted_path;
-use crate::transport::identity::{CertificateFacts, Identity, read_certificates};
 
 /// Whether the node of this cluster here is a service of `cluster up`. A local cluster with the same name is not.
 pub fn is_managed(cluster: &LocalCluster) -> bool {
@@ -204,7 +205,7 @@ impl RunningNode {
 /// A node that runs on this machine, although this user has no record of it: another user has joined the cluster, or
 /// the records are gone.
 pub fn running_node() -> Option<RunningNode> {
-    system::process::commands(PROCESSES_MAX).find_map(|command| {
+    raftctl_system::process::commands(PROCESSES_MAX).find_map(|command| {
         let node = RunningNode { directory: data_dir_in(&command.words)?, owner: command.owner };
         node.status_command().is_some().then_some(node)
     })
@@ -224,11 +225,12 @@ fn data_dir_in(words: &[String]) -> Option<PathBuf> {
 mod tests {
     use std::io;
 
+    use raftctl_kv::codec::Settings;
+    use raftctl_raft::{ClusterId, Config, NodeId, StorageId};
+    use raftctl_storage::bootstrap::{Bootstrap, bootstrap};
+    use raftctl_storage::layout::StorageSection;
+
     use super::*;
-    use crate::codec::Settings;
-    use crate::raft::{ClusterId, Config, NodeId, StorageId};
-    use crate::storage::bootstrap::{Bootstrap, bootstrap};
-    use crate::storage::layout::StorageSection;
 
     #[test]
     fn only_a_node_that_no_command_supervises_is_a_service() {

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use etcetera::BaseStrategy as _;
+use raftctl_cluster::local::Unreadable;
 
 use crate::base::arguments::Environment;
 use crate::base::failure::Failure;
-use crate::cluster::local::Unreadable;
 
 /// The address of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

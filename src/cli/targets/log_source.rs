@@ -7,17 +7,18 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_inspect::bundle::{self, Bundle};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::replay::ReplayError;
+use raftctl_inspect::rescue::Sources;
+use raftctl_inspect::unreadable::is_unreadable;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::archive::ArchiveError;
+use raftctl_storage::reader::{Damage, DamageKind, WalkError};
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::base::files::{cannot_read, check_readable};
-use crate::inspect::bundle::{self, Bundle};
-use crate::inspect::log::Source;
-use crate::inspect::replay::ReplayError;
-use crate::inspect::rescue::Sources;
-use crate::inspect::unreadable::is_unreadable;
-use crate::storage::archive::ArchiveError;
-use crate::storage::reader::{Damage, DamageKind, WalkError};
 use crate::targets::selection;
 
 /// The logs that NODE|PATH arguments name: one with `/` or `.` is a path, others are nodes of the selected local

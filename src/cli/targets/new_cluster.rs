@@ -6,17 +6,18 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use crate::api::advice::raftctl;
+use raftctl_cluster::local::{LocalCluster, free_name};
+use raftctl_cluster::make::{self, Backup, MakeError, NewCluster};
+use raftctl_cluster::spec::{self, NodeConfig, Source};
+use raftctl_inspect::log::Source as LogSource;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::Settings;
+use raftctl_node::wall_ms;
+use raftctl_raft::Index;
+use raftctl_storage::layout;
+
 use crate::base::failure::Failure;
 use crate::base::files::{create_home, refuse_used, unusable};
-use crate::cluster::local::{LocalCluster, free_name};
-use crate::cluster::make::{self, Backup, MakeError, NewCluster};
-use crate::cluster::spec::{self, NodeConfig, Source};
-use crate::codec::Settings;
-use crate::inspect::log::Source as LogSource;
-use crate::node::wall_ms;
-use crate::raft::Index;
-use crate::storage::layout;
 use crate::targets::node_settings::NodeSettings;
 use crate::targets::saved_contexts;
 use crate::targets::selection;

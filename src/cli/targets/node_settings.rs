@@ -9,12 +9,12 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
+use raftctl_cluster::spec::{self, NodeConfig, NodeSpec, OF_NODE, Source, Spec};
+use raftctl_storage::layout::{BackupConfig, EtcdAddress, NodeFile, ProgramCommand, StorageSection};
 use serde::Serialize;
 
 use crate::base::arguments::{self, Environment};
 use crate::base::failure::Failure;
-use crate::cluster::spec::{self, NodeConfig, NodeSpec, OF_NODE, Source, Spec};
-use crate::storage::layout::{BackupConfig, EtcdAddress, NodeFile, ProgramCommand, StorageSection};
 use crate::terminal::context::Context;
 
 /// Default address to listen on: a free port that only this machine can reach.
@@ -484,11 +484,11 @@ mod tests {
     use core::cell::RefCell;
 
     use clap::Args as _;
+    use raftctl_raft::{ClusterId, NodeId};
+    use raftctl_storage::SyncMode;
+    use raftctl_storage::layout::HTTP_DEFAULT;
 
     use super::*;
-    use crate::raft::{ClusterId, NodeId};
-    use crate::storage::SyncMode;
-    use crate::storage::layout::HTTP_DEFAULT;
 
     fn remembered(listen: &str, advertise: &str) -> NodeFile {
         NodeFile {

@@ -4,19 +4,19 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftctl_inspect::calls::{Calls, call_in};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::replay::{Begin, Replay, ReplayError};
+use raftctl_inspect::stopped_nodes::Doubt;
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_node::program::lines::{Id, Line, json};
+use raftctl_raft::Index;
+use raftctl_storage::disk::{self, RealDisk};
+use raftctl_storage::snapshot_file::Loaded;
 
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::inspect::calls::{Calls, call_in};
-use crate::inspect::log::Source;
-use crate::inspect::replay::{Begin, Replay, ReplayError};
-use crate::inspect::stopped_nodes::Doubt;
-use crate::node::program::lines::{Id, Line, json};
 use crate::processes::program_copy::{ProgramCopy, command_of, place_for_copies};
-use crate::raft::Index;
-use crate::state_machine::ProgramAnswer;
-use crate::storage::disk::{self, RealDisk};
-use crate::storage::snapshot_file::Loaded;
 use crate::targets::log_source::{replay_failure, walk_failure};
 use crate::terminal::progress::Progress;
 

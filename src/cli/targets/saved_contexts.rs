@@ -14,18 +14,18 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use etcetera::BaseStrategy as _;
+use raftctl_cluster::local;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::text;
+use raftctl_storage::disk::{Disk as _, RealDisk};
+use raftctl_transport::identity::{self, Identity};
 use serde::{Deserialize, Serialize};
 
-use crate::api::advice::raftctl;
 use crate::base::arguments::{Environment, cluster_name, endpoint};
 use crate::base::failure::Failure;
 use crate::base::files::{TemporaryDirectory, publish, write_file};
-use crate::cluster::local;
-use crate::codec::text;
-use crate::storage::disk::{Disk as _, RealDisk};
 use crate::targets::local_clusters;
 use crate::text::hints;
-use crate::transport::identity::{self, Identity};
 
 /// Maximum number of endpoints of one context: twice the largest cluster.
 pub const ENDPOINTS_MAX: usize = 18;
@@ -323,9 +323,10 @@ fn not_removed(path: &Path, error: &io::Error) -> Failure {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
+    use raftctl_raft::ClusterId;
+    use raftctl_transport::identity::{Authority, ClientRole};
+
     use super::*;
-    use crate::raft::ClusterId;
-    use crate::transport::identity::{Authority, ClientRole};
 
     fn environment(home: &Path) -> Environment {
         Environment { home: Some(home.to_path_buf()), ..Environment::default() }

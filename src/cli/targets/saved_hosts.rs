@@ -8,13 +8,13 @@
 use std::io;
 use std::path::PathBuf;
 
+use raftctl_cluster::place::is_scratch;
 pub use raftctl_hosts::tunnel::SavedHost;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::base::failure::Failure;
 use crate::base::files::write_file;
-use crate::cluster::place::is_scratch;
 use crate::targets::saved_contexts::{CONTEXT_FILE, IDENTITY_DIRECTORY, SavedContext, read_small, unreadable};
 
 const MEMBERS_FILE: &str = "members.yaml";

@@ -11,17 +11,19 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use crate::api::advice::{Advice, raftctl};
+use raftctl_kv::api::advice::{Advice, raftctl};
+
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts::Place;
 use crate::base::failure::{Failure, FailureKind};
-pub use crate::cluster::local::{
+pub use raftctl_cluster::local::{
     LocalCluster, LocalNode, clusters, find, is_node_running, is_running, is_stopped, nodes, nodes_with_removed,
     readable_nodes, temporary_word,
 };
-use crate::cluster::local::{NodeState, node_states};
-use crate::cluster::slow_disks;
-use crate::storage::layout;
+use raftctl_cluster::local::{NodeState, node_states};
+use raftctl_cluster::slow_disks;
+use raftctl_storage::layout;
+
 use crate::targets::joined;
 use crate::targets::local_clusters::unreadable;
 pub use crate::targets::local_clusters::{Endpoint, home};
@@ -209,7 +211,7 @@ pub(crate) fn on_hosts(context: &Context) -> Result<Option<SavedContext>, Failur
 pub(crate) fn with_unusable_identity(context: &Context) -> Option<SavedContext> {
     let (saved, _) = remote_cluster(Naming::of(context)).ok().flatten()?;
     let is_usable = || {
-        let identity = crate::transport::identity::Identity::load(&saved.identity);
+        let identity = raftctl_transport::identity::Identity::load(&saved.identity);
         identity.is_ok_and(|identity| identity.facts().not_after > jiff::Timestamp::now())
     };
     (saved.has_hosts() && context.global.identity.is_none() && !is_usable()).then_some(saved)
@@ -516,7 +518,7 @@ fn endpoints(context: &Context, cluster: &LocalCluster) -> Result<Vec<Endpoint>,
     for (node, seen) in node_states(cluster)? {
         match seen.map(|seen| seen.file) {
             Some(Ok(file)) => {
-                crate::transport::host_names::note_own_node(&file.advertise, &file.listen);
+                raftctl_transport::host_names::note_own_node(&file.advertise, &file.listen);
                 endpoints.push(Endpoint { name: Some(node.name), id: Some(file.id.0), address: file.advertise });
             }
             Some(Err(error)) => {
@@ -563,11 +565,12 @@ impl fmt::Display for How {
 mod tests {
     use std::fs;
 
+    use raftctl_raft::{ClusterId, NodeId};
+    use raftctl_storage::layout::{NodeFile, RunFile, StorageSection};
+    use raftctl_transport::identity::{Authority, ClientRole};
+
     use super::*;
     use crate::base::arguments::GlobalArguments;
-    use crate::raft::{ClusterId, NodeId};
-    use crate::storage::layout::{NodeFile, RunFile, StorageSection};
-    use crate::transport::identity::{Authority, ClientRole};
 
     fn context(home: &Path) -> Context {
         let environment = Environment { home: Some(home.to_path_buf()), ..Environment::default() };

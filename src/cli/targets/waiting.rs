@@ -4,13 +4,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_system::process::start_of;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::files::{Temporary, unwritable, write_file};
-use crate::system::process::start_of;
 
 const PREFIX: &str = ".waiting-";
 const CONFLICT_PREFIX: &str = ".conflict-";

@@ -3,8 +3,9 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use raftctl_node::rust_program::LinkedProgram;
+
 use crate::base::arguments::{Environment, GlobalArguments};
-use crate::rust_program::LinkedProgram;
 use crate::terminal::lines::Lines;
 use crate::terminal::output::Printer;
 

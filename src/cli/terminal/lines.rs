@@ -5,7 +5,8 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::api::advice::{CommandLine, Wording, raftctl};
+use raftctl_kv::api::advice::{CommandLine, Wording, raftctl};
+
 use crate::base::facts::Place;
 
 /// What a command needs so that it acts on a certain cluster.

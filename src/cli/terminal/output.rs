@@ -15,15 +15,16 @@ use std::time::Duration;
 use anstream::AutoStream;
 use anstream::adapter::strip_str;
 use anstyle::Style;
+use raftctl_kv::api::advice::Advice;
+use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::api::advice::Advice;
 use crate::base::arguments::{ColorWhen, OutputFormat, SpanEnd};
 use crate::base::failure::Failure;
-use crate::codec::text::json::in_one_line;
-pub use crate::inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
-use crate::system::terminal::is_reader_gone;
+pub use raftctl_inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
+use raftctl_system::terminal::is_reader_gone;
+
 use crate::terminal::lines::Lines;
 use crate::text::yaml::to_yaml;
 

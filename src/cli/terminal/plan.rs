@@ -4,13 +4,13 @@
 
 use std::fmt;
 
+use raftctl_kv::api::advice::Advice;
+use raftctl_kv::api::judgement::spare;
+use raftctl_raft::quorum::majority;
+use raftctl_raft::{Config, NodeId};
 use serde::Serialize;
 
-use crate::api::advice::Advice;
-use crate::api::judgement::spare;
 use crate::base::failure::{Exit, Failure};
-use crate::raft::quorum::majority;
-use crate::raft::{Config, NodeId};
 use crate::terminal::context::Context;
 use crate::terminal::output::{Cell, Table};
 use crate::text::setting::Setting;
@@ -216,8 +216,9 @@ fn table(stages: &[Stage]) -> Table {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{Change, Index, Member, StorageId};
+
     use super::*;
-    use crate::raft::{Change, Index, Member, StorageId};
 
     fn config(voters: u64, learners: &[u64]) -> Config {
         let member = |id: u64| Member {

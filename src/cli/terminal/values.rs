@@ -3,10 +3,12 @@
 use std::ffi::OsStr;
 use std::time::Duration;
 
+use raftctl_kv::codec::text::values::item_of;
+
 use crate::base::arguments::bytes;
-use crate::codec::text::values::item_of;
-pub use crate::codec::text::values::{ItemView, as_text, encode_base64};
-use crate::state_machine::Entry;
+pub use raftctl_kv::codec::text::values::{ItemView, as_text, encode_base64};
+use raftctl_kv::state_machine::Entry;
+
 use crate::terminal::output::{Cell, Table, printable};
 
 pub(crate) fn millis(span: Duration) -> u64 {
@@ -39,9 +41,10 @@ pub(crate) fn view_of(entry: &Entry) -> ItemView {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::api::Item;
+    use raftctl_raft::Index;
+
     use super::*;
-    use crate::api::Item;
-    use crate::raft::Index;
 
     #[test]
     fn a_table_shows_the_key_of_a_binary_value() {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::system::build_id;
+use raftctl_system::build_id;
 
 /// Builds for other platforms, or by other compilers, have different ids even if their source is the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,6 +1,7 @@
 //! The condition of `--until`: the name of an event, and conditions on its term, index and node.
 
-use crate::raft::Event;
+use raftctl_raft::Event;
+
 use crate::text::hints::did_you_mean;
 
 /// Names of events that are not reported by the Raft core, but by the node around it or by commands.

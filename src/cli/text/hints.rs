@@ -1,10 +1,10 @@
 //! Parts of hints: the word that the user probably meant, the options that repeat an identity, and when to repeat a
 //! change.
 
+use raftctl_kv::api::advice::{Advice, raftctl};
 use strsim::osa_distance;
 
 use super::words::quoted;
-use crate::api::advice::{Advice, raftctl};
 
 /// The candidate closest to `word`, or the first one when none is close.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> &'a str {

@@ -1,7 +1,7 @@
 //! A setting with its value and the source of the value: a file and line, a flag, a variable, or the default.
 
-use crate::cluster::plan::addresses;
-use crate::cluster::spec::{KnownValue, NodeSpec, Spec, ValueOrigin};
+use raftctl_cluster::plan::addresses;
+use raftctl_cluster::spec::{KnownValue, NodeSpec, Spec, ValueOrigin};
 
 /// A setting in the output of `config view` and `--dry-run`.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]

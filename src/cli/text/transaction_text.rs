@@ -11,13 +11,12 @@
 //!
 //! Unknown and repeated fields are refused, never ignored: a misspelt condition must not disappear.
 
+use raftctl_cluster::spec::characters::for_parser;
+use raftctl_cluster::spec::mistakes::{self, Mistake};
+use raftctl_kv::codec::text;
+use raftctl_kv::codec::text::transaction::TransactionText;
+use raftctl_kv::state_machine::{Test, Transaction};
 use serde_json::Value;
-
-use crate::cluster::spec::characters::for_parser;
-use crate::cluster::spec::mistakes::{self, Mistake};
-use crate::codec::text;
-use crate::codec::text::transaction::TransactionText;
-use crate::state_machine::{Test, Transaction};
 
 /// Reads a transaction from YAML, of which JSON is a part.
 ///
@@ -76,8 +75,9 @@ fn has_fields(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::{Command, Operation, Step};
+
     use super::*;
-    use crate::state_machine::{Command, Operation, Step};
 
     fn wrong(text: &str) -> String {
         parse(text, false).unwrap_err()

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::fmt::Display;
 use std::os::unix::ffi::OsStringExt as _;
 
-pub use crate::cluster::quoting::{in_quotes, is_plain, quoted, quoted_path};
+pub use raftctl_cluster::quoting::{in_quotes, is_plain, quoted, quoted_path};
 
 /// Why a line cannot be split into words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -4,10 +4,9 @@
 //! value, `12:30:45` for a number, `2026-12-18` for a date. So only strings that begin with a letter or a slash and are
 //! not such a word are written without quotes.
 
+use raftctl_inspect::text;
 use serde::Serialize;
 use serde_yaml::Value;
-
-use crate::inspect::text;
 
 /// Key under which `serde_yaml` gets the JSON text in a document, such as the answer of a program.
 const JSON_TEXT: &str = "$serde_json::private::RawValue";

@@ -7,7 +7,8 @@ pub mod quorum;
 
 use std::time::Duration;
 
-use crate::client::view::ClusterReport;
+use raftctl_client::view::ClusterReport;
+
 use crate::operator::Operator;
 use crate::plan::action::{Action, Check};
 use crate::plan::finding::{Question, Refusal, Warning};

@@ -5,9 +5,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use raftctl_client::view::ClusterReport;
+
 use super::{Event, Halt, Machines, hindered};
 use crate::carry_out::carry_out;
-use crate::client::view::ClusterReport;
 use crate::local::LocalNode;
 use crate::newcomers::wait_for_role;
 use crate::operator::{NewNode, Operator};

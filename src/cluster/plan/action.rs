@@ -2,16 +2,17 @@
 
 use std::path::PathBuf;
 
+use raftctl_raft::{ClusterId, NodeId};
+use raftctl_storage::layout::ProgramCommand;
+
 use super::order::NodeUpdate;
 use super::readiness::Readiness;
 use super::site::Route;
 use super::steps::{JoiningNode, Step};
 use super::witness::NamedWitness;
 use crate::host_record::{AppliedFiles, Release};
-use crate::raft::{ClusterId, NodeId};
 use crate::record::FlatSettings;
 use crate::spec::NodeConfig;
-use crate::storage::layout::ProgramCommand;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {

@@ -5,6 +5,8 @@
 
 use core::net::{IpAddr, SocketAddr};
 
+use raftctl_storage::layout::EtcdAddress;
+
 use super::differences::{Cost, Difference};
 use super::finding::{Question, Refusal};
 use super::hosts::Hosts;
@@ -12,7 +14,6 @@ use super::site::{Route, Site};
 use crate::host_record::AppliedFiles;
 use crate::record::FlatSettings;
 use crate::spec::{ANY_PORT, NodeConfig, NodeSpec, Spec, certificate_host, port_in};
-use crate::storage::layout::EtcdAddress;
 
 /// The port of a node on a host whose file names none.
 pub const PORT_DEFAULT: u16 = 7101;

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use raftctl_raft::{Config, Member, name_of_predecessor};
+
 use super::addresses;
 use super::finding::Refusal;
 use super::hosts::Hosts;
@@ -9,7 +11,6 @@ use super::site::{Node, Site};
 use super::steps::{Steps, changes};
 use crate::host_record::AppliedFiles;
 use crate::present::{CurrentMember, PresentState};
-use crate::raft::{Config, Member, name_of_predecessor};
 use crate::record::FlatSettings;
 use crate::spec::{NodeConfig, NodeSpec, OF_NODE, Spec};
 

@@ -3,6 +3,9 @@
 //! A new cluster begins with one node, and the others join it as in any later change. So there is never more than one
 //! cluster, and after an interruption the same steps are found again.
 
+use raftctl_kv::codec::settings::Settings;
+use raftctl_raft::{ClusterId, Config, Member, NodeId};
+
 use super::action::{Action, Check, Condition, NewNode, Origin, Start};
 use super::finding::{Question, Refusal, Warning};
 use super::hosts::{Hosts, Leader};
@@ -10,9 +13,7 @@ use super::readiness::{self, PlannedNode};
 use super::site::{Node, Process, Service, Site, SiteState, routes};
 use super::witness::NamedWitness;
 use super::{BackupFacts, FileGoal, Plan, addresses, file, old_nodes, processes, releases, replacement, survey};
-use crate::codec::settings::Settings;
 use crate::host_record::{AppliedFiles, HostRecord, Release};
-use crate::raft::{ClusterId, Config, Member, NodeId};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS, shared_facts};
 

@@ -1,5 +1,7 @@
 //! Makes a cluster on hosts match its file.
 
+use raftctl_raft::{NodeId, with_predecessor_name_restored};
+
 use super::action::{Action, Condition, NewNode, Origin, Outage, Start};
 use super::comparison::{compare, with_program_directories, written_config};
 use super::finding::{Question, Refusal, Warning};
@@ -10,7 +12,6 @@ use super::site::{Node, Service, Site, routes};
 use super::steps::{JoiningNode, Risk, Step, Steps};
 use super::{FileGoal, Plan, addresses, creation, has_created, old_nodes, releases};
 use crate::host_record::AppliedFiles;
-use crate::raft::{NodeId, with_predecessor_name_restored};
 use crate::spec::{NodeConfig, OF_NODE, Spec};
 
 /// Needs an answer from every host that `Hosts::require_all` asks for.

@@ -3,6 +3,9 @@
 use core::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::OldNode;
+
 use super::differences::Difference;
 use super::hosts::NoLeader;
 use super::releases::WhyFinal;
@@ -10,9 +13,7 @@ use super::site::Route;
 use super::steps::Risk;
 use super::witness::WitnessFinding;
 use crate::host_record::Binary;
-use crate::raft::ClusterId;
 use crate::record::FlatSettings;
-use crate::storage::layout::OldNode;
 
 /// What the user must confirm first. A command asks each question once.
 #[derive(Clone, Debug, PartialEq, Eq)]

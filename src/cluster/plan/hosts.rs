@@ -1,11 +1,12 @@
 //! What a command has observed of a cluster on hosts.
 
+use raftctl_raft::{ClusterId, Config, NodeId};
+
 use super::action::Action;
 use super::finding::Refusal;
 use super::remains::Remains;
 use super::site::{Node, Route, Service, Site, routes};
 use crate::host_record::AppliedFiles;
-use crate::raft::{ClusterId, Config, NodeId};
 use crate::record::FlatSettings;
 
 #[derive(Clone, Debug)]

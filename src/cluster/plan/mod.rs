@@ -32,6 +32,9 @@ pub mod steps;
 pub mod survey;
 pub mod witness;
 
+use raftctl_inspect::outline::Outline;
+use raftctl_raft::{ClusterId, NodeId};
+
 use self::action::{Action, Check, NewNode, Origin};
 use self::finding::{Question, Refusal, Warning};
 use self::hosts::Hosts;
@@ -39,9 +42,7 @@ use self::remains::Remains;
 use self::site::{Route, Site, SiteState};
 use self::steps::{Description, Steps};
 use self::witness::NamedWitness;
-use crate::inspect::outline::Outline;
 use crate::present::PresentState;
-use crate::raft::{ClusterId, NodeId};
 use crate::record::FlatSettings;
 
 /// The state that a command wants. An empty list of names means all nodes.

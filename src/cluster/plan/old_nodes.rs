@@ -6,6 +6,9 @@
 use core::cmp::Reverse;
 use core::net::IpAddr;
 
+use raftctl_raft::{ClusterId, name_of_predecessor};
+use raftctl_storage::layout::OldNode;
+
 use super::Plan;
 use super::action::{Action, Condition};
 use super::finding::{MissingWrites, Question, Refusal, Warning};
@@ -14,8 +17,6 @@ use super::remains::Log;
 use super::replacement::missing_writes;
 use super::site::{Site, SiteState, routes};
 use crate::host_record::AppliedFiles;
-use crate::raft::{ClusterId, name_of_predecessor};
-use crate::storage::layout::OldNode;
 
 /// Number of days for which a cluster looks for an old node.
 const SEARCH_DAYS: i64 = 90;

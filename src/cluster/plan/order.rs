@@ -3,10 +3,11 @@
 
 use core::net::SocketAddr;
 
+use raftctl_storage::layout::EtcdAddress;
+
 use super::steps::{JoiningNode, Step};
 use crate::present::PresentState;
 use crate::spec::{MemberRole, NodeConfig};
-use crate::storage::layout::EtcdAddress;
 
 /// A new configuration for an existing node.
 #[derive(Clone, Debug, PartialEq, Eq)]

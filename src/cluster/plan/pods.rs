@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_formation::ordinal;
+use raftctl_raft::{Config, Member, NodeId};
+
 use super::differences::Difference;
 use super::order;
 use super::steps::{Step, Steps, changes};
-use crate::formation::ordinal;
 use crate::present::{CurrentMember, PresentState};
-use crate::raft::{Config, Member, NodeId};
 use crate::record::FlatSettings;
 use crate::spec::{self, Spec, is_shared};
 

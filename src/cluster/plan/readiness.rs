@@ -3,6 +3,10 @@
 use core::net::SocketAddr;
 use std::path::PathBuf;
 
+use raftctl_storage::disk_space::SpaceThresholds;
+use raftctl_storage::layout::EtcdAddress;
+use raftctl_transport::identity::BACKDATE_MINUTES;
+
 use super::Plan;
 use super::action::Check;
 use super::addresses::{is_etcd_unreachable, mixed_families};
@@ -11,9 +15,6 @@ use super::hosts::Hosts;
 use super::site::{Node, Route, Site, SiteState};
 use crate::host_record::unit_name;
 use crate::spec::{NodeConfig, Spec, is_same_port};
-use crate::storage::disk_space::SpaceThresholds;
-use crate::storage::layout::EtcdAddress;
-use crate::transport::identity::BACKDATE_MINUTES;
 
 /// The lowest port that an unprivileged user may use.
 pub const PORT_MIN: u16 = 1_024;

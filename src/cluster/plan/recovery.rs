@@ -3,6 +3,9 @@
 //! Nothing is deleted. The first node's record names the old cluster, so from then on its nodes count as replaced.
 //! `old_nodes` sets their data aside, also when one returns much later.
 
+use raftctl_raft::quorum::majority;
+use raftctl_raft::{ClusterId, NodeId};
+
 use super::action::{Action, Check, NewNode, Origin};
 use super::comparison::with_program_directories;
 use super::finding::{MissingWrites, Question, Refusal, Warning};
@@ -13,8 +16,6 @@ use super::steps::Description;
 use super::witness::{NamedWitness, Source};
 use super::{Plan, addresses, creation, file, old_nodes, releases, replacement};
 use crate::host_record::AppliedFiles;
-use crate::raft::quorum::majority;
-use crate::raft::{ClusterId, NodeId};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS};
 
@@ -227,10 +228,11 @@ fn inherited_files(plan: &mut Plan, hosts: &Hosts, spec: &Spec, source: &Log) ->
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::LogId;
+
     use super::*;
     use crate::host_record::{Binary, HostRecord, Release};
     use crate::plan::site::Route;
-    use crate::raft::LogId;
 
     #[test]
     fn a_context_from_before_an_earlier_recovery_does_not_select_the_data_that_was_set_aside() {

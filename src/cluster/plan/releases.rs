@@ -4,6 +4,8 @@
 //! So until `--finish`, the upgraded nodes offer only the version in force. The records on the hosts say how far an
 //! upgrade has come, and each plan restarts the nodes whose process differs from what it is to be.
 
+use raftctl_raft::Config;
+
 use super::Plan;
 use super::action::{Action, Check, Condition, Outage, Start};
 use super::comparison::refuse_misplaced;
@@ -13,7 +15,6 @@ use super::processes::unmanaged;
 use super::safety::needs_every_voter;
 use super::site::{Node, Offer, Route, Service, Site, routes};
 use crate::host_record::{Binary, Release};
-use crate::raft::Config;
 use crate::record::FlatSettings;
 
 /// How far an upgrade has come.

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_inspect::outline::Outline;
+use raftctl_raft::{ClusterId, LogId, NodeId};
+
 use super::site::Route;
 use super::witness::{NamedWitness, ReadWitness};
 use crate::host_record::HostRecord;
-use crate::inspect::outline::Outline;
-use crate::raft::{ClusterId, LogId, NodeId};
 
 #[derive(Clone, Debug, Default)]
 pub struct Remains {

@@ -3,14 +3,15 @@
 //! No acknowledged write is given up without a question that names it. So each log is compared with the data that the
 //! new cluster gets, and the old witness is closed.
 
+use raftctl_inspect::outline::Outline;
+use raftctl_raft::{ClusterId, WitnessId};
+
 use super::action::{Action, Check};
 use super::finding::{MissingWrites, Question, RestoreLoss, Warning};
 use super::remains::{Log, Remains};
 use super::witness::{NamedWitness, Source};
 use super::{BackupFacts, Plan};
 use crate::host_record::AppliedFiles;
-use crate::inspect::outline::Outline;
-use crate::raft::{ClusterId, WitnessId};
 use crate::spec::Spec;
 
 /// The writes in a log that a new cluster lacks, if it has begun with the `kept` entries of the same cluster.
@@ -123,9 +124,10 @@ fn restore_losses(backup: &BackupFacts, old_id: Option<ClusterId>, remains: &Rem
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{LogId, NodeId};
+
     use super::*;
     use crate::plan::site::Route;
-    use crate::raft::{LogId, NodeId};
 
     const CLUSTER: ClusterId = ClusterId(1);
 

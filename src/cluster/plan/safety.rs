@@ -1,10 +1,11 @@
 //! Answers from the status of a cluster whether a node may stop, and whether the cluster is healthy.
 
+use raftctl_client::view::{ClusterReport, MemberView};
+use raftctl_kv::api::problems::Severity;
+use raftctl_kv::api::{NodeState, ProblemKind};
+use raftctl_raft::Config;
+
 use super::finding::Sickness;
-use crate::api::problems::Severity;
-use crate::api::{NodeState, ProblemKind};
-use crate::client::view::{ClusterReport, MemberView};
-use crate::raft::Config;
 
 /// Age up to which the last answer of a node shows that it runs.
 const CONTACT_AGE_MAX_MS: u64 = 500;

@@ -4,10 +4,11 @@ use core::net::IpAddr;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use raftctl_raft::{ClusterId, Config, NodeId};
+use raftctl_storage::layout::OldNode;
+
 use crate::host_record::{Binary, DATA_HOME, HostRecord, Release};
-use crate::raft::{ClusterId, Config, NodeId};
 use crate::spec::{NodeConfig, NodeSpec, Spec};
-use crate::storage::layout::OldNode;
 
 /// The way to a machine. It says nothing about the node there: only a cluster id and a node id identify a member.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,11 +5,12 @@
 use core::net::SocketAddr;
 use std::path::PathBuf;
 
+use raftctl_raft::quorum::majority;
+
 use super::differences::{self, Difference, Found};
 use super::order::{self, NodeUpdate};
 use crate::local::LocalNode;
 use crate::present::{CurrentMember, PresentState};
-use crate::raft::quorum::majority;
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, NodeConfig, Spec, WITNESS};
 

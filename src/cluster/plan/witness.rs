@@ -1,10 +1,10 @@
 //! Judges the witness of a cluster that is being replaced. It must be closed: otherwise a lost node that comes back
 //! continues alone, and two clusters accept writes (R153). It may also know of writes that no survivor has.
 
+use raftctl_raft::{ClusterId, Config, LogId, NodeId, WitnessId};
 use serde::{Deserialize, Serialize};
 
 use super::site::Route;
-use crate::raft::{ClusterId, Config, LogId, NodeId, WitnessId};
 
 /// A witness that a cluster may use. Agents read and write these fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

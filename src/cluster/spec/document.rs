@@ -4,13 +4,13 @@ use core::fmt;
 use std::borrow::Cow;
 use std::path::Path;
 
+use raftctl_storage::layout::BackupConfig;
 use serde_yaml::Value;
 
 use super::error::SpecError;
 use super::locate::{self, Place, Step};
 use super::tree::MERGE;
 use super::variables::{self, Lookup};
-use crate::storage::layout::BackupConfig;
 
 /// Origin in messages if there is no cluster file, only options.
 pub(super) const NO_FILE: &str = "--nodes";

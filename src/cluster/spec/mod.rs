@@ -25,8 +25,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::codec::settings::Settings;
-use crate::storage::layout::{
+use raftctl_kv::codec::settings::Settings;
+use raftctl_storage::layout::{
     self, BackupConfig, EtcdAddress, HTTP_DEFAULT, KEEP_LOGS_BYTES_DEFAULT, NodeFile, ProgramCommand, StorageSection,
 };
 
@@ -202,7 +202,7 @@ impl NodeSpec {
 /// A host name or an IP address in the form that a certificate has; none if no certificate can contain it.
 pub fn certificate_host(text: &str) -> Option<String> {
     let address = text.parse::<std::net::IpAddr>().ok().map(|address| address.to_string());
-    address.or_else(|| crate::transport::identity::is_host(text).then(|| text.to_owned()))
+    address.or_else(|| raftctl_transport::identity::is_host(text).then(|| text.to_owned()))
 }
 
 /// The text of `listen` for a node whose file has none.
@@ -412,7 +412,7 @@ mod tests {
 
     #[test]
     fn durations_and_sizes_are_read_back_as_written() {
-        use crate::codec::settings::{parse_duration, parse_size};
+        use raftctl_kv::codec::settings::{parse_duration, parse_size};
         for text in ["500ms", "2s", "1m", "90s", "250us"] {
             assert_eq!(duration_text(parse_duration(text).unwrap()), text);
         }

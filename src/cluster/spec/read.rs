@@ -4,6 +4,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::codec::text::{self, TextError};
 use serde_yaml::Value;
 use strsim::levenshtein;
 
@@ -15,7 +16,6 @@ use super::tree::{self, Refusal, VALUES_MAX};
 use super::variables::Lookup;
 use super::{FILE_BYTES_MAX, NODES_MAX, Spec, is_name, text_of_size};
 use super::{table, walk};
-use crate::codec::text::{self, TextError};
 
 /// Maximum number of opening brackets and braces in a file. The time of the parser grows with the square of their
 /// nesting.

@@ -9,15 +9,15 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use raftctl_kv::codec::settings::Settings;
+use raftctl_storage::layout::{
+    ENTRIES_MAX, EtcdAddress, KEEP_LOGS_BYTES_MAX, ProgramCommand, SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN,
+    SNAPSHOT_EVERY_MIN,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{NodeConfig, duration_text, percent_text, size_text};
-use crate::codec::settings::Settings;
-use crate::storage::layout::{
-    ENTRIES_MAX, EtcdAddress, KEEP_LOGS_BYTES_MAX, ProgramCommand, SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN,
-    SNAPSHOT_EVERY_MIN,
-};
 
 /// Sections of a cluster file that contain settings, in the order of `config init`.
 pub(super) const SECTIONS: [&str; 4] = ["raft", "storage", "limits", "backup"];

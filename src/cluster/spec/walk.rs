@@ -8,6 +8,10 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
+use raftctl_kv::codec::settings::{Settings, parse_drift_ppm, parse_duration, parse_size};
+use raftctl_objects::s3::S3Folder;
+use raftctl_storage::layout::{BackupConfig, EtcdAddressError, ProgramCommand};
+use raftctl_witness::{WitnessAddress, WitnessAddressError};
 use serde_yaml::{Mapping, Value};
 
 use super::document::Document;
@@ -19,9 +23,6 @@ use super::{
     HostSpec, MemberRole, NAME_LENGTH_MAX, NODES_MAX, NodeConfig, NodeSpec, Spec, duration_text, hosts, is_name,
     is_same_port, size_text,
 };
-use crate::codec::settings::{Settings, parse_drift_ppm, parse_duration, parse_size};
-use crate::storage::layout::{BackupConfig, EtcdAddressError, ProgramCommand};
-use crate::witness::{S3Folder, WitnessAddress, WitnessAddressError};
 
 /// Minimum number of heartbeats in an election timeout, so that one lost datagram starts no election.
 const HEARTBEATS_PER_ELECTION_MIN: u32 = 5;
@@ -753,11 +754,12 @@ fn kind(value: &Value) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_storage::layout::{HTTP_DEFAULT, NodeFile, OnCorruption, StorageSection, SyncMode};
+
     use super::super::read::{Source, check, parse};
     use super::super::{schema, tree};
     use super::*;
     use crate::make::{NewCluster, make};
-    use crate::storage::layout::{HTTP_DEFAULT, NodeFile, OnCorruption, StorageSection, SyncMode};
 
     fn refused(text: &str) -> SpecError {
         match parse("f.yaml", text, None, &[]) {

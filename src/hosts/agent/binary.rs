@@ -4,15 +4,16 @@ use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::host_record::Binary;
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_storage::layout;
+
 use super::owner::User;
 use super::store::{self, Store};
 use super::wire::failed_at;
 use super::{systemd, trust};
 use crate::binaries::{hash_of, hash_of_file};
-use crate::cluster::host_record::Binary;
-use crate::cluster::quoting::quoted_path;
 use crate::error::{ErrorKind, HostError};
-use crate::storage::layout;
 
 /// The places where an operator installs raftctl.
 const INSTALLED: [&str; 2] = [store::COMMAND, "/usr/bin/raftctl"];

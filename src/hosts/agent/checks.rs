@@ -6,18 +6,19 @@ use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _, UdpSocket};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
+use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
+use raftctl_cluster::place::{self, NODE_FILE};
+use raftctl_cluster::plan::readiness::Demand;
+use raftctl_cluster::spec::is_same_port;
+use raftctl_storage::layout;
+
 use super::owner::{SERVICE_USER, User};
 use super::paths::resolved;
 use super::systemd::{self, UNITS};
 use super::wire::{failed, failed_at};
 use super::{records, trust};
-use crate::cluster::host_record::{DATA_HOME, HostRecord};
-use crate::cluster::place::{self, NODE_FILE};
-use crate::cluster::plan::readiness::Demand;
-use crate::cluster::spec::is_same_port;
 use crate::error::{ErrorKind, HostError};
 use crate::protocol::DAMAGE_FIX;
-use crate::storage::layout;
 use crate::tunnel::any_port_for;
 use crate::unit::is_temporary;
 use crate::{block_on, new_witness};

@@ -8,26 +8,26 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftctl_cluster::check::user_name;
+use raftctl_cluster::host_record::{DATA_HOME, HostRecord, Release};
+use raftctl_cluster::joined;
+use raftctl_cluster::make::CLIENT_DIRECTORY;
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::spec::NodeConfig;
+use raftctl_cluster::{place, process};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout::{self, NodeFile, RunFile};
+use raftctl_transport::identity::{CertificateFacts, read_certificates};
+
 use super::owner::{self, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::systemd::{self, UNITS};
 use super::units::{self, Unit};
 use super::wire::{failed_at, output_of};
 use super::{binary, records, service, set_aside, trust};
-use crate::api::advice::raftctl;
 use crate::binaries::hash_of;
-use crate::cluster::check::user_name;
-use crate::cluster::host_record::{DATA_HOME, HostRecord, Release};
-use crate::cluster::joined;
-use crate::cluster::make::CLIENT_DIRECTORY;
-use crate::cluster::quoting::quoted_path;
-use crate::cluster::spec::NodeConfig;
-use crate::cluster::{place, process};
 use crate::error::{ErrorKind, HostError};
 use crate::protocol::{DISK_FIX, HostState, NodeState, Process};
-use crate::storage::layout::{self, NodeFile, RunFile};
-use crate::system;
-use crate::transport::identity::{CertificateFacts, read_certificates};
 use crate::unit::is_temporary;
 
 /// The clusters that root has created or joined on this host.
@@ -60,7 +60,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     note_contents(&mut state, cluster, &directory);
     state.left = former.into_iter().filter(|place| !is_same(place, &directory)).collect();
     let (is_removed, run) = (layout::is_removed(&directory), trust::node_process(&directory));
-    let program = run.as_ref().and_then(|run| system::process::program_of(run.pid));
+    let program = run.as_ref().and_then(|run| raftctl_system::process::program_of(run.pid));
     let process =
         run.as_ref().zip(program.as_ref()).map(|(run, program)| process_of(store, run, program)).transpose()?;
 
@@ -103,7 +103,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
         file,
         is_removed,
         is_installed,
-        is_unprivileged: run.is_some_and(|run| !system::process::may_bind_low_ports(run.pid)),
+        is_unprivileged: run.is_some_and(|run| !raftctl_system::process::may_bind_low_ports(run.pid)),
         process,
     });
     Ok(state)
@@ -150,7 +150,7 @@ fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -
 fn note_contents(state: &mut HostState, cluster: &str, directory: &Path) {
     state.set_aside = set_aside::find(cluster, directory);
     state.target = directory.canonicalize().ok().filter(|_| directory.components().as_path().is_symlink());
-    state.is_in_memory = system::disk::is_in_memory(directory);
+    state.is_in_memory = raftctl_system::disk::is_in_memory(directory);
     (state.linked, state.others) = (place::linked(directory), place::files_of_others(directory));
     state.others.retain(|name| !state.set_aside.contains(&directory.join(name)));
     let place = User::owning(directory).ok().map(|user| user.place_of(cluster));
@@ -179,7 +179,7 @@ fn places(
     let joined = fs::read_dir(Path::new(ROOT_STATE).join(cluster).join("nodes")).into_iter().flatten().flatten();
     places.extend(joined.filter_map(|entry| entry.path().canonicalize().ok()));
     // A running node has its lock open, however it got its directory.
-    let locks = system::process::paths_in_use_named(layout::lock_file(Path::new("")).as_os_str());
+    let locks = raftctl_system::process::paths_in_use_named(layout::lock_file(Path::new("")).as_os_str());
     let mut strangers = BTreeSet::new();
     for directory in locks.iter().filter_map(|lock| lock.parent()?.parent()) {
         let is_known = places.iter().any(|place| is_same(place, directory));
@@ -261,7 +261,7 @@ fn refuse_guess(directory: &Path, is_named: bool, unit: Option<&Unit>, units: &[
 /// Containers share the id of a boot, but not /run.
 fn boot() -> String {
     let run = fs::metadata("/run").map(|facts| (facts.dev(), facts.ino())).ok();
-    format!("{} {run:?}", system::process::boot_id())
+    format!("{} {run:?}", raftctl_system::process::boot_id())
 }
 
 /// The addresses of this host; none if it lacks `ip`.
@@ -313,10 +313,10 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
 /// The service runs a script. A new command would drop what that does, and a second service would compete with it.
 fn service_of(run: &RunFile) -> Result<Option<String>, HostError> {
     let is_login = |unit: &String| unit.starts_with("ssh") || unit.contains("getty");
-    let Some(unit) = system::process::enclosing_service(run.pid).filter(|unit| !is_login(unit)) else {
+    let Some(unit) = raftctl_system::process::enclosing_service(run.pid).filter(|unit| !is_login(unit)) else {
         return Ok(None);
     };
-    if system::process::is_in_user_service(run.pid) && !service::has_drop_in(&unit) {
+    if raftctl_system::process::is_in_user_service(run.pid) && !service::has_drop_in(&unit) {
         return Err(HostError::new(ErrorKind::Conflict, format!("{unit} is a service of `systemd --user`, which cannot be taken over"))
             .fix("set the node's `data_dir` in the cluster file, end that service with `systemctl --user disable --now`, and try again"));
     }

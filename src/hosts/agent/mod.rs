@@ -49,7 +49,7 @@ struct Agent {
 
 /// Answers the requests on stdin until it closes.
 pub fn serve() -> Result<(), HostError> {
-    crate::system::pipes::refuse();
+    raftctl_system::pipes::refuse();
     let store = Store::new()?;
     let mut agent = Agent { wire: Wire::open(store.agent())?, store, lock: None, listener: None };
     while let Some(message) = agent.wire.next_message() {

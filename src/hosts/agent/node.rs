@@ -6,17 +6,18 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use raftctl_cluster::atomic_file::Temporary;
+use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
+use raftctl_cluster::place;
+use raftctl_cluster::spec::NodeConfig;
+use raftctl_storage::layout;
+
 use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::wire::{Wire, failed, failed_at, output_of};
 use super::{look, records, service, set_aside, trust, units};
-use crate::cluster::atomic_file::Temporary;
-use crate::cluster::host_record::{DATA_HOME, HostRecord};
-use crate::cluster::place;
-use crate::cluster::spec::NodeConfig;
 use crate::error::{ErrorKind, HostError};
 use crate::protocol::{NewNode, Origin};
-use crate::storage::layout;
 
 /// Creates the node's directory with the binary that the cluster runs, which may be older than this agent.
 pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, HostError> {
@@ -77,7 +78,7 @@ fn backup_file() -> Temporary {
 
 /// Saves the backup in a file of the service user, and returns that user.
 fn receive(wire: &Wire, path: &Path) -> Result<User, HostError> {
-    let created = fs::create_dir_all(DATA_HOME).and_then(|()| crate::cluster::private_file::create(path));
+    let created = fs::create_dir_all(DATA_HOME).and_then(|()| raftctl_cluster::private_file::create(path));
     let (mut file, user) = (created.map_err(failed_at("write", path))?, service_user()?);
     wire.receive(&mut file).and_then(|()| user.give(&file)).map_err(failed_at("write", path))?;
     Ok(user)

@@ -8,24 +8,24 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftctl_archive::access::{Access, Secrets};
+use raftctl_cluster::atomic_file::write_public;
+use raftctl_cluster::joined;
+use raftctl_cluster::local::LocalNode;
+use raftctl_cluster::place::{NODE_FILE, Place, publish_staged};
+use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
+use raftctl_cluster::spec::NodeConfig;
+use raftctl_cluster::{carry_out, make};
+use raftctl_node::former_nodes::running_old_nodes;
+use raftctl_storage::layout::{self, NodeFile, OldNode};
+use raftctl_transport::identity::{Authority, ClientRole, LEAF_VALID_DAYS, RENEWABLE, Subject};
 use serde::{Deserialize, Serialize};
 
 use super::wire::{failed, failed_at, output_of};
 use super::{survivor, trust};
-use crate::archive::access::{Access, Secrets};
-use crate::cluster::atomic_file::write_public;
-use crate::cluster::joined;
-use crate::cluster::local::LocalNode;
-use crate::cluster::place::{NODE_FILE, Place, publish_staged};
-use crate::cluster::plan::witness::{NamedWitness, WitnessContents};
-use crate::cluster::spec::NodeConfig;
-use crate::cluster::{carry_out, make};
 use crate::error::{ErrorKind, HostError};
-use crate::node::former_nodes::running_old_nodes;
 use crate::old_witness;
 use crate::protocol::{Examined, Signed, StoreTrial};
-use crate::storage::layout::{self, NodeFile, OldNode};
-use crate::transport::identity::{Authority, ClientRole, LEAF_VALID_DAYS, RENEWABLE, Subject};
 
 /// The user who runs new nodes.
 pub(super) const SERVICE_USER: &str = "raftctl";

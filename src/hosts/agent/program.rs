@@ -7,11 +7,11 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
+use raftctl_storage::layout::ProgramCommand;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::owner::User;
 use crate::error::{ErrorKind, HostError};
-use crate::storage::layout::ProgramCommand;
 
 /// Time for which the program must keep running. One that lacks a file or its interpreter ends sooner.
 const RUN_TIME: Duration = Duration::from_secs(1);

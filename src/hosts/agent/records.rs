@@ -4,13 +4,14 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::atomic_file::write_private;
+use raftctl_cluster::host_record::{FORMAT, HostRecord};
+use raftctl_cluster::joined::{HOST_RECORDS, managed_clusters};
+use raftctl_cluster::spec::is_name;
+
 use super::paths::{not_written, remove_file};
 use super::trust;
 use super::wire::failed_at;
-use crate::cluster::atomic_file::write_private;
-use crate::cluster::host_record::{FORMAT, HostRecord};
-use crate::cluster::joined::{HOST_RECORDS, managed_clusters};
-use crate::cluster::spec::is_name;
 use crate::error::{ErrorKind, HostError};
 
 fn record_file(cluster: &str) -> Result<PathBuf, HostError> {

@@ -7,18 +7,18 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use raftctl_cluster::atomic_file::TemporaryDirectory;
+use raftctl_cluster::joined;
+use raftctl_storage::layout::NodeFile;
 use rustix::fs::OFlags;
 use serde::Deserialize;
 
 use super::owner::{self, User};
 use super::trust;
 use super::wire::{self, Wire, failed, failed_at};
-use crate::cluster::atomic_file::TemporaryDirectory;
-use crate::cluster::joined;
 use crate::error::{ErrorKind, HostError};
 use crate::parallel;
 use crate::protocol::{Examined, Invocation, Kind, in_pieces};
-use crate::storage::layout::NodeFile;
 
 /// Directory for temporary files that may be as large as the data. `/tmp` is often in memory.
 const SCRATCH: &str = "/var/tmp";
@@ -107,7 +107,7 @@ fn home_for(user: &User, node: &NodeFile, data_dir: &Path, parent: &Path) -> Res
         .map_err(failed_at("write", &place))?;
     let cluster = home.path().join(&node.cluster);
     // The directory above them comes last: until then, the user cannot enter it.
-    for path in [&cluster.join("nodes"), &cluster.join(crate::cluster::record::CLUSTER_FILE), &cluster, home.path()] {
+    for path in [&cluster.join("nodes"), &cluster.join(raftctl_cluster::record::CLUSTER_FILE), &cluster, home.path()] {
         File::open(path).and_then(|file| user.give(&file)).map_err(failed_at("change the owner of", path))?;
     }
     Ok(home)

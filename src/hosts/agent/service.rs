@@ -7,6 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::atomic_file::write_public;
+use raftctl_cluster::host_record::{HostRecord, unit_name};
+use raftctl_cluster::process;
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout;
 use rustix::process::Signal;
 
 use super::owner::User;
@@ -16,13 +22,7 @@ use super::systemd::{
 };
 use super::wire::{failed_at, output_of};
 use super::{store, trust};
-use crate::api::advice::raftctl;
-use crate::cluster::atomic_file::write_public;
-use crate::cluster::host_record::{HostRecord, unit_name};
-use crate::cluster::process;
-use crate::cluster::quoting::quoted_path;
 use crate::error::{ErrorKind, HostError};
-use crate::storage::layout;
 use crate::unit;
 
 /// First line of the files that are written again at each change.

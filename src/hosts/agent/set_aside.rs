@@ -8,16 +8,16 @@ use std::io;
 use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::joined::paths_in;
+use raftctl_cluster::place::{self, FORMER_NODE, LOST_AND_FOUND, NODE_FILE, REMOVED_FILE};
+use raftctl_storage::layout;
+use raftctl_system::disk::sync;
 use rustix::fs::{AtFlags, Dir, Mode, OFlags, linkat, mkdirat, openat, renameat};
 use rustix::io::Errno;
 
 use super::trust;
 use super::wire::failed_at;
-use crate::cluster::joined::paths_in;
-use crate::cluster::place::{self, FORMER_NODE, LOST_AND_FOUND, NODE_FILE, REMOVED_FILE};
 use crate::error::HostError;
-use crate::storage::layout;
-use crate::system::disk::sync;
 
 /// The directories of former members of this cluster that have made room in `directory`.
 pub(super) fn find(cluster: &str, directory: &Path) -> Vec<PathBuf> {

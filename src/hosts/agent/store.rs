@@ -11,16 +11,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use raftctl_cluster::atomic_file::{Temporary, publish};
+use raftctl_cluster::host_record::Binary;
+use raftctl_cluster::place;
+use raftctl_system::disk::sync;
 use serde::Deserialize;
 
 use super::owner::User;
 use super::wire::{failed, failed_at, output_of};
 use crate::binaries::{READ_ONLY_FIX, build_advice, hash_of, is_hash};
-use crate::cluster::atomic_file::{Temporary, publish};
-use crate::cluster::host_record::Binary;
-use crate::cluster::place;
 use crate::error::{ErrorKind, HostError};
-use crate::system::disk::sync;
 use crate::tunnel::AGENT;
 
 /// The link with which users of the host get the command, unless they have installed one.

@@ -2,22 +2,23 @@
 
 use std::path::Path;
 
+use raftctl_cluster::plan::witness::voter_sets;
+use raftctl_inspect::entry::time_text;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::{FindError, Numbering, Target};
+use raftctl_inspect::outline::Outline;
+use raftctl_inspect::replay::ReplayError;
+use raftctl_inspect::stopped_nodes::{FoundState, StoppedNodes};
+use raftctl_inspect::survivor::TERM_RUNS_MAX;
+use raftctl_kv::codec::Kind;
+use raftctl_raft::{Index, LogId};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::reader::{Damage, WalkError};
+
 use super::wire::{failed, failed_at};
-use crate::cluster::plan::witness::voter_sets;
-use crate::codec::Kind;
 use crate::error::HostError;
-use crate::inspect::entry::time_text;
-use crate::inspect::log::Source;
-use crate::inspect::moment::{FindError, Numbering, Target};
-use crate::inspect::outline::Outline;
-use crate::inspect::replay::ReplayError;
-use crate::inspect::stopped_nodes::{FoundState, StoppedNodes};
-use crate::inspect::survivor::TERM_RUNS_MAX;
 use crate::old_witness;
 use crate::protocol::Examined;
-use crate::raft::{Index, LogId};
-use crate::storage::layout::{self, NodeFile};
-use crate::storage::reader::{Damage, WalkError};
 
 /// Reads the directory as the user of this process.
 pub fn examine(directory: &Path) -> Result<Examined, HostError> {

@@ -9,13 +9,13 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 
+use raftctl_cluster::check::user_name;
+use raftctl_cluster::process;
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_storage::layout::{self, NodeFile, RunFile};
+
 use super::paths::LINKS_MAX;
-use crate::cluster::check::user_name;
-use crate::cluster::process;
-use crate::cluster::quoting::quoted_path;
 use crate::error::{ErrorKind, HostError};
-use crate::storage::layout::{self, NodeFile, RunFile};
-use crate::system;
 use crate::unit::check_names;
 
 /// The permission bits that let the group or everybody write. An ACL that lets a user write also sets the first.
@@ -92,7 +92,7 @@ pub(super) fn node_process(directory: &Path) -> Option<RunFile> {
     let name = lock.file_name()?;
     let facts = inside(lock.parent()?, |data| fs::symlink_metadata(data.join(name))).ok().filter(Metadata::is_file)?;
     let (run, identity) = (process::running(directory)?, Some((facts.dev(), facts.ino())));
-    let open = system::files::open_files_named(run.pid, name, identity).ok()??;
+    let open = raftctl_system::files::open_files_named(run.pid, name, identity).ok()??;
     open.contains(&identity).then_some(run)
 }
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::joined::PROCESSES_MAX;
+
 use super::paths::LINKS_MAX;
 use super::records;
 use super::systemd::{self, Properties, UNITS, whole_text};
-use crate::cluster::joined::PROCESSES_MAX;
 use crate::error::{ErrorKind, HostError};
-use crate::system;
 use crate::unit;
 
 const FOLDERS: [&str; 3] = [UNITS, "/usr/local/lib/systemd/system", "/lib/systemd/system"];
@@ -55,7 +55,7 @@ pub(super) fn runs_other_nodes(binary: &Path) -> Result<bool, HostError> {
         is_it && !is_own && words.get(1).is_some_and(|word| word == "node" || word == "join")
     };
     // A node may also run in a terminal, or as a service of a user.
-    let is_running = system::process::commands(PROCESSES_MAX).any(|command| is_other_node(&command.words));
+    let is_running = raftctl_system::process::commands(PROCESSES_MAX).any(|command| is_other_node(&command.words));
     Ok(is_running || commands_of_others(binary)?.iter().any(|command| may_run_node(command)))
 }
 
@@ -142,7 +142,7 @@ pub(super) fn with_unknown_directory(units: &[Unit]) -> Result<Option<String>, H
 /// Whether this is the main process of a unit with which root starts a node.
 pub(super) fn is_node_service(pid: u32) -> Result<bool, HostError> {
     // A user chooses the names of their own services, so only the answer of the system's manager counts.
-    let Some(name) = system::process::enclosing_service(pid) else { return Ok(false) };
+    let Some(name) = raftctl_system::process::enclosing_service(pid) else { return Ok(false) };
     let command = systemd::commands_in(&whole_text(&name)).pop().unwrap_or_default();
     let starts_node = node_in(&command).is_some() || mentions_node(&with_scripts(&command));
     Ok(starts_node && systemd::property(&name, "MainPID")? == pid.to_string())

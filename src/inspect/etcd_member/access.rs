@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_kv::state_machine::{Access, KeyRange, Role, User, UserChange, Users};
+
 use super::request::{Action, Op, Request, Txn};
 use super::store::Store;
-use crate::state_machine::{Access, KeyRange, Role, User, UserChange, Users};
 
 const ROOT: &str = "root";
 

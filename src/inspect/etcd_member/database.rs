@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
+use raftctl_etcd_protocol::messages::KeyValue;
+use raftctl_kv::codec::Settings;
+use raftctl_kv::codec::bolt::{BoltError, Buckets, Visit};
+use raftctl_kv::codec::etcd_backup::{EtcdBackupError, StoredChange, deletion_key, import, lease_row, meta_rows};
+use raftctl_kv::state_machine::{LeaseId, StateMachine, Users};
 
 use super::request::{Alarm, number_at};
 use super::store::{Row, Store};
-use crate::codec::Settings;
-use crate::codec::bolt::{BoltError, Buckets, Visit};
-use crate::codec::etcd_backup::{EtcdBackupError, StoredChange, deletion_key, import, lease_row, meta_rows};
-use crate::etcd::meaning::messages::KeyValue;
-use crate::state_machine::{LeaseId, StateMachine, Users};
 
 /// TTL of the lease of a lock that the database no longer has.
 const LOST_LEASE_TTL_S: i64 = 60;

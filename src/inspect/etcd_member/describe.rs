@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_kv::codec::etcd_log::{Field, Fields, crc32c};
+use raftctl_raft::{LogId, NodeId};
+use raftctl_storage::reader::{Damage, DamageKind};
 use serde_json::{Value, json};
 
 use super::super::entry::ConfigView;
 use super::super::identify::{Finding, LogOverview};
 use super::super::unreadable::{is_unreadable, kind_of_problem};
 use super::EtcdMember;
-use crate::codec::etcd_log::{Field, Fields, crc32c};
-use crate::raft::{LogId, NodeId};
-use crate::storage::reader::{Damage, DamageKind};
 
 /// Largest `*.snap` file that is read. It has the store of etcd 2, which is small today.
 const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;

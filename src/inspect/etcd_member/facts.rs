@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
+use raftctl_kv::codec::etcd_backup::{MemberFacts, StoredMember};
+use raftctl_kv::codec::etcd_log::{Piece, Record, Records};
+use raftctl_raft::LogId;
+
 use super::EtcdMember;
 use super::roster::Roster;
-use crate::codec::etcd_backup::{MemberFacts, StoredMember};
-use crate::codec::etcd_log::{Piece, Record, Records};
-use crate::raft::LogId;
 
 /// Facts from one pass over a log.
 #[derive(Debug, Default)]

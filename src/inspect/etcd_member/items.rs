@@ -5,15 +5,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use raftctl_kv::codec::etcd_log::{LoggedEntry, Piece, Record, Records, crc32c};
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_raft::{Index, LogId};
+use raftctl_storage::reader::{Damage, DamageKind, Item, SegmentItem};
+use raftctl_storage::segment::Marker;
 
 use super::meaning::{Meaning, translate};
 use super::roster::Roster;
 use super::{EtcdMember, KIND_NOTE, KIND_UNTRANSLATED, RECORD_VERSION_OF_ETCD};
-use crate::codec::etcd_log::{LoggedEntry, Piece, Record, Records, crc32c};
-use crate::codec::{Kind, RecordHeader};
-use crate::raft::{Index, LogId};
-use crate::storage::reader::{Damage, DamageKind, Item, SegmentItem};
-use crate::storage::segment::Marker;
 
 /// Number of records that are translated at once.
 const BATCH: usize = 256;

@@ -4,17 +4,17 @@
 
 use bytes::BytesMut;
 use prost::Message;
-
-use super::request::bytes_at;
-use crate::codec::entry::{append_session, append_user, encode_store_request};
-use crate::codec::etcd_log::{Field, Fields};
-use crate::etcd::meaning::messages::{
+use raftctl_etcd_protocol::messages::{
     ChangePasswordRequest, CompactionRequest, DeleteRangeRequest, GrantPermissionRequest, GrantRoleRequest,
     LeaseGrantRequest, LeaseRevokeRequest, NameRequest, PutRequest, RevokePermissionRequest, RevokeRoleRequest,
     RoleRequest, TxnRequest,
 };
-use crate::etcd::meaning::{TxnQuery, txn, users};
-use crate::state_machine::{KeyRange, LeaseId, SessionId, SessionTag, StoreRequest, Txn, TxnStep, UserChange};
+use raftctl_etcd_protocol::{TxnQuery, txn, users};
+use raftctl_kv::codec::entry::{append_session, append_user, encode_store_request};
+use raftctl_kv::codec::etcd_log::{Field, Fields};
+use raftctl_kv::state_machine::{KeyRange, LeaseId, SessionId, SessionTag, StoreRequest, Txn, TxnStep, UserChange};
+
+use super::request::bytes_at;
 
 /// What an entry means.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ pub(super) const HEADER: u32 = 100;
 /// None for requests that change neither keys, leases nor users.
 fn store_request(tag: u32, bytes: &[u8]) -> Result<Option<StoreRequest>, String> {
     let alone = |step: TxnStep| StoreRequest::Txn(Txn::new(Vec::new(), vec![step], Vec::new()));
-    let refused = |failure: crate::etcd::meaning::Failure| failure.text.to_string();
+    let refused = |failure: raftctl_etcd_protocol::Failure| failure.text.to_string();
     Ok(Some(match tag {
         4 => {
             let request: PutRequest = decode(bytes)?;

@@ -1,14 +1,14 @@
 //! A request in the log of etcd, with everything that decides its effect and without any limit of raftctl.
 
 use prost::Message;
-
-use super::meaning::{HEADER, user_change};
-use crate::codec::etcd_log::{Field, Fields};
-use crate::etcd::meaning::messages::{
+use raftctl_etcd_protocol::messages::{
     CompactionRequest, Compare, CompareWith, DeleteRangeRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest,
     RangeRequest, RequestOp, RequestStep, TxnRequest,
 };
-use crate::state_machine::{KeyRange, UserChange};
+use raftctl_kv::codec::etcd_log::{Field, Fields};
+use raftctl_kv::state_machine::{KeyRange, UserChange};
+
+use super::meaning::{HEADER, user_change};
 
 /// Maximum depth of nested transactions. By default, etcd allows 128.
 const DEPTH_MAX: usize = 256;

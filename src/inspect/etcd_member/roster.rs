@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::BytesMut;
+use raftctl_kv::codec::Settings;
+use raftctl_kv::codec::entry::encode_config;
+use raftctl_kv::codec::etcd_log::{Field, Fields};
+use raftctl_raft::{Config, MEMBERS_MAX, Member, NodeId, StorageId};
 use serde::Deserialize;
 
 use super::request::number_at;
-use crate::codec::Settings;
-use crate::codec::entry::encode_config;
-use crate::codec::etcd_log::{Field, Fields};
-use crate::raft::{Config, MEMBERS_MAX, Member, NodeId, StorageId};
 
 const REMOVE: u64 = 1;
 

@@ -1,9 +1,10 @@
 //! The files `*.snap` of a member of etcd: the members as of an entry, and the store of etcd 2.
 
+use raftctl_kv::codec::etcd_log::{Field, Fields};
+
 use super::EtcdMember;
 use super::request::{V2_KEYS, bytes_at, number_at};
 use super::roster::Roster;
-use crate::codec::etcd_log::{Field, Fields};
 
 #[derive(Debug)]
 pub struct Snapshot {

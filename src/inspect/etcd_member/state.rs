@@ -6,15 +6,16 @@
 use std::iter;
 use std::sync::Arc;
 
-use super::items::Items;
-use super::{Action, Database, EtcdMember, Request, Row, Store};
-use crate::codec::{EntryError, Kind, RecordHeader, Settings};
-use crate::raft::{ENTRY_VERSION_NEWEST, Index};
-use crate::state_machine::{
+use raftctl_kv::codec::{EntryError, Kind, RecordHeader, Settings};
+use raftctl_kv::state_machine::{
     Applied, DeleteRange, EtcdRevisions, KeyRange, LeaseId, Outcome, Put, SessionId, SessionLimits, SessionTag,
     Sessions, StateMachine, StoreRequest, StoreWrite, Txn, TxnStep,
 };
-use crate::storage::reader::Item;
+use raftctl_raft::{ENTRY_VERSION_NEWEST, Index};
+use raftctl_storage::reader::Item;
+
+use super::items::Items;
+use super::{Action, Database, EtcdMember, Request, Row, Store};
 
 /// What a replay of etcd's log needs besides the state machine.
 #[derive(Debug, Default)]
@@ -205,7 +206,7 @@ mod tests {
 
     fn rows(machine: &StateMachine) -> Vec<Row> {
         let revisions = machine.map().etcd_revisions();
-        let row = |entry: &crate::state_machine::Entry| {
+        let row = |entry: &raftctl_kv::state_machine::Entry| {
             let of = revisions.of_key(entry);
             let numbers = [of.created, of.modified, entry.version(), entry.lease().0.cast_unsigned()];
             (entry.key().to_vec(), entry.value().to_vec(), numbers.map(u64::cast_signed))

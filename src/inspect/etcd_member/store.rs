@@ -7,11 +7,11 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use raftctl_etcd_protocol::messages::{Compare, CompareWith, PutRequest};
+use raftctl_kv::state_machine::{KeyRange, UserChange, Users};
 
 use super::access::{Checks, changed, is_invalid, lacks_hash};
 use super::request::{Action, Alarm, AlarmKind, Op, Request, Txn};
-use crate::etcd::meaning::messages::{Compare, CompareWith, PutRequest};
-use crate::state_machine::{KeyRange, UserChange, Users};
 
 /// Longest time to live that etcd grants.
 const TTL_S_MAX: i64 = 9_000_000_000;

@@ -5,6 +5,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_kv::state_machine::Users;
+use raftctl_raft::{ClusterId, Index, LogId, NodeId, Term};
+use raftctl_storage::reader::Item;
 use ring::digest::{Context, SHA256};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -12,10 +16,6 @@ use super::super::committed::MemberLog;
 use super::super::etcd_member::{Action, Database, EtcdMember, Op, Request, Roster, Row, is_term_of_3_5, may_be_ahead};
 use super::super::log::{Progress, Source};
 use super::{MemberReport, RescueError};
-use crate::codec::{Kind, RecordHeader};
-use crate::raft::{ClusterId, Index, LogId, NodeId, Term};
-use crate::state_machine::Users;
-use crate::storage::reader::Item;
 
 pub(super) struct Evidence<'a> {
     pub sources: &'a [Source],

@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use raftctl_etcd_protocol::messages::PutRequest;
+use raftctl_kv::state_machine::KeyRange;
 
 use super::super::etcd_member::{Action, Op, Request, Store};
 use super::chain::Chain;
 use super::replay::Outcome;
-use crate::etcd::meaning::messages::PutRequest;
-use crate::state_machine::KeyRange;
 
 /// What is known about reasons for which an unconditional write may not be the last word.
 #[derive(Clone, Copy, Debug)]

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_kv::state_machine::{KeyRange, Permission, UserChange};
+
 use super::super::etcd_member::{Action, Op, Request, Row};
 use super::chain::{Chain, leading_to};
 use super::evidence::{Stored, sum};
@@ -9,7 +11,6 @@ use super::overlap::Overlap;
 use super::plan::RAISED_TTL_S_MAX;
 use super::replay::Outcome;
 use super::{Keys, ReasonKind, Report};
-use crate::state_machine::{KeyRange, Permission, UserChange};
 
 /// What the entries up to the result have asked for. etcd may have refused some of it.
 #[derive(Default)]

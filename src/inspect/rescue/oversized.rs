@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use raftctl_kv::codec::record::RECORD_PAYLOAD_BYTES_MAX;
+
 use super::super::etcd_member::{Database, Row};
 use super::super::text::printable;
 use super::RescueError;
 use super::evidence::Evidence;
 use super::replay::Outcome;
-use crate::codec::record::RECORD_PAYLOAD_BYTES_MAX;
 
 /// Number of keys that an error names, and of the bytes that it shows of each.
 const NAMED_MAX: usize = 10;

@@ -3,12 +3,13 @@
 //! In a rolling upgrade, etcd 3.5 logs only the hash. A member of 3.4 ignores it and hashes the empty password, and keeps
 //! that hash after its own upgrade.
 
+use raftctl_kv::state_machine::{User, UserChange, Users};
+
 use super::super::etcd_member::{Action, Store};
 use super::chain::{Chain, leading_to};
 use super::evidence::{Evidence, Stored};
 use super::replay::Outcome;
 use super::{ReasonKind, Report};
-use crate::state_machine::{User, UserChange, Users};
 
 /// Length of a bcrypt hash, and of its version and cost, as in `$2a$10$`.
 const HASH_BYTES: usize = 60;

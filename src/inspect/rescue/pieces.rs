@@ -8,12 +8,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_kv::codec::bolt::pages::{Found, Leaf, Lost};
+use raftctl_kv::codec::bolt::read::ReadAt;
+use raftctl_kv::codec::bolt::{BoltError, BoltReader, Visit};
+use raftctl_kv::codec::etcd_backup::{self, MemberFacts, StoredChange, deletion_key};
+use raftctl_kv::codec::etcd_log::crc32c;
+
 use super::evidence::Owner;
-use crate::codec::bolt::pages::{Found, Leaf, Lost};
-use crate::codec::bolt::read::ReadAt;
-use crate::codec::bolt::{BoltError, BoltReader, Visit};
-use crate::codec::etcd_backup::{self, MemberFacts, StoredChange, deletion_key};
-use crate::codec::etcd_log::crc32c;
 
 /// The bucket with the changes.
 const KEYS: &str = "key";

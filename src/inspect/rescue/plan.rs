@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftctl_kv::state_machine::Users;
 
 use super::super::committed::Completeness;
 use super::super::etcd_member::{Action, Database, Request, Store};
@@ -15,7 +16,6 @@ use super::overlap::{Contents, Overlap, has_made_newest, has_skipped_write, revi
 use super::passwords::may_both_be_right;
 use super::replay::Outcome;
 use super::{ReasonKind, Report, Until};
-use crate::state_machine::Users;
 
 /// etcd raises short times of leases to a minimum that depends on the member's election timeout.
 pub(super) const RAISED_TTL_S_MAX: i64 = 15;

@@ -1,12 +1,12 @@
 //! The report of a rescue: its verdict, and what was read, used, doubted and left out.
 
+use raftctl_kv::codec::{Kind, RecordHeader};
 use serde::Serialize;
 
 use super::super::entry::{EntryView, Place};
 use super::super::etcd_member::{Action, Request, translated};
 use super::super::text::printable;
 use super::evidence::Entry;
-use crate::codec::{Kind, RecordHeader};
 
 /// Maximum number of entries in each list of a report. It says how many there are in all.
 pub(super) const LISTED_MAX: usize = 10_000;

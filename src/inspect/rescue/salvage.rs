@@ -6,6 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use raftctl_kv::codec::bolt::read::ReadAt;
+use raftctl_kv::codec::bolt::{BoltError, Buckets, Visit};
+use raftctl_kv::codec::etcd_backup::StoredChange;
 
 use super::super::etcd_member::{Action, Database, Op, Row};
 use super::super::text::printable;
@@ -18,9 +21,6 @@ use super::pieces::{Piece, Pieces};
 use super::replay::Outcome;
 use super::report::LISTED_MAX;
 use super::{DoubtfulKey, PagesReport, ReasonKind, Report, Span, Until};
-use crate::codec::bolt::read::ReadAt;
-use crate::codec::bolt::{BoltError, Buckets, Visit};
-use crate::codec::etcd_backup::StoredChange;
 
 /// Number of changes before the last one that must lie in the same order in pages and logs.
 const CONFIRMING: usize = 2;

@@ -3,11 +3,12 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::codec::etcd_log::{Piece, Record, Records};
+use raftctl_storage::etcd_file::EtcdFile;
+
 use super::super::etcd_member::last_entry_of_snapshot;
 use super::super::log::Source;
 use super::report::{LISTED_MAX, Unused};
-use crate::codec::etcd_log::{Piece, Record, Records};
-use crate::storage::etcd_file::EtcdFile;
 
 /// Maximum number of directories that are searched.
 const DIRECTORIES_MAX: usize = 10_000;

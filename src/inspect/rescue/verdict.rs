@@ -5,6 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::etcd_log::{Piece, Record, Records};
+use raftctl_raft::{Config, NodeId};
+
 use super::super::committed::Completeness;
 use super::super::etcd_member::{Action, Roster, Row};
 use super::super::log::Source;
@@ -13,9 +17,6 @@ use super::evidence::{Entry, Evidence, Log, RowSum};
 use super::overlap::{Contents, unseen_writes};
 use super::replay::Outcome;
 use super::{Keys, Listed, Missing, ReasonKind, Report, Sources, Until, metadata};
-use crate::codec::Kind;
-use crate::codec::etcd_log::{Piece, Record, Records};
-use crate::raft::{Config, NodeId};
 
 /// A run of zeros that a lost page leaves in a value, wherever the value begins.
 const ZEROS: [u8; 2_048] = [0; 2_048];

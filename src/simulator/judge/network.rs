@@ -24,7 +24,7 @@ pub(super) struct Packet {
     pub message: Message,
     pub extra: Option<Value>,
     /// The message in the form that the recording uses.
-    pub story_message: Option<crate::story::Message>,
+    pub story_message: Option<raftctl_story::Message>,
     /// A remark that the account gets when the message arrives.
     pub says: Option<&'static str>,
 }

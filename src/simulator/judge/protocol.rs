@@ -5,12 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use raftctl_kv::codec::text::json::{fault_in, in_one_line};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::plan::NODES_MAX;
 use super::{name, names};
-use crate::codec::text::json::{fault_in, in_one_line};
 
 /// Values of the field `type` in the lines of a node.
 const TYPES: [&str; 10] = [

@@ -1,15 +1,16 @@
 //! A run as a story that `raftctl view` plays: every message and the state of each node, with the sentences of the
 //! account as captions.
 
+use raftctl_raft::message::{
+    Append, AppendOutcome, AppendReply, Heartbeat, HeartbeatReply, VoteRefusal, VoteReply, VoteRequest,
+};
+use raftctl_raft::{EntriesMeta, Event, Index, LogId, NodeId, Term};
+use raftctl_story::{CAPTION_CHARACTERS_MAX, Header, Record, Recorder, State, Story, What};
+
 use super::account::Line;
 use super::checks::{Broken, Member};
 use super::protocol::{Message, Role};
 use super::{Plan, name};
-use crate::raft::message::{
-    Append, AppendOutcome, AppendReply, Heartbeat, HeartbeatReply, VoteRefusal, VoteReply, VoteRequest,
-};
-use crate::raft::{self, EntriesMeta, Event, Index, LogId, NodeId, Term};
-use crate::story::{CAPTION_CHARACTERS_MAX, Header, Record, Recorder, State, Story, What};
 
 /// Everything that was seen, in its order.
 #[derive(Debug, Default)]
@@ -17,24 +18,24 @@ pub(super) struct Recording(Vec<(u64, Frame)>);
 
 #[derive(Debug)]
 enum Frame {
-    Sent(crate::story::Message),
-    Got(crate::story::Message),
-    Lost(crate::story::Message, &'static str),
+    Sent(raftctl_story::Message),
+    Got(raftctl_story::Message),
+    Lost(raftctl_story::Message, &'static str),
     Look(Box<State>),
     Tell(Box<What>),
     Did(Box<Record>),
 }
 
 impl Recording {
-    pub fn sent(&mut self, at_ms: u64, message: crate::story::Message) {
+    pub fn sent(&mut self, at_ms: u64, message: raftctl_story::Message) {
         self.0.push((at_ms, Frame::Sent(message)));
     }
 
-    pub fn got(&mut self, at_ms: u64, message: crate::story::Message) {
+    pub fn got(&mut self, at_ms: u64, message: raftctl_story::Message) {
         self.0.push((at_ms, Frame::Got(message)));
     }
 
-    pub fn lost(&mut self, at_ms: u64, message: crate::story::Message, because: &'static str) {
+    pub fn lost(&mut self, at_ms: u64, message: raftctl_story::Message, because: &'static str) {
         self.0.push((at_ms, Frame::Lost(message, because)));
     }
 
@@ -156,22 +157,22 @@ pub(super) fn story_message(
     message: &Message,
     heard: Option<&Message>,
     sender: &Member,
-) -> crate::story::Message {
+) -> raftctl_story::Message {
     let is_beat = |message: &Message| matches!(message, Message::AppendEntries { entries, .. } if entries.is_empty());
     let says = match message {
         Message::RequestVote { term, last_log_index, last_log_term, .. } => {
             let last = LogId::new(*last_log_index, *last_log_term);
             let vote = VoteRequest { pre: false, asked: Term(*term), last, force: false, nonce: 0 };
-            raft::Message::Vote(vote).to_string()
+            raftctl_raft::Message::Vote(vote).to_string()
         }
         Message::RequestVoteReply { term, vote_granted: true } => {
             let reply = VoteReply { pre: false, asked: Term(*term), nonce: 0, refused: None };
-            raft::Message::VoteReply(reply).to_string()
+            raftctl_raft::Message::VoteReply(reply).to_string()
         }
         Message::RequestVoteReply { term, .. } => format!("VoteRefuse asked={term}: {}", reason(heard, sender)),
         Message::AppendEntries { leader_commit, .. } if is_beat(message) => {
             let beat = Heartbeat { commit: Index(*leader_commit), read_seq: 0, epoch: 0, timeout_now_cancelled: 0 };
-            raft::Message::Heartbeat(beat).to_string()
+            raftctl_raft::Message::Heartbeat(beat).to_string()
         }
         Message::AppendEntries { prev_log_index, prev_log_term, entries, leader_commit, .. } => {
             let mut meta = EntriesMeta::empty(Index(prev_log_index + 1));
@@ -179,11 +180,11 @@ pub(super) fn story_message(
             let prev = LogId::new(*prev_log_index, *prev_log_term);
             let commit = Index(*leader_commit);
             let append = Append { prev, entries: meta, commit, epoch: 0, commit_only: false };
-            raft::Message::Append(append).to_string()
+            raftctl_raft::Message::Append(append).to_string()
         }
         Message::AppendEntriesReply { success: true, .. } if heard.is_some_and(is_beat) => {
             let (last, commit) = (Index(sender.last()), Index(sender.commit));
-            raft::Message::HeartbeatReply(HeartbeatReply { read_seq: 0, epoch: 0, last, commit }).to_string()
+            raftctl_raft::Message::HeartbeatReply(HeartbeatReply { read_seq: 0, epoch: 0, last, commit }).to_string()
         }
         Message::AppendEntriesReply { success, match_index, .. } => {
             let rejected = match heard {
@@ -196,7 +197,7 @@ pub(super) fn story_message(
                     AppendOutcome::Reject { rejected, hint: LogId::new(*match_index, sender.term_at(*match_index)) }
                 }
             };
-            raft::Message::AppendReply(AppendReply { epoch: 0, outcome }).to_string()
+            raftctl_raft::Message::AppendReply(AppendReply { epoch: 0, outcome }).to_string()
         }
         Message::InstallSnapshot { last_included_index, last_included_term, data, .. } => {
             let last = LogId::new(*last_included_index, *last_included_term);
@@ -207,7 +208,7 @@ pub(super) fn story_message(
             format!("SnapshotAck {last} at {match_index}")
         }
     };
-    crate::story::Message { from: name(from), to: name(to), term: message.term(), says }
+    raftctl_story::Message { from: name(from), to: name(to), term: message.term(), says }
 }
 
 /// Why a vote is refused, as far as it can be seen.

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_raft::{Event, LogId, Term};
+use raftctl_story::Story;
 use serde_json::Value;
 
 use super::account::{Account, Line};
@@ -15,8 +17,6 @@ use super::plan::Fate;
 use super::protocol::{self, JudgeLine, Message, NodeLine, Role, Stored, complain};
 use super::recording::{self, Recording};
 use super::{Complaint, Plan, Programs, name};
-use crate::raft::{Event, LogId, Term};
-use crate::story::Story;
 
 /// Maximum number of lines that nodes read in a run: several times as many as in a long one. Beyond that, messages
 /// cause each other without end.

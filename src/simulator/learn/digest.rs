@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::raft::Event;
-use crate::raft::event::CampaignCause;
-use crate::story::{Record, What};
+use raftctl_raft::Event;
+use raftctl_raft::event::CampaignCause;
+use raftctl_story::{Record, What};
 
 /// Beginnings of the names of events that are shown.
 const SHOWN_EVENTS: [&str; 14] = [
@@ -160,9 +160,10 @@ fn plural(says: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::event::StepDownCause;
+    use raftctl_raft::{LogId, NodeId, Term};
+
     use super::*;
-    use crate::raft::event::StepDownCause;
-    use crate::raft::{LogId, NodeId, Term};
 
     fn lines(events: &[(&str, Event)]) -> Vec<String> {
         let mut digest = Digest::default();

@@ -5,10 +5,10 @@ use core::marker::PhantomData;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use raftctl_raft::{Rule, Rules};
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserialize, Deserializer, IntoDeserializer, MapAccess, SeqAccess, Visitor};
 
-use crate::raft::{Rule, Rules};
 use crate::sim::script::{self, ScriptFault};
 
 /// Largest lesson file, in bytes.

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_raft::{Rule, Rules};
+use raftctl_story::{State, Story, What};
+
 use super::digest::{Digest, EventLine};
-use crate::raft::{Rule, Rules};
 use crate::sim::script::{Piece, Script, ScriptFault, record_script_story};
-use crate::story::{State, Story, What};
 
 /// Maximum number of entries of a log that are shown.
 const ENTRIES_MAX: u64 = 16;

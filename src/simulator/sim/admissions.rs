@@ -6,8 +6,9 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_raft::{Config, Index, InvitationId, NodeId};
+
 use super::checkers::{Checked, hold};
-use crate::raft::{Config, Index, InvitationId, NodeId};
 
 /// Everything that committed configurations ever admitted.
 #[derive(Debug, Default)]
@@ -55,9 +56,10 @@ impl Admissions {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{Invitation, Taken};
+
     use super::super::process::first_config;
     use super::*;
-    use crate::raft::{Invitation, Taken};
 
     #[test]
     fn used_invitations_and_ids_are_remembered_after_their_configurations() {

@@ -5,6 +5,10 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use bytes::BytesMut;
+use raftctl_kv::api::{Answer, RequestBody};
+use raftctl_kv::codec::entry::{encode_store_request, unpack_response};
+use raftctl_kv::state_machine::{ProgramAnswer, StoreRequest, StoreResponse};
+use raftctl_router::Completion;
 
 use super::checkers::{Checked, hold};
 use super::client_links::ClientLinks;
@@ -12,10 +16,6 @@ use super::programs::{Fate, call_bytes};
 use super::recover::Phase;
 use super::rng::SeededRng;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::api::{Answer, RequestBody};
-use crate::codec::entry::{encode_store_request, unpack_response};
-use crate::router::Completion;
-use crate::state_machine::{ProgramAnswer, StoreRequest, StoreResponse};
 
 /// Number of callers, and mean pause between two calls.
 const COUNT: usize = 4;

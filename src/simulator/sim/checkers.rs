@@ -12,19 +12,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftctl_kv::codec::entry::decode_config;
+use raftctl_kv::codec::record::LINK_ORIGIN;
+use raftctl_kv::codec::{Kind, PeerMessage, RECORD_HEADER_BYTES, RecordHeader, WriteBatch};
+use raftctl_raft::message::AppendOutcome;
+use raftctl_raft::quorum::{Tally, overlap, reached, tally};
+use raftctl_raft::{
+    Config, HardState, Index, InvitationId, LogId, Message, NodeId, Role, SnapshotMeta, StorageId, Term, Time,
+};
+use raftctl_replica::{Outputs, Replica};
+use raftctl_storage::Recovered;
 
 use super::admissions::Admissions;
 use super::script::Violation;
-use crate::codec::entry::decode_config;
-use crate::codec::record::LINK_ORIGIN;
-use crate::codec::{Kind, PeerMessage, RECORD_HEADER_BYTES, RecordHeader, WriteBatch};
-use crate::raft::message::AppendOutcome;
-use crate::raft::quorum::{Tally, overlap, reached, tally};
-use crate::raft::{
-    Config, HardState, Index, InvitationId, LogId, Message, NodeId, Role, SnapshotMeta, StorageId, Term, Time,
-};
-use crate::replica::{Outputs, Replica};
-use crate::storage::Recovered;
 
 pub type Checked = Result<(), Violation>;
 

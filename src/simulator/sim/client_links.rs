@@ -11,6 +11,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
+use raftctl_kv::api::{Answer, ClientId, DialError, Request, RequestBody, Response};
+use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
+use raftctl_raft::{LogId, NodeId, Time};
+use raftctl_replica::Input;
+use raftctl_router::{Aim, Completion, Endpoint, Environment, LinkChange, LinkEvent, Router};
 
 use super::callers::Callers;
 use super::checkers::{Checked, hold};
@@ -20,11 +25,6 @@ use super::rng::SeededRng;
 use super::script::Violation;
 use super::txn_clients::TxnClients;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::api::{Answer, ClientId, DialError, Request, RequestBody, Response};
-use crate::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
-use crate::raft::{LogId, NodeId, Time};
-use crate::replica::Input;
-use crate::router::{Aim, Completion, Endpoint, Environment, LinkChange, LinkEvent, Router};
 
 /// Longest delay of a message between a client and a node, if nothing holds it up.
 const LATENCY_MAX: Duration = Duration::from_millis(2);

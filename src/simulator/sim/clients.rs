@@ -11,6 +11,12 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use bytes::{Bytes, BytesMut};
+use raftctl_kv::api::{Answer, Consistency, Query, RequestBody};
+use raftctl_kv::codec::client::{WireAsk, WireRequest};
+use raftctl_kv::codec::entry::{decode_write, encode_command};
+use raftctl_kv::state_machine::{Command, Expect, Operation, SessionId};
+use raftctl_raft::{Index, NodeId, Time};
+use raftctl_router::{Aim, ClientError, Completion};
 
 use super::callers::Callers;
 use super::checkers::Checked;
@@ -22,12 +28,6 @@ use super::rng::SeededRng;
 use super::script::Violation;
 use super::txn_clients::TxnClients;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::api::{Answer, Consistency, Query, RequestBody};
-use crate::codec::client::{WireAsk, WireRequest};
-use crate::codec::entry::{decode_write, encode_command};
-use crate::raft::{Index, NodeId, Time};
-use crate::router::{Aim, ClientError, Completion};
-use crate::state_machine::{Command, Expect, Operation, SessionId};
 
 /// Longest time a client waits for one operation, all attempts together.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(6);

@@ -11,16 +11,17 @@
 
 use std::path::Path;
 
+use raftctl_raft::quorum::{halves, majority};
+use raftctl_raft::{Config, Lineage, LineageStatus, NodeId, Registration, StorageId};
+use raftctl_replica::Input;
+use raftctl_storage::Recovered;
+use raftctl_storage::layout;
+use raftctl_storage::starts::{self, StartsError};
+
 use super::checkers::{Checked, hold};
 use super::process::{DIRECTORY, Machine, storage_of};
 use super::script::Violation;
 use super::world::SimulatedCluster;
-use crate::raft::quorum::{halves, majority};
-use crate::raft::{Config, Lineage, LineageStatus, NodeId, Registration, StorageId};
-use crate::replica::Input;
-use crate::storage::Recovered;
-use crate::storage::layout;
-use crate::storage::starts::{self, StartsError};
 
 /// First entry version in which starts are registered.
 const ENTRY_VERSION_OF_STARTS: u16 = 3;

@@ -9,9 +9,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use raftctl_storage::segment::{MARKER_BYTES, Marker};
+
 use super::disk::{DiskState, File, SECTOR_BYTES, Sector, SimDisk};
 use super::rng::SeededRng;
-use crate::storage::segment::{MARKER_BYTES, Marker};
 
 /// How a sector decays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -231,9 +232,10 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
+    use raftctl_raft::{Index, StorageId};
+    use raftctl_storage::disk::{self, Disk, DiskFile};
+
     use super::*;
-    use crate::raft::{Index, StorageId};
-    use crate::storage::disk::{self, Disk, DiskFile};
 
     const ALL: fn(&str) -> Exposure = |_| Exposure::All;
 

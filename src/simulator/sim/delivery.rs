@@ -7,6 +7,10 @@
 use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use raftctl_kv::codec::frame::FRAME_LENGTH_BYTES;
+use raftctl_kv::codec::{PeerMessage, peer};
+use raftctl_raft::{ENTRY_VERSION_NEWEST, Member};
+use raftctl_replica::Input;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::checkers::Checked;
@@ -16,10 +20,6 @@ use super::plan::Fault;
 use super::process::{Machine, member_of, storage_of};
 use super::script::Violation;
 use super::world::{MORE_AFTER, SimEvent, SimulatedCluster, TransportReport};
-use crate::codec::frame::FRAME_LENGTH_BYTES;
-use crate::codec::{PeerMessage, peer};
-use crate::raft::{self, ENTRY_VERSION_NEWEST, Member};
-use crate::replica::Input;
 
 /// Pause of a transport before it dials again over a link that is cut.
 const REDIAL_AFTER: Duration = Duration::from_millis(250);
@@ -118,7 +118,7 @@ impl SimulatedCluster {
             damaged[at] ^= 1 << self.turn_rng.below(8);
         }
         let records: usize = sound.records.iter().map(Bytes::len).sum();
-        let hits_a_record = matches!(sound.envelope.message, raft::Message::Append(_))
+        let hits_a_record = matches!(sound.envelope.message, raftctl_raft::Message::Append(_))
             && damaged.len() == frame.len()
             && at >= frame.len() - records;
         let found = peer::decode(damaged.freeze());

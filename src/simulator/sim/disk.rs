@@ -15,10 +15,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use raftctl_storage::aligned_buffer::is_aligned;
+use raftctl_storage::disk::{Disk, DiskFile, DiskLock};
+
 use super::decay::{Age, Misread};
 use super::rng::SeededRng;
-use crate::storage::aligned_buffer::is_aligned;
-use crate::storage::disk::{Disk, DiskFile, DiskLock};
 
 /// Number of bytes that a disk writes in one piece, unless the write is torn.
 pub const SECTOR_BYTES: usize = 512;
@@ -716,8 +717,9 @@ fn io_error() -> io::Error {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_storage::disk;
+
     use super::*;
-    use crate::storage::disk;
 
     fn contents(disk: &SimDisk, path: &str) -> Option<Vec<u8>> {
         disk::read_whole(disk, Path::new(path), 1 << 20).ok()

@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::codec::WriteBatch;
+use raftctl_replica::Input;
+use raftctl_storage::{Journal, OpenError, Recovered, layout, retention};
+
 use super::checkers::{Checked, hold};
 use super::disk::SimDisk;
 use super::plan::{Fault, Plan};
 use super::process::{DIRECTORY, Machine};
 use super::world::SimulatedCluster;
-use crate::codec::WriteBatch;
-use crate::replica::Input;
-use crate::storage::{Journal, OpenError, Recovered, layout, retention};
 
 const RULE: &str = "disk use";
 

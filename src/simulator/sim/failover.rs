@@ -5,13 +5,14 @@
 
 use core::time::Duration;
 
+use raftctl_raft::{Config, NodeId, Role, TURNS_PER_ELECTION, Term};
+
 use super::checkers::Checked;
 use super::delivery::END_REPORT_DELAY_MAX;
 use super::network::Link;
 use super::plan::Fault;
 use super::script::Violation;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::raft::{Config, NodeId, Role, TURNS_PER_ELECTION, Term};
 
 /// Faults that may delay a campaign without limit.
 const OBSTACLES: &[Fault] =

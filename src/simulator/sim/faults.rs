@@ -5,14 +5,15 @@
 
 use core::time::Duration;
 
+use raftctl_raft::Time;
+use raftctl_replica::Input;
+
 use super::checkers::Checked;
 use super::decay::Decay;
 use super::network::Link;
 use super::plan::{Fault, Theme};
 use super::stories::Cut;
 use super::world::{SimEvent, SimulatedCluster, TransportReport};
-use crate::raft::Time;
-use crate::replica::Input;
 
 /// The planned end of a fault.
 #[derive(Clone, Debug)]

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_formation::{Admission, Decision, Formation, Presence, admission};
+use raftctl_raft::{Change, Config, Index, Member, NodeId, StorageId};
+
 use super::rng::SeededRng;
-use crate::formation::{Admission, Decision, Formation, Presence, admission};
-use crate::raft::{Change, Config, Index, Member, NodeId, StorageId};
 
 /// Steps with faults, and steps after them in which the cluster has to become complete.
 const STEPS: (u32, u32) = (3_000, 3_000);

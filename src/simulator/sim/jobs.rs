@@ -7,10 +7,11 @@
 use core::mem;
 use core::time::Duration;
 
+use raftctl_replica::{Fetch, Input, LongJob, SnapshotJob};
+
 use super::checkers::Checked;
 use super::process::FETCHES_MAX;
 use super::world::{SimEvent, SimulatedCluster, cut_off_after};
-use crate::replica::{Fetch, Input, LongJob, SnapshotJob};
 
 impl SimulatedCluster {
     pub(super) fn plan_jobs(&mut self, at: usize, jobs: &mut Vec<SnapshotJob>) {
@@ -135,18 +136,18 @@ fn describe(job: &SnapshotJob) -> String {
 
 #[cfg(test)]
 mod tests {
+    use core::time::Duration;
     use std::sync::Arc;
 
-    use super::super::rng::SeededRng;
-    use core::time::Duration;
+    use raftctl_kv::codec::Settings;
+    use raftctl_kv::codec::snapshot::SnapshotFiles;
+    use raftctl_kv::state_machine::{SessionLimits, StateMachine};
+    use raftctl_raft::{Index, LogId, NodeId, Rules, SnapshotMeta};
+    use raftctl_storage::{OnCorruption, SnapshotError, SnapshotWorker};
 
     use super::super::plan::DiskPlan;
     use super::super::process::{Clock, Machine, first_config};
-    use crate::codec::Settings;
-    use crate::codec::snapshot::SnapshotFiles;
-    use crate::raft::{Index, LogId, NodeId, Rules, SnapshotMeta};
-    use crate::state_machine::{SessionLimits, StateMachine};
-    use crate::storage::{OnCorruption, SnapshotError, SnapshotWorker};
+    use super::super::rng::SeededRng;
 
     const PLAN: DiskPlan = DiskPlan {
         latency_min: Duration::ZERO,

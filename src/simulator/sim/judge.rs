@@ -9,15 +9,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::entry::{LoggedWrite, decode_command};
+use raftctl_kv::state_machine::{Command, SessionId, UpdateRef};
+use raftctl_raft::Index;
+
 use super::checkers::Checkers;
 use super::clients::{Ending, OperationRecord};
 use super::linearizability::{self, Call, Verdict};
 use super::model::{self, Action, ClientAnswer, Content};
 use super::script::Violation;
-use crate::codec::Kind;
-use crate::codec::entry::{LoggedWrite, decode_command};
-use crate::raft::Index;
-use crate::state_machine::{Command, SessionId, UpdateRef};
 
 /// Maximum number of contents that one key may have had. A key with more is not judged further.
 const CONTENTS_MAX: usize = 64;

@@ -11,11 +11,11 @@
 
 use std::collections::BTreeSet;
 
+use raftctl_kv::state_machine::Outcome;
+use raftctl_raft::Time;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use super::model::{Action, ClientAnswer, Content, agrees, apply};
-use crate::raft::Time;
-use crate::state_machine::Outcome;
 
 /// Maximum number of placements that are tried for one key, unless the caller sets another limit.
 pub const STEPS_MAX: u64 = 200_000;
@@ -217,9 +217,10 @@ fn hash_of(content: &Content) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::{Current, Expect, Operation};
+
     use super::super::model::UNREPORTED;
     use super::*;
-    use crate::state_machine::{Current, Expect, Operation};
 
     const LIMIT: u64 = 1_000;
 

@@ -4,15 +4,15 @@
 use core::time::Duration;
 
 use bytes::BytesMut;
+use raftctl_kv::codec::{Kind, Settings, WriteBatch, append_record};
+use raftctl_raft::{Index, LogId, NodeId, Rules, WriteSeq};
+use raftctl_storage::{Journal, OnCorruption, OpenError};
 
 use super::decay::{Decay, Exposure};
 use super::disk::SECTOR_BYTES;
 use super::plan::DiskPlan;
 use super::process::{Clock, Machine, first_config};
 use super::rng::SeededRng;
-use crate::codec::{Kind, Settings, WriteBatch, append_record};
-use crate::raft::{Index, LogId, NodeId, Rules, WriteSeq};
-use crate::storage::{Journal, OnCorruption, OpenError};
 
 const PLAN: DiskPlan = DiskPlan {
     latency_min: Duration::ZERO,

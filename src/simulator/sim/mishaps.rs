@@ -9,14 +9,15 @@ use core::fmt;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use raftctl_kv::codec::contacts::{Contact, WitnessReport};
+use raftctl_raft::{Index, NodeId, Term, WitnessSeen, WitnessState};
+use raftctl_replica::Input;
+
 use super::checkers::{Checked, ObservedNode};
 use super::disk::SimDisk;
 use super::faults::Recovery;
 use super::plan::Fault;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::codec::contacts::{Contact, WitnessReport};
-use crate::raft::{Index, NodeId, Term, WitnessSeen, WitnessState};
-use crate::replica::Input;
 
 /// The cases of "Mistakes that can lose writes" in `docs/reference/witness.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

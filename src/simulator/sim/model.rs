@@ -2,7 +2,7 @@
 //!
 //! Histories are judged against this model, so a fault of the state machine shows as a fault of the history.
 
-use crate::state_machine::{Current, Expect, Operation, Outcome, Rejection};
+use raftctl_kv::state_machine::{Current, Expect, Operation, Outcome, Rejection};
 
 /// Content of a key; none if it is absent.
 pub type Content = Option<Vec<u8>>;

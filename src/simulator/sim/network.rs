@@ -5,9 +5,10 @@
 
 use core::time::Duration;
 
+use raftctl_raft::Time;
+
 use super::plan::NetworkPlan;
 use super::rng::SeededRng;
-use crate::raft::Time;
 
 /// Maximum number of messages under way on one link. Further ones are dropped, and the sender gets a report.
 pub const LINK_MESSAGES_MAX: u32 = 1_000;

@@ -8,14 +8,15 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use raftctl_kv::codec::Settings;
+use raftctl_raft::quorum::majority;
+use raftctl_raft::{Change, Config, Goal, Index, Invitation, InvitationId, LogId, NodeId, Time, TrustChange};
+use raftctl_replica::{ChangeOutcome, ChangeTicket, Input};
+
 use super::checkers::Checked;
 use super::plan::Fault;
 use super::script::Violation;
 use super::world::{NEWCOMERS_MAX, SimulatedCluster};
-use crate::codec::Settings;
-use crate::raft::quorum::majority;
-use crate::raft::{Change, Config, Goal, Index, Invitation, InvitationId, LogId, NodeId, Time, TrustChange};
-use crate::replica::{ChangeOutcome, ChangeTicket, Input};
 
 /// Number of voters and learners from which on operators add no more.
 const VOTERS_MAX: usize = 7;

@@ -8,14 +8,15 @@ use core::fmt;
 use core::time::Duration;
 use std::collections::BTreeSet;
 
+use raftctl_kv::codec::Settings;
+use raftctl_kv::codec::settings::CLOCK_DRIFT_PPM_DEFAULT;
+use raftctl_kv::state_machine::{HistoryLimits, SessionLimits};
+use raftctl_raft::{ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_WITNESS_ID, Rules};
+use raftctl_replica::Limits;
+use raftctl_storage::OnCorruption;
+
 use super::programs::PROGRAM_FAULTS;
 use super::rng::SeededRng;
-use crate::codec::Settings;
-use crate::codec::settings::CLOCK_DRIFT_PPM_DEFAULT;
-use crate::raft::{ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_WITNESS_ID, Rules};
-use crate::replica::Limits;
-use crate::state_machine::{HistoryLimits, SessionLimits};
-use crate::storage::OnCorruption;
 
 /// Lists each fault once, with the word by which it is switched off.
 macro_rules! faults {

@@ -3,30 +3,30 @@
 //! A process is a node without sockets and threads: the real replica, the real journal on a simulated disk (which
 //! writes one group of batches while the next one gathers), and reads of log files. `world` decides what it does when.
 
+use core::time::Duration;
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use core::time::Duration;
+use raftctl_kv::api::ClientId;
+use raftctl_kv::codec::contacts::ProgramReport;
+use raftctl_kv::codec::{Settings, WriteBatch};
+use raftctl_kv::watchers::{WatchLimits, Watchers};
+use raftctl_raft::{
+    ClusterId, Config, ENTRY_VERSION_NEWEST, Lineage, Member, NodeId, Rules, StorageId, Time, WitnessSeen,
+};
+use raftctl_replica::{BootError, Input, Limits, ProgramJob, Replica, Setup, SnapshotJob};
+use raftctl_router::Endpoint;
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::layout;
+use raftctl_storage::{Journal, JournalOptions, LogReader, OpenError, Recovered, SnapshotWorker, SyncMode};
 
 use super::decay::Exposure;
 use super::disk::SimDisk;
 use super::plan::DiskPlan;
 use super::programs::Copy;
 use super::resources::MemorySeen;
-use crate::api::ClientId;
-use crate::codec::contacts::ProgramReport;
-use crate::codec::{Settings, WriteBatch};
-use crate::raft::{
-    ClusterId, Config, ENTRY_VERSION_NEWEST, Lineage, Member, NodeId, Rules, StorageId, Time, WitnessSeen,
-};
-use crate::replica::{BootError, Input, Limits, ProgramJob, Replica, Setup, SnapshotJob};
-use crate::router::Endpoint;
-use crate::storage::bootstrap::{self, Bootstrap};
-use crate::storage::layout;
-use crate::storage::{self, Journal, JournalOptions, LogReader, OpenError, Recovered, SnapshotWorker, SyncMode};
-use crate::watchers::{WatchLimits, Watchers};
 
 /// Number of batches waiting for the disk at which a process stops taking messages and requests.
 pub const BATCHES_MAX: usize = 256;
@@ -262,7 +262,7 @@ impl Machine {
 
 /// Records on a node's disk that it holds less than it has acknowledged.
 pub fn begin_recovery(disk: &SimDisk) -> io::Result<()> {
-    storage::begin_recovery_on(disk, &layout::data_dir(Path::new(DIRECTORY)), "its leader says so")
+    raftctl_storage::begin_recovery_on(disk, &layout::data_dir(Path::new(DIRECTORY)), "its leader says so")
 }
 
 impl Process {

@@ -5,16 +5,17 @@ use core::time::Duration;
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_kv::api::{Answer, ClientId, RequestBody, Response};
+use raftctl_kv::state_machine::ProgramState;
+use raftctl_raft::{Index, SnapshotId};
+use raftctl_replica::{Input, ProgramFetch};
+use raftctl_router::LinkChange;
+use raftctl_storage::layout::{data_dir, snapshot_dir};
+use raftctl_storage::snapshot_file::inspect_on;
+
 use super::checkers::Checked;
 use super::process::{DIRECTORY, Machine};
 use super::world::{SimEvent, SimulatedCluster};
-use crate::api::{Answer, ClientId, RequestBody, Response};
-use crate::raft::{Index, SnapshotId};
-use crate::replica::{Input, ProgramFetch};
-use crate::router::LinkChange;
-use crate::state_machine::ProgramState;
-use crate::storage::layout::{data_dir, snapshot_dir};
-use crate::storage::snapshot_file::inspect_on;
 
 /// Lowest client number of a node that asks for a state; its place is added.
 const FIRST: usize = 3_000;

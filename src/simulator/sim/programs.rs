@@ -8,6 +8,10 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use raftctl_kv::codec::contacts::{Contact, ProgramReport};
+use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
+use raftctl_raft::{Index, NodeId, Time};
+use raftctl_replica::{Input, Outputs, ProgramCall, ProgramJob};
 
 use super::callers::Callers;
 use super::checkers::{Checked, hold};
@@ -15,10 +19,6 @@ use super::client_links::ClientLinks;
 use super::plan::{Fault, Plan};
 use super::rng::SeededRng;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::codec::contacts::{Contact, ProgramReport};
-use crate::raft::{Index, NodeId, Time};
-use crate::replica::{Input, Outputs, ProgramCall, ProgramJob};
-use crate::state_machine::{ProgramAnswer, ProgramState};
 
 /// Random stream of calls and copies.
 const PURPOSE_PROGRAMS: u64 = 14;

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::raft::Time;
+use raftctl_raft::Time;
 
 /// Planned events.
 #[derive(Debug)]

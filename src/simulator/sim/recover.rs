@@ -13,6 +13,9 @@
 use core::time::Duration;
 use std::sync::Arc;
 
+use raftctl_raft::quorum::{halves, majority};
+use raftctl_raft::{Config, NodeId, Time, WitnessState};
+
 use super::checkers::Checked;
 use super::faults::{both_ways, links_among, one_way};
 use super::mishaps::DocumentedCase;
@@ -20,8 +23,6 @@ use super::operators::keeps_quorum;
 use super::plan::Fault;
 use super::script::Violation;
 use super::world::{SimEvent, SimulatedCluster, TransportReport};
-use crate::raft::quorum::{halves, majority};
-use crate::raft::{Config, NodeId, Time, WitnessState};
 
 /// Interval between two checks of the progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -495,10 +496,11 @@ impl SimulatedCluster {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_replica::Input;
+
     use super::super::plan::{FAULTS, Fault, Plan, RunOptions};
     use super::super::run::run_world;
     use super::*;
-    use crate::replica::Input;
 
     /// A node has reported its address to the two others, and then ended for good without their notice. One of the two
     /// now has that address.

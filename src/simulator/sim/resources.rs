@@ -7,14 +7,15 @@ use core::mem::discriminant;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use raftctl_kv::codec::contacts::Contact;
+use raftctl_raft::{Index, NodeId, Term};
+use raftctl_replica::{Input, MemoryLeft};
+
 use super::checkers::Checked;
 use super::faults::Recovery;
 use super::plan::Fault;
 use super::script::Violation;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::codec::contacts::Contact;
-use crate::raft::{Index, NodeId, Term};
-use crate::replica::{Input, MemoryLeft};
 
 /// Number of values of the largest size for which there must be memory, so that new entries are accepted.
 const VALUES_NEEDED: u64 = 4;

@@ -10,6 +10,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::BytesMut;
+use raftctl_kv::api::{Answer, ClientId, Consistency, Keys, Query, Refused, Request, RequestBody};
+use raftctl_kv::codec::Loaded;
+use raftctl_kv::codec::entry::encode_command;
+use raftctl_kv::state_machine::{Command, KeyRange, Operation, RangeQuery};
+use raftctl_kv::watchers::{MessageContent, NewWatch, Next, Reached, StreamRequest, WatchFrom};
+use raftctl_raft::{Index, NodeId, Time};
+use raftctl_replica::{Image, Input, Outputs, SnapshotJob};
+use raftctl_storage::bootstrap::Bootstrap;
+use raftctl_storage::disk::Disk;
+use raftctl_storage::restore::bootstrap_from_snapshot_on;
 
 use super::checkers::{Checked, hold};
 use super::plan::Fault;
@@ -17,16 +27,6 @@ use super::process::{CLUSTER, Clock, DIRECTORY, Machine, Process, first_config, 
 use super::script::Violation;
 use super::txn_clients::PREFIX;
 use super::world::SimulatedCluster;
-use crate::api::{Answer, ClientId, Consistency, Keys, Query, Refused, Request, RequestBody};
-use crate::codec::Loaded;
-use crate::codec::entry::encode_command;
-use crate::raft::{Index, NodeId, Time};
-use crate::replica::{Image, Input, Outputs, SnapshotJob};
-use crate::state_machine::{Command, KeyRange, Operation, RangeQuery};
-use crate::storage::bootstrap::Bootstrap;
-use crate::storage::disk::Disk;
-use crate::storage::restore::bootstrap_from_snapshot_on;
-use crate::watchers::{MessageContent, NewWatch, Next, Reached, StreamRequest, WatchFrom};
 
 /// Turns within which a single node must answer.
 const TURNS_MAX: usize = 1_000;

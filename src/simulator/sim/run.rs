@@ -2,6 +2,8 @@
 
 use core::time::Duration;
 
+use raftctl_raft::Time;
+
 use super::counts::Counts;
 use super::disk::DiskCounts;
 use super::judge;
@@ -11,7 +13,6 @@ use super::script::Violation;
 use super::stories;
 use super::txn_checker;
 use super::world::SimulatedCluster;
-use crate::raft::Time;
 
 /// Finished operations per ten simulated seconds below which a run proves little, and is reported as weak.
 const OPERATIONS_MIN_PER_TEN_SECONDS: u64 = 5;

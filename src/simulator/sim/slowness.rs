@@ -1,9 +1,10 @@
 //! Leaders that hand over because they are slow (R154).
 
+use raftctl_kv::codec::contacts::Slowness;
+use raftctl_story::{NodeEvent, Record};
+
 use super::stories::micros;
 use super::world::SimulatedCluster;
-use crate::codec::contacts::Slowness;
-use crate::story::{NodeEvent, Record};
 
 impl SimulatedCluster {
     pub(super) fn note_slowness(&mut self, at: usize, slowness: Option<Slowness>) {
@@ -23,9 +24,10 @@ mod tests {
     use core::time::Duration;
     use std::collections::BTreeMap;
 
+    use raftctl_kv::codec::contacts::Contact;
+    use raftctl_replica::{Input, Limits};
+
     use super::*;
-    use crate::codec::contacts::Contact;
-    use crate::replica::{Input, Limits};
     use crate::sim::plan::{FAULTS, Plan, RunOptions};
 
     /// A world without other faults, whose disks take 1 to 2 ms.

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::raft::Time;
-use crate::state_machine::{
+use raftctl_kv::state_machine::{
     Branch, Command, Compare, CompareTo, Condition, Current, Entry, Expect, KeyRange, Operation, Order, Outcome, Put,
     RangeQuery, RangeResponse, Rejection, Relation, Step, StepOutcome, StepResponse, StoreError, StoreRequest,
     StoreResponse, StoreResult, Test, Transaction, TransactionOutcome, TransactionRejection, Txn, TxnResponse, TxnStep,
     Update,
 };
+use raftctl_raft::Time;
 
 /// Maximum number of keys that one entry deletes because their leases have ended, before entry version 5.
 const VANISHED_MAX: usize = 256;

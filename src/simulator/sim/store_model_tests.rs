@@ -4,17 +4,17 @@
 use core::convert::Infallible;
 
 use proptest::prelude::*;
-
-use super::store_model::{Answer, Known, State, StoreModel, known};
-use crate::codec::entry::{pack_response_as_of, unpack_response_as_of};
-use crate::codec::snapshot::{ImageDecoder, encode_image};
-use crate::raft::Time;
-use crate::state_machine::{
+use raftctl_kv::codec::entry::{pack_response_as_of, unpack_response_as_of};
+use raftctl_kv::codec::snapshot::{ImageDecoder, encode_image};
+use raftctl_kv::state_machine::{
     Applied, Command, Compare, CompareTo, Condition, DeleteRange, ENTRY_VERSION_OF_DELETIONS,
     ENTRY_VERSION_OF_ETCD_REVISIONS, ENTRY_VERSION_OF_NEWEST_CHANGE, ENTRY_VERSION_OF_REQUESTS, Expect, GrantedLease,
     HistoryLimits, KeyRange, KeyRevisions, LeaseId, Operation, Order, Put, RangeQuery, Relation, SessionLimits,
     StateMachine, Step, StoreRequest, StoreWrite, Test, Transaction, Txn, TxnStep, Update, WriteRef, Written,
 };
+use raftctl_raft::Time;
+
+use super::store_model::{Answer, Known, State, StoreModel, known};
 
 const VALUE_BYTES_MAX: u64 = 9;
 

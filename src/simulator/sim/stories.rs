@@ -1,4 +1,4 @@
-//! Records simulated runs as stories, in the form of `crate::story`. `script/story.rs` does the same for scripts.
+//! Records simulated runs as stories, in the form of `raftctl_story`. `script/story.rs` does the same for scripts.
 //!
 //! Nothing is recorded or prepared unless the caller wants the story.
 
@@ -6,6 +6,10 @@ use core::fmt;
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use raftctl_kv::api::{Answer, Refused};
+use raftctl_kv::codec::peer;
+use raftctl_raft::{Envelope, Event, Rule, Rules, Time};
+use raftctl_story::{Header, Message, Record, Recorder, State, Story, What};
 
 use super::network::{Fate, Link};
 use super::plan::{Plan, RunOptions};
@@ -13,10 +17,6 @@ use super::run::{Report, run_world};
 use super::script::Violation;
 use super::trace::Trace;
 use super::world::SimulatedCluster;
-use crate::api::{Answer, Refused};
-use crate::codec::peer;
-use crate::raft::{Envelope, Event, Rule, Rules, Time};
-use crate::story::{Header, Message, Record, Recorder, State, Story, What};
 
 /// Runs a seed, and returns its story and report. If rules are broken, the seed also runs with all rules, so that the
 /// story can mark the first difference.

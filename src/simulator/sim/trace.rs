@@ -1,12 +1,11 @@
 //! The course of a run: a hash that proves that two runs were the same, and readable lines if the caller wants them.
 
+use core::fmt;
 use std::collections::VecDeque;
 
-use core::fmt;
-
-use crate::codec::WriteBatch;
-use crate::raft::{Event, Time};
-use crate::story::Recorder;
+use raftctl_kv::codec::WriteBatch;
+use raftctl_raft::{Event, Time};
+use raftctl_story::Recorder;
 
 /// Maximum number of lines that are kept; older ones are dropped from the front.
 pub const LINES_MAX: usize = 20_000;

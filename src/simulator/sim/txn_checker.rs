@@ -8,21 +8,22 @@
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_kv::api::{Item, KeyChange, State};
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::entry::{
+    LoggedWrite, decode_command, decode_config, decode_stamp, unpack_response, unpack_response_as_of,
+};
+use raftctl_kv::state_machine::{
+    ENTRY_VERSION_OF_ETCD_REVISIONS, ENTRY_VERSION_OF_NEWEST_CHANGE, ENTRY_VERSION_OF_REQUESTS, Entry, Outcome,
+    RangeQuery, StoreError, StoreRequest, StoreResponse, UpdateRef,
+};
+use raftctl_raft::{Index, Time};
+
 use super::checkers::{Checked, Checkers, hold};
 use super::script::Violation;
 use super::store_model::{Answer, Change, Known, Lease, StoreModel, known};
 use super::txn_clients::{ACCOUNTS, DEPOSIT, Note, account};
 use super::watch_clients::ReceivedChanges;
-use crate::api::{Item, KeyChange, State};
-use crate::codec::Kind;
-use crate::codec::entry::{
-    LoggedWrite, decode_command, decode_config, decode_stamp, unpack_response, unpack_response_as_of,
-};
-use crate::raft::{Index, Time};
-use crate::state_machine::{
-    ENTRY_VERSION_OF_ETCD_REVISIONS, ENTRY_VERSION_OF_NEWEST_CHANGE, ENTRY_VERSION_OF_REQUESTS, Entry, Outcome,
-    RangeQuery, StoreError, StoreRequest, StoreResponse, UpdateRef,
-};
 
 /// Tolerance for log time, which is counted in whole milliseconds. The rest of a millisecond counts for the next time
 /// stamp.
@@ -323,9 +324,10 @@ fn check_sum(items: &[Item], at: Index) -> Checked {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::codec::entry::pack_response;
+    use raftctl_kv::state_machine::{Put, Txn, TxnStep};
+
     use super::*;
-    use crate::codec::entry::pack_response;
-    use crate::state_machine::{Put, Txn, TxnStep};
 
     #[test]
     fn a_compaction_beyond_the_newest_change_may_find_everything_before_that_change_compacted() {

@@ -8,6 +8,14 @@
 use core::time::Duration;
 
 use bytes::BytesMut;
+use raftctl_kv::api::{Answer, Consistency, Item, KeyChange, Keys, Query, RequestBody};
+use raftctl_kv::codec::entry::{encode_store_request, encode_update};
+use raftctl_kv::state_machine::{
+    Branch, Command, Compare, CompareTo, Condition, DeleteRange, KeyRange, LeaseId, Operation, Order, Outcome, Put,
+    RangeQuery, Relation, Step, StepOutcome, StoreError, StoreRequest, Test, Transaction, Txn, TxnStep, Update,
+};
+use raftctl_raft::Index;
+use raftctl_router::{ClientError, Reply};
 
 use super::callers::Callers;
 use super::checkers::Checked;
@@ -15,14 +23,6 @@ use super::client_links::ClientLinks;
 use super::rng::SeededRng;
 use super::store_model;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::api::{Answer, Consistency, Item, KeyChange, Keys, Query, RequestBody};
-use crate::codec::entry::{encode_store_request, encode_update};
-use crate::raft::Index;
-use crate::router::{ClientError, Reply};
-use crate::state_machine::{
-    Branch, Command, Compare, CompareTo, Condition, DeleteRange, KeyRange, LeaseId, Operation, Order, Outcome, Put,
-    RangeQuery, Relation, Step, StepOutcome, StoreError, StoreRequest, Test, Transaction, Txn, TxnStep, Update,
-};
 
 /// Prefix of all keys of transaction clients, and of no other key.
 pub(super) const PREFIX: &[u8] = b"errand.";

@@ -9,17 +9,18 @@
 use core::time::Duration;
 use std::collections::BTreeSet;
 
+use raftctl_kv::state_machine::{Change, Entry, KeyRange, KeyRevisions, Order, RangeQuery};
+use raftctl_kv::watchers::{
+    EtcdChange, MessageContent, NewWatch, Next, Reached, StreamId, StreamMessage, StreamRequest, WatchFrom, WatchLimits,
+};
+use raftctl_raft::Index;
+
 use super::checkers::{Checked, hold};
 use super::rng::SeededRng;
 use super::script::Violation;
 use super::store_model::{Answer, Known, known};
 use super::txn_clients::{Note, PREFIX, account};
 use super::world::{SimEvent, SimulatedCluster};
-use crate::raft::Index;
-use crate::state_machine::{Change, Entry, KeyRange, KeyRevisions, Order, RangeQuery};
-use crate::watchers::{
-    EtcdChange, MessageContent, NewWatch, Next, Reached, StreamId, StreamMessage, StreamRequest, WatchFrom, WatchLimits,
-};
 
 /// Mean and longest pause between two times at which a client reads.
 const PAUSE: Duration = Duration::from_millis(60);

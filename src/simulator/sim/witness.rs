@@ -11,14 +11,15 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use raftctl_raft::{Change, Config, Time, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
+use raftctl_replica::Input;
+use raftctl_storage::{layout, witness_seen};
+
 use super::checkers::Checked;
 use super::plan::{Plan, WitnessPlan};
 use super::process::DIRECTORY;
 use super::rng::SeededRng;
 use super::world::{SimEvent, SimulatedCluster};
-use crate::raft::{Change, Config, Time, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
-use crate::replica::Input;
-use crate::storage::{layout, witness_seen};
 
 /// Random stream of the witness.
 const PURPOSE_WITNESS: u64 = 14;

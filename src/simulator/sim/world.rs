@@ -9,6 +9,12 @@ use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
+use raftctl_kv::api::{ClientId, Request};
+use raftctl_kv::codec::Loaded;
+use raftctl_raft::{Config, NodeId, Registration, Time};
+use raftctl_replica::{Fetch, Input, LongJob, Outputs};
+use raftctl_router::Completion;
+use raftctl_storage::{Note, OpenError};
 
 use super::checkers::{Checked, Checkers};
 use super::client_links::{ClientLinks, LinkStep};
@@ -32,12 +38,6 @@ use super::trace::{Trace, describe_write, mark_of};
 use super::txn_clients::TxnClients;
 use super::watch_clients::WatchClients;
 use super::witness::{SimulatedWitness, WitnessStep};
-use crate::api::{ClientId, Request};
-use crate::codec::Loaded;
-use crate::raft::{self, Config, NodeId, Registration, Time};
-use crate::replica::{Fetch, Input, LongJob, Outputs};
-use crate::router::Completion;
-use crate::storage::{Note, OpenError};
 
 /// Pause of a machine before it tries again to open a disk that could not be read or written.
 pub(super) const REOPEN_AFTER: Duration = Duration::from_secs(1);
@@ -549,7 +549,7 @@ impl SimulatedCluster {
             // node can see that it knows.
             machine.is_recovering = true;
             if let Err(error) = begin_recovery(&machine.disk) {
-                out.fatal = Some(raft::Fault::Disk { what: error.to_string() });
+                out.fatal = Some(raftctl_raft::Fault::Disk { what: error.to_string() });
             }
         }
         let checked = self.checkers.check_turn(at, &process.replica, &out);
@@ -568,8 +568,8 @@ impl SimulatedCluster {
         }
         for event in out.events.drain(..) {
             match event {
-                raft::Event::BecameLeader { .. } => self.counts.elections_won += 1,
-                raft::Event::WentOnAlone { .. } => self.counts.went_on_alone += 1,
+                raftctl_raft::Event::BecameLeader { .. } => self.counts.elections_won += 1,
+                raftctl_raft::Event::WentOnAlone { .. } => self.counts.went_on_alone += 1,
                 _ => {}
             }
             self.trace.line(now, || format!("{} {id} {event}", mark_of(&event)));
@@ -724,21 +724,21 @@ impl SimulatedCluster {
     }
 
     /// A replica has stopped itself. That is right if its disk has failed, and a violation otherwise.
-    fn stopped_itself(&mut self, at: usize, fault: &raft::Fault) -> Checked {
+    fn stopped_itself(&mut self, at: usize, fault: &raftctl_raft::Fault) -> Checked {
         let machine = &self.machines[at];
         let id = machine.id;
         self.trace.line(self.now, || format!("✗ {id} stopped: {fault}"));
         match fault {
-            raft::Fault::Disk { .. } if machine.disk_may_fail || machine.is_rotten => {
+            raftctl_raft::Fault::Disk { .. } if machine.disk_may_fail || machine.is_rotten => {
                 self.kill(at);
                 let pause = self.disk_rng.span(Duration::from_millis(100), REOPEN_AFTER * 3);
                 self.plan_start(at, pause);
                 Ok(())
             }
-            raft::Fault::Disk { what } => {
+            raftctl_raft::Fault::Disk { what } => {
                 Err(Violation { rule: "R60 disk failure", what: format!("{id} blames a sound disk: {what}") })
             }
-            raft::Fault::Invariant { what } => {
+            raftctl_raft::Fault::Invariant { what } => {
                 Err(Violation { rule: "R6 own contradiction", what: format!("{id}: {what}") })
             }
         }

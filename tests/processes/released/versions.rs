@@ -12,15 +12,15 @@ use crate::common::{Home, Ran};
 /// The constants that number what is stored or sent, each with its file.
 const FORMATS: [(&str, &str); 10] = [
     ("ENTRY_VERSION_NEWEST", "src/raft/config.rs"),
-    ("FORMAT", "src/network/witness/contents.rs"),
-    ("PROTOCOL_VERSION", "src/engine/codec/frame.rs"),
-    ("MESSAGES_VERSION", "src/engine/codec/frame.rs"),
-    ("RECORD_VERSION", "src/engine/codec/record.rs"),
-    ("IMAGE_VERSION", "src/engine/codec/snapshot.rs"),
-    ("HARD_STATE_VERSION", "src/engine/storage/hard_state.rs"),
-    ("SEGMENT_VERSION", "src/engine/storage/segment.rs"),
-    ("MARKER_VERSION", "src/engine/storage/segment.rs"),
-    ("SNAPSHOT_VERSION", "src/engine/storage/snapshot_file.rs"),
+    ("FORMAT", "src/witness/contents.rs"),
+    ("PROTOCOL_VERSION", "src/kv/codec/frame.rs"),
+    ("MESSAGES_VERSION", "src/kv/codec/frame.rs"),
+    ("RECORD_VERSION", "src/kv/codec/record.rs"),
+    ("IMAGE_VERSION", "src/kv/codec/snapshot.rs"),
+    ("HARD_STATE_VERSION", "src/storage/hard_state.rs"),
+    ("SEGMENT_VERSION", "src/storage/segment.rs"),
+    ("MARKER_VERSION", "src/storage/segment.rs"),
+    ("SNAPSHOT_VERSION", "src/storage/snapshot_file.rs"),
 ];
 
 /// Every version with the values of `FORMATS`. Add a row for a new version; never change that of a released one.

@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
+use raftctl_client::{Client, DataRequest};
+
 use super::keys::DIGITS;
 use super::mix::KINDS;
 use super::requests::Workload;
 use crate::base::failure::Failure;
-use crate::client::{Client, DataRequest};
 use crate::connection::remote;
 
 /// Number of keys per request.

@@ -3,15 +3,16 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Client, Completion, DataRequest};
+use raftctl_kv::state_machine::{Command, Operation};
+use raftctl_simulator::sim::rng::SeededRng;
+
 use super::keys::{DIGITS, write_number};
 use super::mix::{Kind, KindRow};
 use super::requests::Workload;
 use crate::base::failure::Failure;
-use crate::client::{Client, Completion, DataRequest};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
-use crate::sim::rng::SeededRng;
-use crate::state_machine::{Command, Operation};
 use crate::terminal::progress::Progress;
 
 /// Maximum number of keys that are written first: more would take longer than most loads.

@@ -3,8 +3,7 @@
 //! A choice allocates nothing and takes a few instructions; with Zipf's law it also computes two powers.
 
 use clap::ValueEnum;
-
-use crate::sim::rng::SeededRng;
+use raftctl_simulator::sim::rng::SeededRng;
 
 /// How requests are spread over the keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -12,6 +12,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Call, Client, ClientOptions, Completion};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, LocalSet};
 
@@ -21,7 +22,6 @@ use super::requests::{About, Requests, Revisions, Workload};
 use super::schedule::{Next, Schedule};
 use super::tally::{Tally, Verdict};
 use crate::base::failure::Failure;
-use crate::client::{Call, Client, ClientOptions, Completion};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 

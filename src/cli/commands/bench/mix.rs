@@ -5,7 +5,8 @@
 
 use std::fmt;
 
-use crate::sim::rng::SeededRng;
+use raftctl_simulator::sim::rng::SeededRng;
+
 use crate::text::hints::did_you_mean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

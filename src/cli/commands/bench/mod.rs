@@ -22,14 +22,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
+use raftctl_client::ClientOptions;
+use raftctl_kv::api::advice::{CommandLine, raftctl};
+use raftctl_kv::api::{Consistency, KEY_SIZE_MAX};
 
 use crate::Context;
-use crate::api::advice::{CommandLine, raftctl};
-use crate::api::{Consistency, KEY_SIZE_MAX};
 use crate::base::arguments::{GlobalArguments, consistency, timeout, wait};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::ClientOptions;
 use crate::connection::remote;
 use crate::local::clusters::temporary::LocalArgs;
 use crate::processes::interrupt::Interrupt;
@@ -174,7 +174,7 @@ const TEMPORARY_WORD: &str = "bench";
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     check(context, arguments)?;
     // Each connection has its own sockets. If this fails, the one that is too many reports the limit.
-    let _ = crate::node::raise_limit();
+    let _ = raftctl_node::raise_limit();
     let interrupt = Interrupt::listen()?;
     let Some(temporary) =
         arguments.local.start(&without_short_timeout(context), TEMPORARY_WORD, &|| interrupt.is_over())?

@@ -4,9 +4,8 @@
 use std::io;
 use std::time::Instant;
 
+use raftctl_system::timer::KernelTimer;
 use tokio::io::unix::AsyncFd;
-
-use crate::system::timer::KernelTimer;
 
 /// None: the timer of the runtime has to do.
 pub(super) struct PreciseTimer(Option<AsyncFd<KernelTimer>>);

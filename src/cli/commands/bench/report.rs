@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use raftctl_kv::api::advice::raftctl;
 use serde::Serialize;
 
 use super::load::{Length, Plan, Times};
@@ -11,7 +12,6 @@ use super::mix::{KindRow, Share};
 use super::tally::{Answered, Bucket, Latencies, TROUBLES, Tally, Trouble};
 use super::usage::{NodeUsage, Usage};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::consistency_word;
 use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::{Cell, Table};

@@ -8,17 +8,18 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
+use raftctl_client::{Call, ClientError, DataReply, DataRequest, Done, NotDone, ReplyKind};
+use raftctl_kv::api::Consistency;
+use raftctl_kv::state_machine::{
+    Branch, Command, Condition, Expect, Operation, ProgramAnswer, Rejection, Step, StepOutcome, Test, Transaction,
+};
+use raftctl_node::program::lines::as_json;
+use raftctl_raft::Index;
+use raftctl_simulator::sim::rng::SeededRng;
+
 use super::keys::{self, Keys};
 use super::mix::{Kind, KindRow, Mix};
 use super::tally::{Trouble, Verdict};
-use crate::api::Consistency;
-use crate::client::{Call, ClientError, DataReply, DataRequest, Done, NotDone, ReplyKind};
-use crate::node::program::lines::as_json;
-use crate::raft::Index;
-use crate::sim::rng::SeededRng;
-use crate::state_machine::{
-    Branch, Command, Condition, Expect, Operation, ProgramAnswer, Rejection, Step, StepOutcome, Test, Transaction,
-};
 
 /// Number of places in the pool of random bytes at which a value can begin.
 const VALUE_STARTS: usize = 64 * 1024;
@@ -300,13 +301,14 @@ impl Requests {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_client::Reply;
+    use raftctl_kv::api::{Answer, Query, RequestBody};
+    use raftctl_kv::codec::entry::decode_write;
+    use raftctl_kv::state_machine::{Current, Outcome, TransactionOutcome, Update};
+    use raftctl_raft::Term;
+
     use super::super::keys::Distribution;
     use super::*;
-    use crate::api::{Answer, Query, RequestBody};
-    use crate::client::Reply;
-    use crate::codec::entry::decode_write;
-    use crate::raft::Term;
-    use crate::state_machine::{Current, Outcome, TransactionOutcome, Update};
 
     fn requests(mix: &str) -> Requests {
         let keys = Keys::new(3, Distribution::Sequential);

@@ -3,8 +3,7 @@
 use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
-
-use crate::client::ClientError;
+use raftctl_client::ClientError;
 
 /// Longest latency that the histogram distinguishes; longer ones count as this.
 const LATENCY_MAX: Duration = Duration::from_secs(3_600);

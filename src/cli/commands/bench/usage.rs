@@ -1,9 +1,9 @@
 //! The resource usage of the processes of a local cluster.
 
-use crate::cluster::process;
-use crate::system::usage;
-pub(super) use crate::system::usage::Usage;
 use crate::targets::selection::{self, LocalCluster};
+use raftctl_cluster::process;
+use raftctl_system::usage;
+pub(super) use raftctl_system::usage::Usage;
 
 /// A node's process; none while it is down.
 #[derive(Clone, Debug)]

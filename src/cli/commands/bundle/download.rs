@@ -4,24 +4,25 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::Path;
 
+use raftctl_client::Aim;
+use raftctl_client::story::Closeness;
+use raftctl_client::view::ClusterReport;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::{Answer, RequestBody, SNAPSHOT_PART_BYTES_MAX};
+use raftctl_raft::NodeId;
+use raftctl_storage::disk::Disk as _;
+use raftctl_storage::reader::{self, Item};
+use raftctl_storage::segment::MARKER_BYTES;
+use raftctl_storage::{in_use, layout};
+use raftctl_story::Record;
+
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::{Answer, RequestBody, SNAPSHOT_PART_BYTES_MAX};
 use crate::base::arguments::node_name;
 use crate::base::failure::Failure;
 use crate::base::files::unwritable;
-use crate::client::Aim;
-use crate::client::story::Closeness;
-use crate::client::view::ClusterReport;
 use crate::connection::live::LiveRecords;
 use crate::connection::remote_log::RemoteLog;
 use crate::connection::{backup, events, remote, status_report};
-use crate::raft::NodeId;
-use crate::storage::disk::Disk as _;
-use crate::storage::reader::{self, Item};
-use crate::storage::segment::MARKER_BYTES;
-use crate::storage::{in_use, layout};
-use crate::story::Record;
 use crate::targets::selection::LocalNode;
 use crate::terminal::progress::with_spinner;
 

@@ -14,6 +14,18 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_cluster::record::CLUSTER_FILE;
+use raftctl_inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifest, STATUS_FILE};
+use raftctl_inspect::identify::identify;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::redact::{RedactError, redact_log};
+use raftctl_observe::{LogLine, old_log_file};
+use raftctl_storage::archive::{BUNDLE_ROOT, MEMBERS_MAX};
+use raftctl_storage::disk::{DiskFile, read_past_errors};
+use raftctl_storage::in_use;
+use raftctl_storage::layout;
+use raftctl_storage::ustar::Writer;
+use raftctl_system::disk::sync;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -26,20 +38,8 @@ use crate::base::files::{
     Temporary, TemporaryDirectory, check_output_file, private_temporary_dir, publish, unwritable,
 };
 use crate::base::private_file;
-use crate::cluster::record::CLUSTER_FILE;
 use crate::connection::logged_events::note_rotated;
 use crate::connection::status_report as status;
-use crate::inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifest, STATUS_FILE};
-use crate::inspect::identify::identify;
-use crate::inspect::log::Source;
-use crate::inspect::redact::{RedactError, redact_log};
-use crate::observe::{LogLine, old_log_file};
-use crate::storage::archive::{BUNDLE_ROOT, MEMBERS_MAX};
-use crate::storage::disk::{DiskFile, read_past_errors};
-use crate::storage::in_use;
-use crate::storage::layout;
-use crate::storage::ustar::Writer;
-use crate::system::disk::sync;
 use crate::targets::saved_contexts::SavedContext;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::{Cell, Table};
@@ -586,12 +586,13 @@ fn copy<W: io::Write>(
 mod tests {
     use std::sync::Arc;
 
+    use raftctl_inspect::verify::verify;
+    use raftctl_raft::Index;
+    use raftctl_storage::archive::Archive;
+    use raftctl_storage::disk::{RealDisk, read_whole};
+
     use super::*;
     use crate::base::arguments::{Environment, GlobalArguments};
-    use crate::inspect::verify::verify;
-    use crate::raft::Index;
-    use crate::storage::archive::Archive;
-    use crate::storage::disk::{RealDisk, read_whole};
     use crate::targets::log_source::growing_log::GrowingLog;
 
     fn context() -> Context {

@@ -3,19 +3,19 @@
 use std::fs;
 use std::path::Path;
 
+use raftctl_client::{Aim, Client};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest};
+use raftctl_transport::identity::{
+    Authority, Identity, LEAF_VALID_DAYS, SUCCESSOR_DIRECTORY, Subject, authority_hash, authority_text,
+};
 use serde::Serialize;
 
 use super::unusable;
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::{Administration, AdministrationAnswer, CertifyRequest};
 use crate::base::failure::Failure;
-use crate::client::{Aim, Client};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
-use crate::transport::identity::{
-    Authority, Identity, LEAF_VALID_DAYS, SUCCESSOR_DIRECTORY, Subject, authority_hash, authority_text,
-};
 
 /// `raftctl.rotation/v1`
 #[derive(Serialize)]
@@ -135,8 +135,9 @@ pub(super) async fn exchange(
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::ClusterId;
+
     use super::*;
-    use crate::raft::ClusterId;
 
     #[test]
     fn a_successor_is_installed_even_if_the_response_of_the_cluster_was_lost() {

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use raftctl_client::{Client, ClientError};
+use raftctl_kv::api::clients::{CLIENTS_MAX, KnownClient, KnownClients};
+use raftctl_raft::NodeId;
+
 use super::authorities::Authorities;
 use super::open_with_all_members;
 use crate::Context;
-use crate::api::clients::{CLIENTS_MAX, KnownClient, KnownClients};
 use crate::base::failure::Failure;
-use crate::client::{Client, ClientError};
-use crate::raft::NodeId;
 
 /// Time for the answers of the members.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,22 +4,23 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_client::{Aim, Client};
+use raftctl_kv::api::RequestBody;
+use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
+use raftctl_raft::{ClusterId, Config};
+use raftctl_transport::identity::{BACKUPS, ClientRole, Identity, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE, Subject};
+
 use super::rights::{Earlier, Rights};
 use super::{Terms, certify, clients, issued, load_authority, sign_here, unusable};
 use crate::Context;
-use crate::api::RequestBody;
 use crate::base::arguments::client_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Client};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
-use crate::raft::{ClusterId, Config};
-use crate::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
 use crate::targets::identity_secret;
 use crate::terminal::output::object;
 use crate::text::words::quoted_path;
-use crate::transport::identity::{BACKUPS, ClientRole, Identity, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE, Subject};
 
 /// Longest pause before a second certificate is requested, if the cluster would still refuse the first one.
 const WAIT_MAX: Duration = Duration::from_secs(3);

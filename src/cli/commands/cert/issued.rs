@@ -8,16 +8,16 @@ use std::io;
 use std::path::PathBuf;
 
 use clap_complete::CompletionCandidate;
+use raftctl_raft::ClusterId;
+use raftctl_storage::disk::{Disk as _, RealDisk};
+use raftctl_transport::identity::{Identity, LOCAL_ADMIN};
 
 use crate::base::arguments::Environment;
 use crate::base::failure::Failure;
 use crate::base::files::{unreadable, unwritable, write_file};
 use crate::entry::completions::typed_context;
-use crate::raft::ClusterId;
-use crate::storage::disk::{Disk as _, RealDisk};
 use crate::targets::selection;
 use crate::text::hints;
-use crate::transport::identity::{Identity, LOCAL_ADMIN};
 
 /// Maximum number of names that are remembered for a cluster.
 const NAMES_MAX: usize = 10_000;

@@ -5,17 +5,18 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_client::{Aim, Client, Endpoint};
+use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest};
+use raftctl_kv::state_machine::Prefixes;
+use raftctl_raft::Member;
+use raftctl_transport::identity::{Authority, Identity, IdentityError, SigningRequest, Subject};
+
 use crate::Context;
-use crate::api::{Administration, AdministrationAnswer, CertifyRequest};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Client, Endpoint};
 use crate::connection::members::{self, View, administer};
 use crate::connection::remote;
-use crate::raft::Member;
-use crate::state_machine::Prefixes;
 use crate::targets::{identity_secret, selection};
-use crate::transport::identity::{Authority, Identity, IdentityError, SigningRequest, Subject};
 
 mod authorities;
 mod clients;

@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use clap_complete::ArgValueCandidates;
+use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::{Revoked, TrustChange};
+use raftctl_transport::identity::{LOCAL_ADMIN, Subject};
 
 use super::issued;
 use crate::Context;
-use crate::api::MemberChange;
-use crate::api::advice::raftctl;
 use crate::base::arguments::client_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::{members, remote};
-use crate::raft::{Revoked, TrustChange};
 use crate::targets::selection;
 use crate::terminal::output::object;
-use crate::transport::identity::{LOCAL_ADMIN, Subject};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]

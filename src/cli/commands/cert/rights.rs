@@ -1,8 +1,9 @@
 //! Compares the rights of a new client certificate with those that its name had before.
 
-use crate::api::clients::KnownClient;
+use raftctl_kv::api::clients::KnownClient;
+use raftctl_transport::identity::{ClientRole, Identity, Subject};
+
 use crate::text::hints::issue_options;
-use crate::transport::identity::{ClientRole, Identity, Subject};
 
 /// What a client certificate allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,8 +96,9 @@ impl Earlier {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ClientRole::{Admin, Client, Reader};
+
+    use super::*;
 
     fn rights(role: ClientRole, prefixes: &[&str], backups: bool) -> Rights {
         Rights { role, prefixes: prefixes.iter().map(|prefix| (*prefix).to_owned()).collect(), backups }

@@ -2,22 +2,23 @@
 
 use std::path::PathBuf;
 
+use raftctl_client::Aim;
+use raftctl_kv::api::Administration;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_transport::identity::Subject;
+
 use super::authorities::{Authorities, Rotated};
 use super::succession::{begin, finish, load_external};
 use super::{clients, open_with_all_members, renew_own, theft};
 use crate::Context;
-use crate::api::Administration;
-use crate::api::advice::raftctl;
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure, FailureKind};
-use crate::client::Aim;
 use crate::connection::status_report as status;
 use crate::connection::{members, remote};
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::text::hints::issue_options;
-use crate::transport::identity::Subject;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster().guess(&["cert renew"], "the command is called rotate", ""))]

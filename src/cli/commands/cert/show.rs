@@ -7,31 +7,31 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_client::{Aim, Client};
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::api::clients::KnownClient;
+use raftctl_kv::api::{Administration, AdministrationAnswer, NodeStatus};
+use raftctl_raft::{NodeId, Trust};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::{
+    CertificateFacts, ClientRole, Identity, Subject, authority_hash, authority_text, read_certificates,
+};
 use serde::Serialize;
 
 use super::clients::{self, NOT_LISTED};
 use super::{issued, unusable};
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
-use crate::api::clients::KnownClient;
-use crate::api::{Administration, AdministrationAnswer, NodeStatus};
 use crate::base::arguments::{instant, timeout};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Client};
 use crate::connection::members::administer;
 use crate::connection::remote;
 use crate::connection::status_report as status;
-use crate::raft::{NodeId, Trust};
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::selection;
 use crate::targets::selection::LocalCluster;
 use crate::terminal::output::{Cell, Table};
 use crate::text::hints::issue_options;
 use crate::text::words::quoted;
-use crate::transport::identity::{
-    CertificateFacts, ClientRole, Identity, Subject, authority_hash, authority_text, read_certificates,
-};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(alias = "list", add = facts::asks_cluster().reads().guess(&["certs"], "`cert` manages certificates", ""))]
@@ -190,7 +190,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     shown.push(CertificateView { note: Some(THIS_CLIENT), ..of_facts(own.facts(), None) });
     let others = known.clients.into_iter().filter(|known| known.serial != own.facts().serial);
     shown.extend(others.map(|known| of_known(known, &signing)));
-    let revoked = |one: crate::raft::Revoked| RevokedName {
+    let revoked = |one: raftctl_raft::Revoked| RevokedName {
         issued_until: jiff::Timestamp::from_second(one.issued_until_s).unwrap_or_default().to_string(),
         name: one.name,
     };

@@ -3,19 +3,19 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use raftctl_kv::api::CertifyRequest;
+use raftctl_raft::Config;
+use raftctl_transport::identity::Subject;
 use serde::Serialize;
 
 use super::authorities::{Authorities, exchange, sign_all};
 use super::{load_authority, open_with_all_members};
 use crate::Context;
-use crate::api::CertifyRequest;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::{members, remote};
-use crate::raft::Config;
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
-use crate::transport::identity::Subject;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::chooses_no_cluster())]

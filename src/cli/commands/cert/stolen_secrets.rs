@@ -1,6 +1,6 @@
 //! The secrets on a stolen node that a new CA does not replace, because they belong to other systems or to users.
 
-use crate::api::NodeFacts;
+use raftctl_kv::api::NodeFacts;
 
 /// A secret that the user must replace.
 pub(super) struct StolenSecret {
@@ -50,8 +50,9 @@ pub(super) fn stolen_secrets(members: &[NodeFacts]) -> Vec<StolenSecret> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::api::{ArchiveFacts, WitnessFacts};
+
     use super::*;
-    use crate::api::{ArchiveFacts, WitnessFacts};
 
     #[test]
     fn a_secret_is_named_if_any_member_reports_its_use() {

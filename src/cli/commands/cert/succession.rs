@@ -5,19 +5,20 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Aim, Client};
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::api::{Administration, MemberChange};
+use raftctl_raft::{AUTHORITIES_MAX, NodeId, TrustChange};
+use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, authority_text};
+
 use super::authorities::{Authorities, Rotated, exchange, install, sign_all};
 use super::{load_authority, open_with_all_members, renew_own, unusable};
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
-use crate::api::{Administration, MemberChange};
 use crate::base::failure::Failure;
-use crate::client::{Aim, Client};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::connection::status_report as status;
-use crate::raft::{AUTHORITIES_MAX, NodeId, TrustChange};
 use crate::targets::selection;
-use crate::transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, authority_text};
 
 /// Maximum time to wait for the next node to get its new certificate.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -135,7 +136,7 @@ async fn wait_for_nodes(
         }
         let missing = statuses.iter().filter(|(endpoint, _)| !done.contains(&endpoint.id));
         let (late, silent): (Vec<_>, Vec<_>) = missing.partition(|(_, status)| status.is_ok());
-        let name = |(endpoint, _): &&(crate::client::Endpoint, _)| view.name(endpoint.id);
+        let name = |(endpoint, _): &&(raftctl_client::Endpoint, _)| view.name(endpoint.id);
         if late.is_empty() {
             for one in silent.iter().map(name) {
                 context

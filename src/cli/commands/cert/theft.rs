@@ -9,6 +9,12 @@ use std::fs::File;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use raftctl_client::Client;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::{MemberChange, NodeFacts};
+use raftctl_peers::channel;
+use raftctl_raft::{Member, TrustChange};
+use raftctl_transport::identity::Identity;
 use serde::Serialize;
 
 use super::authorities::{Authorities, Rotated};
@@ -16,19 +22,13 @@ use super::stolen_secrets::stolen_secrets;
 use super::succession::{POLL_INTERVAL, STATUS_TIMEOUT, finish, load_external, replace_authority};
 use super::{clients, open_with_all_members};
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::{MemberChange, NodeFacts};
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::unreadable;
-use crate::client::Client;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
-use crate::peers::channel;
-use crate::raft::{Member, TrustChange};
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::text::hints::issue_options;
-use crate::transport::identity::Identity;
 
 /// Time for a change to reach all nodes. Kubernetes takes up to two minutes to update a mounted Secret.
 const TIMEOUT: Duration = Duration::from_secs(150);

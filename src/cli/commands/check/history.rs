@@ -9,15 +9,15 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::text::json::fault_in_line;
+use raftctl_kv::codec::text::{self, TextReader};
+use raftctl_kv::state_machine::{Current, Expect, Operation as Change, Outcome, Rejection};
+use raftctl_simulator::sim::model::{Action, ClientAnswer, Content, UNREPORTED};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::files;
-use crate::codec::text::json::fault_in_line;
-use crate::codec::text::{self, TextReader};
-use crate::sim::model::{Action, ClientAnswer, Content, UNREPORTED};
-use crate::state_machine::{Current, Expect, Operation as Change, Outcome, Rejection};
 use crate::terminal::values::as_text;
 
 /// Maximum number of operations of a history, recorded or read.

@@ -7,10 +7,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use raftctl_simulator::sim::linearizability::{Call, Verdict};
+
 use super::history::Operation;
 use super::search::{call_of, search};
 use super::shrink::{self, Example};
-use crate::sim::linearizability::{Call, Verdict};
 
 /// Maximum number of keys whose history is shrunk.
 const EXAMPLES_MAX: usize = 4;
@@ -77,10 +78,11 @@ fn verdict(operations: &[&Operation], steps_max: u64, end: Instant) -> Verdict {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::{Operation as Change, Outcome};
+    use raftctl_simulator::sim::model::{Action, ClientAnswer};
+
     use super::super::history::Ended;
     use super::*;
-    use crate::sim::model::{Action, ClientAnswer};
-    use crate::state_machine::{Operation as Change, Outcome};
 
     /// `count` clients append one letter each at the same time. A later read returns the letters in the order that the
     /// search tries last.

@@ -10,26 +10,26 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
+use raftctl_client::ClientOptions;
+use raftctl_kv::api::Consistency;
+use raftctl_raft::NodeId;
+use workload::{Plan, Progress};
 
 use super::faults::{Breaker, Fault};
 use super::history::{self, OPERATIONS_MAX, Operation};
 use super::report::{self, Origin};
 use super::{judge, workload};
 use crate::Context;
-use crate::api::Consistency;
 use crate::base::arguments::{consistency, node_name, timeout};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::check_output_file;
-use crate::client::ClientOptions;
 use crate::connection::leadership as leader;
 use crate::connection::remote;
 use crate::local::clusters::temporary::{LocalArgs, TemporaryCluster};
 use crate::processes::interrupt::Interrupt;
-use crate::raft::NodeId;
 use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
-use workload::{Plan, Progress};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]
@@ -348,9 +348,10 @@ fn remove_keys(context: &Context, plan: &Plan, history: &[Operation]) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::sim::model::Action;
     use history::Ended;
+    use raftctl_simulator::sim::model::Action;
+
+    use super::*;
 
     #[test]
     fn a_run_that_ends_at_the_maximum_of_operations_says_when() {

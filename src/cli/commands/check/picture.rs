@@ -4,13 +4,13 @@
 //! The order of calls and returns is exact, distances are not: a bar is as long as its text. The width is limited:
 //! texts that do not fit are replaced by their numbers in the list.
 
+use raftctl_kv::state_machine::{Expect, Operation as Change, Outcome, Rejection};
+use raftctl_simulator::sim::model::{Action, ClientAnswer};
 use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::history::{Operation, lacks_current_value};
 use super::shrink::Example;
-use crate::sim::model::{Action, ClientAnswer};
-use crate::state_machine::{Expect, Operation as Change, Outcome, Rejection};
 use crate::terminal::output::{Table, printable};
 
 /// Widest picture, in columns, without the names at its left.

@@ -1,5 +1,6 @@
 //! The output of a check, and its exit code.
 
+use raftctl_kv::api::advice::raftctl;
 use serde::Serialize;
 
 use super::history::{Ended, Operation, Record};
@@ -7,7 +8,6 @@ use super::judge::Judgement;
 use super::picture;
 use super::shrink::Example;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::printable;
 use crate::text::words::counted;

@@ -2,9 +2,10 @@
 
 use std::time::Instant;
 
+use raftctl_raft::Time;
+use raftctl_simulator::sim::linearizability::{self, Call, Verdict};
+
 use super::history::Operation;
-use crate::raft::Time;
-use crate::sim::linearizability::{self, Call, Verdict};
 
 /// Steps of a search between two looks at the clock.
 const STEPS_PER_LOOK: u64 = 256;

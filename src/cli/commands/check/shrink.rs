@@ -17,12 +17,13 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
+use raftctl_kv::state_machine::{Expect, Operation as Change, Outcome};
+use raftctl_raft::Time;
+use raftctl_simulator::sim::linearizability::{Call, STEPS_MAX, Verdict, has_no_effect};
+use raftctl_simulator::sim::model::{Action, ClientAnswer, Content};
+
 use super::history::{Operation, lacks_current_value};
 use super::search::{call_of, search};
-use crate::raft::Time;
-use crate::sim::linearizability::{Call, STEPS_MAX, Verdict, has_no_effect};
-use crate::sim::model::{Action, ClientAnswer, Content};
-use crate::state_machine::{Expect, Operation as Change, Outcome};
 
 /// Maximum number of searches for one example.
 const SEARCHES_MAX: usize = 50_000;
@@ -331,9 +332,10 @@ fn as_number(content: &[u8]) -> Option<i64> {
 mod tests {
     use std::time::Duration;
 
+    use raftctl_simulator::sim::model::UNREPORTED;
+
     use super::super::history::Ended;
     use super::*;
-    use crate::sim::model::UNREPORTED;
 
     fn far() -> Instant {
         Instant::now() + Duration::from_secs(600)
@@ -422,7 +424,7 @@ mod tests {
     /// Shrinks random histories that no order of their operations explains. What remains of them must be as impossible.
     #[test]
     fn no_order_explains_the_remaining_operations_either() {
-        let mut rng = crate::sim::rng::SeededRng::new(11);
+        let mut rng = raftctl_simulator::sim::rng::SeededRng::new(11);
         let mut broken = 0;
         for _ in 0..300 {
             let mut history = Vec::new();
@@ -451,7 +453,7 @@ mod tests {
     /// The rule for writes: a correct history stays correct without the writes that may be left out.
     #[test]
     fn a_correct_history_stays_correct_without_the_writes_that_are_not_needed() {
-        let mut rng = crate::sim::rng::SeededRng::new(5);
+        let mut rng = raftctl_simulator::sim::rng::SeededRng::new(5);
         let mut left_out = 0;
         for _ in 0..3_000 {
             let history = sound(&mut rng);
@@ -475,7 +477,7 @@ mod tests {
     }
 
     /// The answers that one client gets from a correct map.
-    fn sound(rng: &mut crate::sim::rng::SeededRng) -> Vec<Operation> {
+    fn sound(rng: &mut raftctl_simulator::sim::rng::SeededRng) -> Vec<Operation> {
         let mut content: Content = None;
         let mut history = Vec::new();
         for at in 0..8_u64 {
@@ -488,10 +490,13 @@ mod tests {
                 4 => Action::Write(Change::Cas { expect: Expect::Value(rng.below(3).to_string().into_bytes()), value }),
                 _ => Action::Read,
             };
-            let (after, mut heard) = crate::sim::model::apply(&content, &action, u64::MAX);
+            let (after, mut heard) = raftctl_simulator::sim::model::apply(&content, &action, u64::MAX);
             if let ClientAnswer::Written(Outcome::ConditionFailed { current }) = &mut heard {
-                let now =
-                    |value: &Vec<u8>| crate::state_machine::Current { value: value.clone(), revision: 0, version: 0 };
+                let now = |value: &Vec<u8>| raftctl_kv::state_machine::Current {
+                    value: value.clone(),
+                    revision: 0,
+                    version: 0,
+                };
                 // Some stores do not say which value the key had when a condition failed.
                 *current = if rng.coin() { Some(UNREPORTED) } else { content.as_ref().map(now) };
             }

@@ -11,18 +11,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Aim, ClientError, ClientOptions, DataRequest, Reply};
+use raftctl_kv::api::{Answer, Consistency};
+use raftctl_kv::state_machine::{Command, Expect, Operation as Change, Outcome, Rejection};
+use raftctl_raft::{Index, NodeId};
+use raftctl_simulator::sim::model::{Action, ClientAnswer, Content};
+use raftctl_simulator::sim::rng::SeededRng;
 use tokio::task::{JoinSet, LocalSet};
 
 use super::history::{Ended, OPERATIONS_MAX, Operation};
-use crate::api::{Answer, Consistency};
 use crate::base::failure::Failure;
-use crate::client::{Aim, ClientError, ClientOptions, DataRequest, Reply};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
-use crate::raft::{Index, NodeId};
-use crate::sim::model::{Action, ClientAnswer, Content};
-use crate::sim::rng::SeededRng;
-use crate::state_machine::{Command, Expect, Operation as Change, Outcome, Rejection};
 
 /// Average number of operations on a key before another key replaces it.
 const OPERATIONS_PER_KEY: u64 = 300;

@@ -5,19 +5,19 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::process::{self, ProcessMode, STOP_TIMEOUT};
+use raftctl_cluster::record::CLUSTER_FILE;
+use raftctl_cluster::restarts::Record;
+use raftctl_cluster::supervisor;
+use raftctl_cluster::watched::{NodeEvent, RestartPolicy, SupervisedNode, check_all};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_observe::{Level, Log, LogOptions};
+use raftctl_storage::layout;
+
 use super::foreground::{EndSignals, POLL_INTERVAL, handle_requests, pause_text};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::process::{self, ProcessMode, STOP_TIMEOUT};
-use crate::cluster::record::CLUSTER_FILE;
-use crate::cluster::restarts::Record;
-use crate::cluster::supervisor;
-use crate::cluster::watched::{NodeEvent, RestartPolicy, SupervisedNode, check_all};
 use crate::connection::remote;
-use crate::observe::{Level, Log, LogOptions};
-use crate::storage::layout;
-use crate::system;
 use crate::targets::selection::{self, LocalCluster};
 
 /// Time for the background process to start.
@@ -57,7 +57,7 @@ pub(super) fn ensure(context: &Context, cluster: &LocalCluster) -> Result<(), Fa
 pub(super) fn run(context: &Context, cluster: &LocalCluster) -> Result<Exit, Failure> {
     let failed = |error: std::io::Error| Failure::new("E0213", "the supervisor cannot run").because(&error);
     rustix::process::setsid().map_err(|error| failed(error.into()))?;
-    let program = system::process::own_program().map_err(failed)?;
+    let program = raftctl_system::process::own_program().map_err(failed)?;
     let cluster = &leave_directory(context, cluster).map_err(failed)?;
     let mut watched: Vec<SupervisedNode> =
         selection::nodes(cluster)?.iter().map(|node| SupervisedNode::new(node, &program, None)).collect();

@@ -3,20 +3,21 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
+use raftctl_cluster::local::free_name;
+use raftctl_cluster::make;
+use raftctl_cluster::ports::{self, PortError};
+use raftctl_cluster::present::PresentState;
+use raftctl_cluster::steps::{Description, DesiredState, Step, Steps};
+use raftctl_storage::layout::{EtcdAddress, NodeFile};
+
 use super::desired_state::Request;
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::cluster::local::free_name;
-use crate::cluster::make;
-use crate::cluster::ports::{self, PortError};
-use crate::cluster::present::PresentState;
-use crate::cluster::steps::{Description, DesiredState, Step, Steps};
 use crate::connection::earlier_state::LogsArgs;
 use crate::connection::shared_settings::refuse_taken_witness;
 use crate::local::clusters::{
     check_restart, file_of, lost_failure, no_nodes, refuse_copy, refuse_source_inside, refuse_unreadable,
 };
-use crate::storage::layout::{EtcdAddress, NodeFile};
 use crate::targets::new_cluster::{creation_failure, exists, shared_port_advice};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::text::typed_line::TypedLine;

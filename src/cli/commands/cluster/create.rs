@@ -2,16 +2,17 @@
 
 use std::net::SocketAddr;
 
+use raftctl_cluster::make::{self, Backup, NewCluster};
+use raftctl_cluster::spec::Spec;
+use raftctl_cluster::steps::Description;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_node::wall_ms;
+use raftctl_storage::layout::NodeFile;
+
 use super::check::addresses;
 use super::desired_state::{Request, given_name};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::cluster::make::{self, Backup, NewCluster};
-use crate::cluster::spec::Spec;
-use crate::cluster::steps::Description;
-use crate::node::wall_ms;
-use crate::storage::layout::NodeFile;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::progress::with_spinner;
@@ -39,7 +40,7 @@ pub(super) fn create(context: &Context, request: &Request) -> Result<(), Failure
         node_dir: None,
         external_ca: arguments.external_ca,
         elsewhere: &addresses_elsewhere(context, request)?,
-        entry_version: crate::raft::ENTRY_VERSION_NEWEST,
+        entry_version: raftctl_raft::ENTRY_VERSION_NEWEST,
     };
     let made = match backup {
         None => make::make(&new_cluster),

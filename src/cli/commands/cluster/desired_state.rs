@@ -3,27 +3,28 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::plan::witness::{NamedWitness, voter_sets};
+use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
+use raftctl_cluster::record::ClusterRecord;
+use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_cluster::steps::{Description, DesiredState};
+use raftctl_inspect::outline::Outline;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::codec::Settings;
+use raftctl_storage::snapshot_file::write_backup;
+
 use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
 use crate::base::arguments::cluster_name;
 use crate::base::failure::Failure;
 use crate::base::files::{TemporaryDirectory, unwritable};
-use crate::cluster::make::Backup;
-use crate::cluster::plan::witness::{NamedWitness, voter_sets};
-use crate::cluster::plan::{BackupFacts, FileGoal, Goal, pods};
-use crate::cluster::record::ClusterRecord;
-use crate::cluster::spec::{self, Source, Spec};
-use crate::cluster::steps::{Description, DesiredState};
-use crate::codec::Settings;
 use crate::connection::archives::is_archive;
 use crate::connection::earlier_state::backup_for_new;
 use crate::connection::shared_settings::{Shared, with_changes};
 use crate::hosts::access::saved_context;
-use crate::inspect::outline::Outline;
 use crate::local::clusters::file_of;
-use crate::storage::snapshot_file::write_backup;
 use crate::targets::saved_contexts;
 use crate::targets::selection::{self, How, LocalCluster, Used};
 use crate::text::words::counted;

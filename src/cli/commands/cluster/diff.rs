@@ -2,6 +2,12 @@
 
 use std::path::PathBuf;
 
+use raftctl_cluster::drive::Driver;
+use raftctl_cluster::plan::{FileGoal, Goal};
+use raftctl_cluster::spec::{self, Source};
+use raftctl_cluster::steps::{Description, DesiredState};
+use raftctl_kv::api::advice::raftctl;
+
 use super::desired_state::refuse_hosts;
 use super::over_ssh;
 use super::present_state::StateSource;
@@ -9,13 +15,8 @@ use super::remembered::original_description;
 use super::show::{Comparison, show_diff};
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::drive::Driver;
-use crate::cluster::plan::{FileGoal, Goal};
-use crate::cluster::spec::{self, Source};
-use crate::cluster::steps::{Description, DesiredState};
 use crate::entry::surroundings::note_unused_file;
 use crate::local::clusters::{context_of, read_record};
 use crate::targets::selection;

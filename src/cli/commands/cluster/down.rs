@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use super::this_machine::{Scope, ThisMachine};
-use crate::base::facts;
-use crate::cluster::drive::{Driver, Halt};
-use crate::cluster::plan::Goal;
+use raftctl_cluster::drive::{Driver, Halt};
+use raftctl_cluster::local::link_target;
+use raftctl_cluster::plan::Goal;
+use raftctl_kv::api::advice::raftctl;
 
+use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
+use crate::base::facts;
 use crate::base::failure::{Exit, Failure, FailureKind};
-use crate::cluster::local::link_target;
 use crate::entry::corrections::stop_or_remove;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::refuse_unreadable;

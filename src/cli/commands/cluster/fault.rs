@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use raftctl_kv::api::{FAULT_DELAY_MAX, FAULT_TIME_MAX};
+
 use super::nodes::{NodesArgs, named_nodes};
 use crate::Context;
-use crate::api::{FAULT_DELAY_MAX, FAULT_TIME_MAX};
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};

@@ -8,29 +8,28 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anstyle::Style;
+use raftctl_cluster::follow::LogTailer;
+use raftctl_cluster::keep_running;
+use raftctl_cluster::lock::Lock;
+use raftctl_cluster::process::{self, ProcessMode, STOP_TIMEOUT};
+use raftctl_cluster::restarts::Record;
+use raftctl_cluster::start::{StartedNodes, start_processes_until};
+use raftctl_cluster::stop::directories;
+use raftctl_cluster::supervisor;
+use raftctl_cluster::watched::{NodeEvent, RestartPolicy, SupervisedNode, check_all};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout;
 use rustix::process::Signal;
 use tokio::time::timeout;
 
 use super::log_lines::{node_style, print_line};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::unusable;
 use crate::base::threads;
-use crate::cluster::follow::LogTailer;
-use crate::cluster::keep_running;
-use crate::cluster::lock::Lock;
-use crate::cluster::process::{self, ProcessMode, STOP_TIMEOUT};
-use crate::cluster::restarts::Record;
-use crate::cluster::start::{StartedNodes, start_processes_until};
-use crate::cluster::stop::directories;
-use crate::cluster::supervisor;
-use crate::cluster::watched::{NodeEvent, RestartPolicy, SupervisedNode, check_all};
 use crate::connection::remote;
 use crate::local::clusters::{ProgressPrinter, check_stopped, not_started, start_failure};
 use crate::processes::signals::Signals;
-use crate::storage::layout;
-use crate::system;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 
 /// Interval between two checks of logs, processes and requests.
@@ -76,7 +75,7 @@ fn start_and_watch(
     views: &mut Vec<LogView>,
     (lock, side_task): (Option<Lock>, Option<SideTask>),
 ) -> Result<Exit, Failure> {
-    let program = system::process::own_program().map_err(|error| {
+    let program = raftctl_system::process::own_program().map_err(|error| {
         Failure::new("E0213", "cannot determine which binary to run the nodes with").because(&error)
     })?;
     supervisor::forget_stopped(policy.cluster, down);

@@ -4,6 +4,10 @@ use std::time::Duration;
 
 use anstyle::Style;
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_cluster::follow::LogTailer;
+use raftctl_cluster::logged::{self, Beginning, LineFilter, NodeLog};
+use raftctl_observe::Level;
+use raftctl_storage::layout;
 
 use super::log_lines::{node_style, print_line};
 use super::nodes::named_nodes;
@@ -11,11 +15,7 @@ use crate::Context;
 use crate::base::arguments::{SpanEnd, node_name, span_end};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::follow::LogTailer;
-use crate::cluster::logged::{self, Beginning, LineFilter, NodeLog};
 use crate::connection::logged_events::note_rotated;
-use crate::observe::Level;
-use crate::storage::layout;
 use crate::targets::selection::{self, LocalNode};
 
 #[derive(Clone, Debug, clap::Args)]

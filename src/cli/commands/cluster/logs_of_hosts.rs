@@ -2,16 +2,17 @@
 
 use std::sync::mpsc;
 
+use raftctl_hosts::fleet::Machine;
+use raftctl_hosts::parallel::at_once;
+use raftctl_observe::LogLine;
+
 use super::log_lines::{node_style, print_line};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::threads;
 use crate::hosts::forward::{self, invocation, readable};
 use crate::hosts::visit::{fleet_to_read, warn_of_former, warn_of_others};
-use crate::observe::LogLine;
 use crate::targets::saved_contexts::SavedContext;
-use raftctl_hosts::fleet::Machine;
-use raftctl_hosts::parallel::at_once;
 
 /// Maximum number of lines that wait for the output with `--follow`.
 const LINES_MAX: usize = 1_024;

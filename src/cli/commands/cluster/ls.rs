@@ -1,10 +1,11 @@
 //! `raftctl cluster ls`: lists local clusters.
 
+use raftctl_cluster::supervisor;
+use raftctl_cluster::{leftover, process};
+
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::supervisor;
-use crate::cluster::{leftover, process};
 use crate::targets::saved_contexts;
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table, object};

@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::Failure;

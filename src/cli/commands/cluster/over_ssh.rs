@@ -1,18 +1,18 @@
 //! Runs the commands below `cluster` for nodes on hosts, and prints their results.
 
+use raftctl_cluster::drive::Round;
+use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::plan::{FileGoal, Goal, has_created};
+use raftctl_cluster::steps::Description;
 use raftctl_hosts::fleet::Machine;
+use raftctl_kv::api::advice::raftctl;
 
 use super::create::describe_backup;
 use super::desired_state::Request;
 use super::show::{Comparison, show_change, show_diff};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::drive::Round;
-use crate::cluster::plan::action::Action;
-use crate::cluster::plan::site::Route;
-use crate::cluster::plan::{FileGoal, Goal, has_created};
-use crate::cluster::steps::Description;
 use crate::connection::leadership;
 use crate::connection::remote::{LEADER, REQUEST_TIMEOUT};
 use crate::connection::status_report::{WaitFor, wait_for_state};

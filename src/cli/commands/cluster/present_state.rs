@@ -3,28 +3,29 @@
 
 use std::time::Duration;
 
+use raftctl_client::{Client, ClientOptions, Endpoint};
+use raftctl_cluster::applied;
+use raftctl_cluster::make::MakeError;
+use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::present::{CurrentMember, NodesHere, PresentState};
+use raftctl_cluster::record::{CLUSTER_FILE, FlatSettings};
+use raftctl_cluster::spec::{NodeConfig, Spec};
+use raftctl_cluster::steps::DesiredState;
+use raftctl_raft::{Config, Member, NodeId};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::Identity;
+
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
 use crate::base::failure::Failure;
-use crate::client::{Client, ClientOptions, Endpoint};
-use crate::cluster::applied;
-use crate::cluster::make::MakeError;
-use crate::cluster::plan::remains::Log;
-use crate::cluster::plan::site::Route;
-use crate::cluster::present::{CurrentMember, NodesHere, PresentState};
-use crate::cluster::record::{CLUSTER_FILE, FlatSettings};
-use crate::cluster::spec::{NodeConfig, Spec};
-use crate::cluster::steps::DesiredState;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::connection::shared_settings::shared_in_force;
 use crate::connection::status_report as status;
 use crate::local::clusters::{config_on_disks, context_of, nodes_here, read_record};
-use crate::raft::{Config, Member, NodeId};
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::progress::with_spinner;
-use crate::transport::identity::Identity;
 
 /// The source of the members and their roles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 
+use raftctl_cluster::record::ClusterRecord;
+use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::cluster::record::ClusterRecord;
-use crate::cluster::spec::{self, Source, Spec};
 use crate::local::clusters::read_record;
-use crate::storage::layout;
 use crate::targets::selection::{self, LocalCluster};
 use crate::text::words::quoted_path;
 
@@ -122,9 +123,10 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
+    use raftctl_cluster::make::{NewCluster, make};
+    use raftctl_storage::layout::ProgramCommand;
+
     use super::*;
-    use crate::cluster::make::{NewCluster, make};
-    use crate::storage::layout::ProgramCommand;
 
     #[test]
     fn a_new_cluster_has_the_settings_of_the_old_one_and_its_program_runs_in_the_same_directory() {

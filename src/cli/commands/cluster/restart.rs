@@ -2,22 +2,23 @@
 
 use std::time::Duration;
 
+use raftctl_client::view::ClusterView;
+use raftctl_cluster::lock::lock_restarts;
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::{process, settle};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout::RunFile;
+
 use super::nodes::NodesArgs;
 use super::over_ssh;
 use super::this_machine::{Scope, ThisMachine};
 use super::wait::{self, WaitArgs};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::view::ClusterView;
-use crate::cluster::lock::lock_restarts;
-use crate::cluster::plan::Goal;
-use crate::cluster::{process, settle};
 use crate::connection::status_report;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{ClusterOperator, check_restart, lock, wait_until_heard};
-use crate::storage::layout::RunFile;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -122,9 +123,10 @@ fn silent_nodes<'a>(view: &ClusterView, cluster: &LocalCluster, nodes: &'a [Loca
 mod tests {
     use std::collections::BTreeMap;
 
+    use raftctl_client::{Cause, ClientError, Endpoint};
+    use raftctl_raft::NodeId;
+
     use super::*;
-    use crate::client::{Cause, ClientError, Endpoint};
-    use crate::raft::NodeId;
 
     #[test]
     fn only_nodes_that_do_not_answer_are_silent() {

@@ -10,6 +10,8 @@ use std::process::{Child, Command, ExitStatus};
 use std::sync::mpsc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use raftctl_cluster::spec::{Source, Spec};
+use raftctl_system::process::{ProcessHandle, group_of};
 use rustix::process::Signal;
 
 use super::desired_state::overrides;
@@ -18,14 +20,12 @@ use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::check_output_file;
 use crate::base::threads;
-use crate::cluster::spec::{Source, Spec};
 use crate::connection::recording;
 use crate::local::clusters::temporary::TemporaryCluster;
 use crate::processes::child_process::{SIGNAL_DELAY_MAX, cannot_run, die_of_sigint, exit_of};
 use crate::processes::interrupt::{ctrl_c, no_handler};
 use crate::processes::signal_relay::{self, Probe};
 use crate::processes::signals::keep_exit_codes;
-use crate::system::process::{ProcessHandle, group_of};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"), add = facts::chooses_no_cluster())]

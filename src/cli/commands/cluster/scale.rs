@@ -3,16 +3,17 @@
 //! New nodes join one after another, each once the previous one is a voter. The nodes with the highest numbers leave
 //! first. The cluster accepts writes all the time.
 
+use raftctl_cluster::drive::Driver;
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::finding::Refusal;
+use raftctl_cluster::steps::{DesiredState, Step};
+
 use super::present_state::StateSource;
 use super::show::change_line;
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::drive::Driver;
-use crate::cluster::plan::Goal;
-use crate::cluster::plan::finding::Refusal;
-use crate::cluster::steps::{DesiredState, Step};
 use crate::local::clusters::findings::general_refusal;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{context_of, lock, print_kept_data};

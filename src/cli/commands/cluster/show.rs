@@ -2,21 +2,21 @@
 
 use std::path::Path;
 
+use raftctl_cluster::differences::Difference;
+use raftctl_cluster::drive::{Event, Machines as _, Round};
+use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::finding::Question;
+use raftctl_cluster::present::PresentState;
+use raftctl_cluster::spec::{NodeSpec, Spec, WITNESS};
+use raftctl_cluster::steps::{JoiningNode, Stage, Step, Steps};
+use raftctl_kv::api::advice::raftctl;
 use serde::Serialize;
 
 use super::create::describe_backup;
 use super::desired_state::Request;
 use super::this_machine::{ThisMachine, present};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::differences::Difference;
-use crate::cluster::drive::{Event, Machines as _, Round};
-use crate::cluster::plan::action::Action;
-use crate::cluster::plan::finding::Question;
-use crate::cluster::present::PresentState;
-use crate::cluster::spec::{NodeSpec, Spec, WITNESS};
-use crate::cluster::steps::{JoiningNode, Stage, Step, Steps};
 use crate::connection::{remote, status_report};
 use crate::local::clusters::findings::difference;
 use crate::local::clusters::{ProgressPrinter, config_on_disks, context_of, deletion, nodes_here};

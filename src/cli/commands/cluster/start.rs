@@ -1,5 +1,9 @@
 //! `raftctl cluster start`: starts stopped nodes.
 
+use raftctl_cluster::drive::Round;
+use raftctl_cluster::plan::{Goal, Observed};
+use raftctl_cluster::present::NodesHere;
+
 use super::nodes::NodesArgs;
 use super::over_ssh;
 use super::this_machine::{Scope, ThisMachine};
@@ -7,9 +11,6 @@ use super::wait::{self, WaitArgs};
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::drive::Round;
-use crate::cluster::plan::{Goal, Observed};
-use crate::cluster::present::NodesHere;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{ProgressPrinter, lost_failure, wait_until_heard, without_directory};
 use crate::targets::selection::{self, LocalNode};

@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::process;
+use raftctl_storage::layout::RunFile;
+
 use super::nodes::NodesArgs;
 use super::over_ssh;
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::plan::Goal;
-use crate::cluster::process;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
-use crate::storage::layout::RunFile;
 use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]

@@ -11,13 +11,14 @@ use super::remembered::note_edited_file;
 use super::show::{note_hidden_differences, show_local_plan};
 use super::this_machine::{Scope, ThisMachine, present};
 pub use super::up_args::Args;
+use raftctl_cluster::drive::Driver;
+use raftctl_cluster::local::LocalCluster;
+use raftctl_cluster::lock::Lock;
+
 use super::{background, over_ssh, up_all, up_here};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::create_home;
-use crate::cluster::drive::Driver;
-use crate::cluster::local::LocalCluster;
-use crate::cluster::lock::Lock;
 use crate::entry::surroundings::note_unused_file;
 use crate::local::clusters::{lock, read_record};
 use crate::targets::selection;

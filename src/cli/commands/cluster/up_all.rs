@@ -5,20 +5,20 @@
 
 use std::path::Path;
 
+use raftctl_cluster::keep_running::{self, KeepRunning};
+use raftctl_cluster::local::{link_target, original};
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::present::NodesHere;
+use raftctl_cluster::{process, supervisor};
+use raftctl_kv::api::advice::raftctl;
 use serde::Serialize;
 
 use super::background;
 use super::this_machine::{Scope, ThisMachine};
 use super::up_args::Args;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::unusable;
-use crate::cluster::keep_running::{self, KeepRunning};
-use crate::cluster::local::{link_target, original};
-use crate::cluster::plan::Goal;
-use crate::cluster::present::NodesHere;
-use crate::cluster::{process, supervisor};
 use crate::local::clusters::{lock, lost_failure, wait_until_ready};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::object;

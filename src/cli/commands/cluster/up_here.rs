@@ -1,6 +1,20 @@
 //! `cluster up` on this machine. In the foreground, this process starts the nodes itself and becomes their supervisor, so
 //! the loop continues in another thread.
 
+use raftctl_client::view::ClusterView;
+use raftctl_cluster::drive::{Driver, Halt, Machines as _, Round};
+use raftctl_cluster::keep_running::{self, KeepRunning};
+use raftctl_cluster::lock::Lock;
+use raftctl_cluster::lost::{self, LostNode};
+use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::{Goal, has_created};
+use raftctl_cluster::present::NodesHere;
+use raftctl_cluster::steps::Step;
+use raftctl_cluster::supervisor;
+use raftctl_cluster::work_error::WorkError;
+use raftctl_kv::api::ProblemKind;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_storage::layout::NodeFile;
 use serde::Serialize;
 
 use super::desired_state::Request;
@@ -9,24 +23,10 @@ use super::present_state::StateSource;
 use super::this_machine::{Scope, ThisMachine};
 use super::{background, foreground};
 use crate::Context;
-use crate::api::ProblemKind;
-use crate::api::advice::{Advice, raftctl};
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::unusable;
-use crate::client::view::ClusterView;
-use crate::cluster::drive::{Driver, Halt, Machines as _, Round};
-use crate::cluster::keep_running::{self, KeepRunning};
-use crate::cluster::lock::Lock;
-use crate::cluster::lost::{self, LostNode};
-use crate::cluster::plan::action::Action;
-use crate::cluster::plan::{Goal, has_created};
-use crate::cluster::present::NodesHere;
-use crate::cluster::steps::Step;
-use crate::cluster::supervisor;
-use crate::cluster::work_error::WorkError;
 use crate::local::clusters::{self, ProgressPrinter, lost_failure, wait_until_ready};
 use crate::processes::interrupt::Interrupt;
-use crate::storage::layout::NodeFile;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::object;
 use crate::terminal::plan::Finding;

@@ -2,15 +2,16 @@
 
 use std::path::PathBuf;
 
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::releases::{Phase, former_binary, has_changed, phase};
+use raftctl_cluster::plan::site::Node;
+use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::plan::Goal;
-use crate::cluster::plan::action::Action;
-use crate::cluster::plan::releases::{Phase, former_binary, has_changed, phase};
-use crate::cluster::plan::site::Node;
-use crate::cluster::spec::{self, Source, Spec};
 use crate::hosts::machines::{HostMachines, Options};
 use crate::targets::selection;
 use crate::terminal::output::object;

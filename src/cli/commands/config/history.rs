@@ -4,19 +4,19 @@
 use std::collections::BTreeMap;
 
 use clap_complete::CompletionCandidate;
+use raftctl_client::Client;
+use raftctl_cluster::spec::shared_facts;
+use raftctl_inspect::entry::time_text;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::{Index, SettingsRevision};
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::Client;
-use crate::cluster::spec::shared_facts;
 use crate::connection::remote;
 use crate::connection::shared_settings::{Difference, differences};
 use crate::entry::completions;
-use crate::inspect::entry::time_text;
-use crate::raft::{Index, SettingsRevision};
 use crate::terminal::output::{Cell, Table};
 
 const REQUEST: &str = "the request for the settings history";
@@ -142,8 +142,9 @@ impl Revision {
 mod tests {
     use core::time::Duration;
 
+    use raftctl_raft::Settings;
+
     use super::*;
-    use crate::raft::Settings;
 
     fn revision(index: u64, by: &str, election_s: u64) -> SettingsRevision {
         let settings = Settings { election_timeout: Duration::from_secs(election_s), ..Settings::default() };

@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::local::{LocalCluster, free_name};
+use raftctl_cluster::spec::{Source, starter};
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::local::{LocalCluster, free_name};
-use crate::cluster::spec::{Source, starter};
 use crate::local::clusters::file_of;
 use crate::targets::selection;
 use crate::terminal::generated_files::{Generated, OutArgs, deliver};

@@ -8,10 +8,11 @@ mod view;
 
 use std::path::PathBuf;
 
+use raftctl_cluster::spec::{self, Source};
+
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::spec::{self, Source};
 
 /// Create and check cluster files, and show and change settings
 #[derive(Clone, Debug, clap::Subcommand)]

@@ -5,21 +5,21 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_raft::Member;
+use raftctl_storage::layout::NodeFile;
 use serde::Serialize;
 
 use super::history::{self, settings_at};
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::connection::shared_settings::{
     CHANGE, Difference, Shared, bring_into_force, differences, names_witness, with_changes,
 };
-use crate::raft::Member;
-use crate::storage::layout::NodeFile;
 use crate::targets::selection::{self, LocalCluster};
 use crate::text::words::quoted;
 
@@ -340,10 +340,11 @@ fn member_commands(view: &View, wanted: &Spec) -> Vec<Advice> {
 mod tests {
     use core::time::Duration;
 
+    use raftctl_kv::codec::Settings;
+    use raftctl_raft::{Config, LogId, NodeId, StorageId};
+
     use super::*;
     use crate::base::arguments::{Environment, GlobalArguments};
-    use crate::codec::Settings;
-    use crate::raft::{Config, LogId, NodeId, StorageId};
     use crate::terminal::lines::Missing;
 
     #[test]

@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_cluster::spec::{self, Source, duration_text, is_shared};
+use raftctl_storage::layout::{self, FileError, NodeFile};
+
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::spec::{self, Source, duration_text, is_shared};
 use crate::connection::remote;
-use crate::storage::layout::{self, FileError, NodeFile};
+use crate::connection::shared_settings as shared;
 use crate::targets::node_settings::{self, NodeFlags, Origin};
 use crate::targets::saved_contexts;
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table, object};
 use crate::text::setting::{Setting, settings_of};
-
-use crate::connection::shared_settings as shared;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(alias = "show", add = facts::asks_cluster().reads())]

@@ -4,21 +4,21 @@
 use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Aim, Client, Endpoint};
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::api::{ProblemKind, RequestBody};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::{Identity, Subject};
+
 use super::Finding;
 use super::machine::{INODES, MEMORY, OPEN_FILES};
 use super::witness::WITNESS;
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
-use crate::api::{ProblemKind, RequestBody};
 use crate::base::failure::{Failure, FailureKind};
-use crate::client::{Aim, Client, Endpoint};
 use crate::connection::remote;
-use crate::etcd;
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::selection::{self, LocalNode, Target};
 use crate::text::builds::Build;
 use crate::text::words::{counted, quoted_path};
-use crate::transport::identity::{Identity, Subject};
 
 /// Time to wait for silent nodes.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -159,19 +159,19 @@ fn is_on_loopback(served: &str) -> bool {
 
 /// Checks whether programs written for etcd can reach the node, as this client can.
 async fn etcd_port(name: &str, served: &str, identity: &Identity) -> Finding {
-    let Err(error) = etcd::reach(served, identity, TIMEOUT).await else {
+    let Err(error) = raftctl_etcd::reach(served, identity, TIMEOUT).await else {
         return Finding::good(ETCD, format!("{name} serves the etcd API at {served}"));
     };
     let is_node = matches!(identity.subject(), Subject::Node { .. });
     let fix: Advice = match error {
         // The handshake has shown that this is a node of the cluster, and it serves only clients.
-        etcd::Unreachable::Answer if is_node && served.starts_with("https://") => {
+        raftctl_etcd::Unreachable::Answer if is_node && served.starts_with("https://") => {
             return Finding::good(
                 ETCD,
                 format!("{name} accepts TLS at {served}; a node's identity can send no request"),
             );
         }
-        etcd::Unreachable::Certificate(_) => (
+        raftctl_etcd::Unreachable::Certificate(_) => (
             "`",
             raftctl("cert show"),
             "` lists the certificates; a node at a new address gets a new one when it restarts",

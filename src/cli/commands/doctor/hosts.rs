@@ -2,6 +2,9 @@
 
 use std::ffi::OsString;
 
+use raftctl_hosts::fleet::{Fleet, Machine};
+use raftctl_hosts::parallel::at_once;
+use raftctl_witness::WitnessAddress;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::SILENT;
@@ -15,9 +18,6 @@ use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::with_spinner;
 use crate::text::builds::Build;
 use crate::text::words::counted;
-use crate::witness::WitnessAddress;
-use raftctl_hosts::fleet::{Fleet, Machine};
-use raftctl_hosts::parallel::at_once;
 
 /// `raftctl.doctor/v1`. Each figure is that of the slowest host.
 #[derive(Default, Serialize, Deserialize)]

@@ -8,21 +8,21 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_client::SOCKET_BUFFER_BYTES;
+use raftctl_kv::api::problems;
+use raftctl_kv::codec::settings::Settings;
+use raftctl_storage::disk_space::{INODES_MIN, SpaceThresholds};
+use raftctl_storage::layout;
+use raftctl_system::memory::MemoryLimits;
+use raftctl_system::sockets;
 use rustix::process::{Resource, getrlimit};
 
 use super::Finding;
 use crate::Context;
-use crate::api::problems;
 use crate::base::failure::Failure;
 use crate::base::files::Temporary;
 use crate::base::threads;
-use crate::client::SOCKET_BUFFER_BYTES;
-use crate::codec::settings::Settings;
 use crate::connection::remote;
-use crate::storage::disk_space::{INODES_MIN, SpaceThresholds};
-use crate::storage::layout;
-use crate::system::memory::MemoryLimits;
-use crate::system::sockets;
 use crate::targets::selection;
 
 /// Number of timed writes, and the maximum time for all of them.
@@ -127,7 +127,7 @@ fn time_writes(path: &Path) -> io::Result<Vec<Duration>> {
 
 /// A file system in memory will do for experiments, so it is no failure.
 pub(super) fn disk(times: &SyncTimes) -> Finding {
-    if !crate::system::disk::is_in_memory(&times.directory) {
+    if !raftctl_system::disk::is_in_memory(&times.directory) {
         return Finding::good("disk", times.to_string());
     }
     let found = format!("{} is in memory, so each boot deletes its files; {times}", times.directory.display());

@@ -8,18 +8,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
+use raftctl_cluster::spec::duration_text;
+use raftctl_kv::api::advice::Advice;
+use raftctl_kv::codec::settings::Settings;
+use raftctl_witness::WitnessAddress;
 use rustix::fs::Access;
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::advice::Advice;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::spec::duration_text;
-use crate::codec::settings::Settings;
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table};
-use crate::witness::WitnessAddress;
 
 mod cluster;
 mod hosts;

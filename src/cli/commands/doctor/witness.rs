@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use raftctl_raft::ClusterId;
+use raftctl_witness::{WitnessAddress, WitnessStore, WitnessTest};
+
 use super::Finding;
 use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::connection::shared_settings::expected_failover;
-use crate::raft::ClusterId;
-use crate::witness::{WitnessAddress, WitnessStore, WitnessTest};
 
 /// Name of findings about the witness.
 pub(super) const WITNESS: &str = "witness";

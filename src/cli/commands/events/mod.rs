@@ -4,13 +4,14 @@ use std::path::PathBuf;
 
 use anstyle::{AnsiColor, Style};
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_client::story::Closeness;
+use raftctl_story::Record;
 
 use crate::Context;
 use crate::base::arguments::{SpanEnd, node_name, span_end};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::check_output_file;
-use crate::client::story::Closeness;
 use crate::connection::events::{past, view};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::recording::{self, Recording};
@@ -18,7 +19,6 @@ use crate::connection::remote;
 use crate::entry::completions;
 use crate::processes::interrupt::ended;
 use crate::processes::signals::until_ctrl_c;
-use crate::story::Record;
 use crate::targets::selection;
 use crate::text::event_condition::{self, Condition};
 
@@ -219,12 +219,13 @@ fn style(event: &str) -> Style {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::event::CampaignCause;
+    use raftctl_raft::message::VoteRefusal;
+    use raftctl_raft::{Event, LogId, NodeId, Term};
+    use raftctl_story::What;
+
     use super::*;
     use crate::base::arguments::{Environment, GlobalArguments};
-    use crate::raft::event::CampaignCause;
-    use crate::raft::message::VoteRefusal;
-    use crate::raft::{Event, LogId, NodeId, Term};
-    use crate::story::What;
 
     #[test]
     fn an_event_that_is_not_shown_ends_the_wait_for_it() {

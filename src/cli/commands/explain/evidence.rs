@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use raftctl_client::story::Closeness;
+use raftctl_inspect::node_logs::{self, NodeLogsError};
+use raftctl_story::{Link, Record, What};
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::client::story::Closeness;
 use crate::connection::events::{self, EventView};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::logged_events::{compressed_warning, document_time, logs_failure, time};
 use crate::connection::remote;
-use crate::inspect::node_logs::{self, NodeLogsError};
-use crate::story::{Link, Record, What};
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table};
 

@@ -1,11 +1,12 @@
 //! `raftctl explain leader`: why the leader changed, and the events that show it.
 
+use raftctl_story::{LeaderChange, Link, Record};
+
 use super::evidence::{Evidence, event, moment};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::events;
 use crate::connection::logged_events::document_time;
-use crate::story::{LeaderChange, Link, Record};
 use crate::terminal::output::object;
 
 pub(super) fn run(context: &Context, evidence: &Evidence, at_us: u64) -> Result<Exit, Failure> {

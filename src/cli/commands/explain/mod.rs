@@ -7,10 +7,10 @@ mod votes;
 
 use std::path::PathBuf;
 
+use raftctl_kv::api::advice::raftctl;
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::past_instant;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};

@@ -1,13 +1,13 @@
 //! `raftctl explain term` and `raftctl explain vote`: show the leader of a term, and the votes of each candidate.
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_story::{Ballot, Link, Record, TermReport};
 use serde::Serialize;
 
 use super::evidence::{Evidence, event, moment};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::logged_events::document_time;
-use crate::story::{Ballot, Link, Record, TermReport};
 use crate::terminal::output::object;
 
 pub(super) fn term(context: &Context, evidence: &Evidence, term: u64) -> Result<Exit, Failure> {

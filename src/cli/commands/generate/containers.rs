@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, Spec, WITNESS, is_shared};
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
@@ -11,7 +12,6 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
 use super::pod_options::PodOptions;
-use crate::cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, Spec, WITNESS, is_shared};
 use crate::terminal::generated_files::Generated;
 
 /// Port of a node within its container.
@@ -80,7 +80,7 @@ fn command(options: &Options<'_>, more: &[&str]) -> Value {
 }
 
 /// The settings that a container takes from the file. Its addresses are fixed.
-fn node_settings(own: &crate::cluster::spec::NodeConfig) -> BTreeMap<&'static str, String> {
+fn node_settings(own: &raftctl_cluster::spec::NodeConfig) -> BTreeMap<&'static str, String> {
     let settings = own.settings().filter(|setting| !["http", "etcd"].contains(&setting.key));
     // An image of an older version does not know this key.
     let settings = settings.filter(|setting| setting.key != "etcd_name" || !own.etcd_names.is_empty());
@@ -260,11 +260,11 @@ pub(super) fn indented(text: &str, spaces: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_cluster::spec::{is_name, parse};
     use serde::Deserialize as _;
     use serde_yaml::Value;
 
     use super::*;
-    use crate::cluster::spec::{is_name, parse};
 
     const OPTIONS: Options<'static> = Options { secret: "text", no_create: false, backup_files: &[] };
 

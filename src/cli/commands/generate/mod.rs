@@ -6,13 +6,14 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_archive::access::Secrets;
+use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_storage::layout::EtcdAddress;
+
 use crate::Context;
-use crate::archive::access::Secrets;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::spec::{self, Source, Spec};
 use crate::connection::archives;
-use crate::storage::layout::EtcdAddress;
 use crate::terminal::generated_files::{Generated, OutArgs, deliver, deliver_with_secret};
 
 mod containers;

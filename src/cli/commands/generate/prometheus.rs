@@ -7,14 +7,15 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::plan::addresses;
+use raftctl_cluster::spec::{self, NodeSpec, Source};
+use raftctl_storage::layout::NodeFile;
+
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::Failure;
-use crate::cluster::plan::addresses;
-use crate::cluster::spec::{self, NodeSpec, Source};
 use crate::connection::remote;
 use crate::connection::status_report as status;
-use crate::storage::layout::NodeFile;
 use crate::targets::selection;
 use crate::terminal::generated_files::{Generated, OutArgs};
 

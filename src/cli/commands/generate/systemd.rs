@@ -3,12 +3,13 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_storage::layout::{self, NodeFile};
+
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::base::failure::Failure;
 use crate::connection::tunnel::AGENT;
 use crate::local::unit::text;
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
 use crate::terminal::generated_files::{Generated, OutArgs};
 
@@ -76,9 +77,10 @@ fn installed_path() -> std::io::Result<PathBuf> {
 mod tests {
     use std::process::Command;
 
+    use raftctl_storage::layout::ProgramCommand;
+
     use super::*;
     use crate::needs::has_program;
-    use crate::storage::layout::ProgramCommand;
 
     fn node() -> NodeFile {
         let id = "0".repeat(31);

@@ -8,26 +8,26 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::learn::{RIDDLES, Riddle};
+use raftctl_simulator::sim::script::record_script_story;
+use raftctl_storage::layout;
+use raftctl_story::{Story, What};
+use raftctl_view::library;
 use serde::{Deserialize, Serialize};
 
 use self::remains::Remains;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
-use crate::learn::{RIDDLES, Riddle};
-use crate::raft::{Rule, Rules};
-use crate::sim::script::record_script_story;
-use crate::storage::layout;
-use crate::story::{Story, What};
 use crate::targets::selection;
 use crate::targets::worlds::script_failure;
 use crate::terminal::output::{Cell, Table, object};
 use crate::text::catalogue::{self, rules};
 use crate::text::hints;
 use crate::text::words::quoted_path;
-use crate::view::library;
 
 /// File in the state directory with the progress of the player.
 const PROGRESS_FILE: &str = "hunt.json";

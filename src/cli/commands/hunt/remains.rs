@@ -7,16 +7,15 @@ use std::io;
 use std::path::Path;
 
 use bytes::BytesMut;
-
-use crate::codec::entry::encode_command;
-use crate::codec::{Kind, Settings, WriteBatch, append_record};
-use crate::observe::{Level, format_line};
-use crate::raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
-use crate::state_machine::{Command, Operation};
-use crate::storage::bootstrap::{self, Bootstrap};
-use crate::storage::layout::{self, NodeFile, SEGMENT_SIZE_BYTES_MIN, StorageSection, SyncMode};
-use crate::storage::{Journal, JournalOptions};
-use crate::story::{State, Story, What};
+use raftctl_kv::codec::entry::encode_command;
+use raftctl_kv::codec::{Kind, Settings, WriteBatch, append_record};
+use raftctl_kv::state_machine::{Command, Operation};
+use raftctl_observe::{Level, format_line};
+use raftctl_raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::layout::{self, NodeFile, SEGMENT_SIZE_BYTES_MIN, StorageSection, SyncMode};
+use raftctl_storage::{Journal, JournalOptions};
+use raftctl_story::{State, Story, What};
 
 /// Time at which every story begins, in milliseconds since 1970: the 5th of January 2026, at nine.
 const BEGAN_MS: u64 = 1_767_603_600_000;
@@ -201,9 +200,10 @@ fn write_data(
 
 #[cfg(test)]
 mod tests {
+    use raftctl_simulator::learn::RIDDLES;
+
     use super::super::story_of;
     use super::*;
-    use crate::learn::RIDDLES;
 
     #[test]
     fn every_write_has_a_value_of_its_own_and_sorted_lines_keep_their_order() {

@@ -5,21 +5,21 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::text::TextReader;
+use raftctl_kv::codec::token::{TOKEN_CHARACTERS_MAX, Token};
+use raftctl_node::Supervision;
+use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
+use raftctl_storage::layout::NodeFile;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::unusable;
-use crate::codec::text::TextReader;
-use crate::codec::token::{TOKEN_CHARACTERS_MAX, Token};
 use crate::connection::new_member::{Place, Prepared, check_joined, has_joined, prepare};
 use crate::local::node_process::{self, Said, remember, save, start};
-use crate::node::Supervision;
-use crate::raft::{ENTRY_VERSION_NEWEST, NodeId};
-use crate::storage::layout::NodeFile;
 use crate::targets::node_settings::NodeFlags;
 use crate::terminal::output::object;
 use crate::text::words::quoted_path;

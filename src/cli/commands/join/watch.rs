@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_kv::api::NodeStatus;
+
 use crate::Context;
-use crate::api::NodeStatus;
 use crate::base::threads;
 use crate::connection::new_member::Prepared;
 use crate::connection::remote;
@@ -68,7 +69,7 @@ struct Progress {
 
 impl Progress {
     /// While clients write, a member may never have the newest entry. So the target of the previous request is enough.
-    fn of(leader: &NodeStatus, id: crate::raft::NodeId, earlier_target: Option<u64>) -> Option<Progress> {
+    fn of(leader: &NodeStatus, id: raftctl_raft::NodeId, earlier_target: Option<u64>) -> Option<Progress> {
         let member = leader.members.iter().find(|member| member.id == id)?;
         let (matched, target) = (member.matched.map_or(0, |index| index.0), leader.commit.0);
         Some(Progress {

@@ -11,11 +11,11 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
+use raftctl_simulator::judge::{Complaint, Programs, Take};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 
-use crate::judge::{Complaint, Programs, Take};
 use crate::processes::child_process::child_step;
 
 /// Longest line that a program may print.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
+use raftctl_system::process::own_program;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::process::Command;
@@ -18,7 +19,6 @@ use crate::base::failure::{Exit, Failure};
 use crate::connection::remote::block_on;
 use crate::processes::child_process::child_step;
 use crate::processes::interrupt::Interrupt;
-use crate::system::process::own_program;
 use crate::terminal::output::{Cell, Table, object, printable};
 
 /// Default time for one program.

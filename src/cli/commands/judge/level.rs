@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use raftctl_simulator::judge::{self, Broken, LEVELS, Plan, Report, title};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
 
@@ -9,7 +10,6 @@ use super::children::{Children, Trouble, TroubleKind};
 use super::{Args, trouble};
 use crate::Context;
 use crate::base::failure::{Failure, FailureKind};
-use crate::judge::{self, Broken, LEVELS, Plan, Report, title};
 use crate::terminal::progress::with_spinner;
 
 /// Maximum time to shorten a failure, as a multiple of the time for one answer.

@@ -13,6 +13,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_simulator::judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use serde::Serialize;
 
 use self::children::Children;
@@ -22,7 +23,6 @@ use crate::base::arguments;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{self, check_output_file};
-use crate::judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use crate::processes::child_process::{become_command, limit_open_files};
 use crate::processes::interrupt::Interrupt;
 use crate::terminal::output::{Cell, Table, object, printable};

@@ -2,11 +2,12 @@
 
 use std::os::unix::process::ExitStatusExt as _;
 
+use raftctl_simulator::judge::name;
+
 use super::Args;
 use super::children::{Trouble, TroubleKind};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
-use crate::judge::name;
 use crate::terminal::output::{printable, start_within};
 use crate::text::words::quoted;
 

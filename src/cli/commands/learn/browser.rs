@@ -4,6 +4,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use raftctl_simulator::learn::{Progress, Shipped, shipped};
 use serde_json::json;
 use tokio::sync::mpsc;
 
@@ -15,7 +16,6 @@ use super::{keep, progress};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::remote::block_on;
-use crate::learn::{Progress, Shipped, shipped};
 use crate::processes::interrupt::Interrupt;
 
 /// Time for a page to move to the address of the next lesson.

@@ -1,12 +1,13 @@
 //! `raftctl learn --check`: runs lessons without a user, and reports whether they work.
 
+use raftctl_simulator::learn::Cluster;
+
 use super::file::LoadedLesson;
 use super::lab::{prepare, with_lab};
 use super::session::{End, Learner, Session};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::remote::block_on;
-use crate::learn::Cluster;
 use crate::processes::interrupt::Interrupt;
 use crate::terminal::output::{Cell, Table, object};
 

@@ -112,8 +112,9 @@ impl LessonCommand {
 mod tests {
     use std::time::Duration;
 
+    use raftctl_kv::codec::settings::parse_duration;
+
     use super::*;
-    use crate::codec::settings::parse_duration;
     use crate::entry::help;
 
     #[test]

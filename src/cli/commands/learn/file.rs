@@ -5,15 +5,16 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
+use raftctl_cluster::spec::{Place, SpecError, Step, mistakes, value_at};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::text;
+use raftctl_simulator::learn::{FILE_BYTES_MAX, Lesson, LessonFault, Shipped, shipped};
+use raftctl_view::library;
+
 use super::commands::LessonCommand;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::files;
-use crate::cluster::spec::{Place, SpecError, Step, mistakes, value_at};
-use crate::codec::text;
-use crate::learn::{FILE_BYTES_MAX, Lesson, LessonFault, Shipped, shipped};
 use crate::text::event_condition::Condition;
-use crate::view::library;
 
 /// A lesson that was checked, with its stories.
 pub(super) struct LoadedLesson {

@@ -8,25 +8,25 @@ use std::process::{ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use clap::ValueEnum as _;
+use raftctl_client::story::{Closeness, since_boot_us};
+use raftctl_cluster::spec::Source;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_simulator::learn::{Cluster, Digest, EventLine};
+use raftctl_story::{Record, What};
+use raftctl_system::process::own_program;
 use tokio::process::Command;
 use tokio::task::JoinHandle;
 
 use super::commands::LessonCommand;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::{ColorWhen, GlobalArguments};
 use crate::base::failure::Failure;
-use crate::client::story::{Closeness, since_boot_us};
-use crate::cluster::spec::Source;
 use crate::connection::live::LiveRecords;
 use crate::connection::remote::block_on;
-use crate::learn::{Cluster, Digest, EventLine};
 use crate::local::clusters::temporary::{LESSON_WORD, TemporaryCluster};
 use crate::processes::interrupt::Interrupt;
 use crate::processes::program_copy::serve_command;
 use crate::processes::program_examples::Example;
-use crate::story::{Record, What};
-use crate::system::process::own_program;
 use crate::text::event_condition::Condition;
 
 /// Timeout of one attempt to see what the lesson expects. Further attempts follow.

@@ -18,14 +18,14 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_simulator::learn::{Progress, shipped};
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{unusable, write_file};
 use crate::connection::remote::block_on;
-use crate::learn::{Progress, shipped};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table, object};
@@ -240,7 +240,7 @@ fn keep(path: &Path, progress: &Progress) -> Result<(), Failure> {
 }
 
 fn numbers() -> Vec<CompletionCandidate> {
-    let name = |one: crate::learn::Shipped| {
+    let name = |one: raftctl_simulator::learn::Shipped| {
         CompletionCandidate::new(one.number.to_string()).help(Some(one.lesson.title.into()))
     };
     shipped().into_iter().map(name).collect()

@@ -8,13 +8,13 @@ use std::ffi::OsString;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::process::{Child, ChildStdin, Command, Stdio};
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_system::process::own_program;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::system::process::own_program;
 
 /// Length of a card in bytes. After a longer one, a question, a scene or the broken rule begins a new card.
 const FULL_CARD_BYTES: usize = 400;

@@ -3,6 +3,9 @@
 use std::io::{BufRead as _, IsTerminal as _};
 use std::time::{Duration, Instant};
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::Rule;
+use raftctl_simulator::learn::{Broken, Expect, GAP, Lesson, LessonFault, Run, Scene, Shipped, Step, Turn, play};
 use serde_json::json;
 use tokio::sync::mpsc;
 
@@ -12,13 +15,10 @@ use super::file::LoadedLesson;
 use super::lab::{CommandOutput, Lab, collect_during, pause};
 use super::show::{PlayedStory, Prompt, Screen};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::threads;
 use crate::entry::help;
-use crate::learn::{Broken, Expect, GAP, Lesson, LessonFault, Run, Scene, Shipped, Step, Turn, play};
 use crate::processes::interrupt::Interrupt;
-use crate::raft::Rule;
 use crate::text::catalogue;
 use crate::text::event_condition::Condition;
 use crate::text::words::quoted;

@@ -1,16 +1,15 @@
 //! Shows a lesson in a terminal or in the browser: paragraphs, commands with their output, events, and logs.
 
-use anstyle::{AnsiColor, Style};
-
 use std::rc::Rc;
 
+use anstyle::{AnsiColor, Style};
+use raftctl_simulator::learn::{Answer, EventLine, Kind, Scene};
 use serde_json::json;
 
 use super::lab::CommandOutput;
 use super::page::LessonPage;
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::learn::{Answer, EventLine, Kind, Scene};
 use crate::terminal::output::{terminal_width, wrapped};
 
 /// Maximum width of text on a wide terminal.

@@ -10,6 +10,8 @@ use std::pin::pin;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Lock, LockError};
+use raftctl_system::clock::since_boot;
 use rustix::process::Signal;
 use tokio::process::Command;
 use tokio::sync::{Notify, mpsc};
@@ -20,12 +22,10 @@ use super::family::{Family, GRACE, wait_for_end};
 use super::guard;
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Lock, LockError};
 use crate::connection::locks::failure;
 use crate::processes::child_process::{cannot_run, exit_of};
 use crate::processes::signal_relay::{self, Probe};
 use crate::processes::signals::Signals;
-use crate::system::clock::since_boot;
 
 /// Longest time until the guard learns of a renewal.
 const CONFIRM_INTERVAL: Duration = Duration::from_millis(100);

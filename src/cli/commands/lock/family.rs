@@ -5,13 +5,13 @@ use std::convert::Infallible;
 use std::io;
 use std::time::{Duration, Instant};
 
+use raftctl_system::parent::Orphans;
+use raftctl_system::process::{self, ProcessEntry, ProcessHandle};
 use rustix::process::{Pid, Signal, WaitOptions, waitpid};
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::processes::signals::keep_exit_codes;
-use crate::system::parent::Orphans;
-use crate::system::process::{self, ProcessEntry, ProcessHandle};
 
 /// Longest time between SIGTERM and SIGKILL.
 pub(super) const GRACE: Duration = Duration::from_secs(5);

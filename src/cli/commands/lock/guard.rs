@@ -10,6 +10,8 @@ use std::os::unix::process::{ExitStatusExt as _, parent_id};
 use std::pin::pin;
 use std::time::Duration;
 
+use raftctl_system::clock::since_boot;
+use raftctl_system::process::group_of;
 use rustix::process::{Pid, Signal, kill_process, setsid};
 use tokio::process::{Child, Command};
 
@@ -19,8 +21,6 @@ use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::processes::child_process::{become_command, cannot_run, child_step};
 use crate::processes::signals::Signals;
-use crate::system::clock::since_boot;
-use crate::system::process::group_of;
 
 /// Word in the place of the lock's name that tells `lock --child-of` to be the guard.
 pub(super) const WORD: &str = "guard";

@@ -7,13 +7,13 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
+use raftctl_client::{Lock, LockOptions};
 use tokio::time::timeout;
 
 use crate::Context;
 use crate::base::arguments::{self, bytes};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Lock, LockOptions};
 use crate::connection::locks::{self, LockView, failure, is_lost, print, release, take};
 use crate::connection::remote;
 use crate::processes::child_process::{SIGNAL_DELAY_MAX, die_of_sigint};

@@ -2,9 +2,8 @@
 
 use std::cmp::Ordering;
 
+use raftctl_kv::state_machine::ProgramAnswer;
 use serde_json::Value;
-
-use crate::state_machine::ProgramAnswer;
 
 /// Examples of conditions, for error messages.
 pub(super) const EXAMPLES: &str = "for example '< 0', '= \"green\"', 'accounts.ann >= 10' or 'error'";

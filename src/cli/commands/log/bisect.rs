@@ -4,6 +4,11 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt as _;
 
+use raftctl_inspect::bisect::{Bisection, Condition, Found, bisect};
+use raftctl_inspect::entry::EntryView;
+use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_raft::LogId;
 use serde::Serialize;
 
 use super::answer_condition::{AnswerCondition, EXAMPLES};
@@ -12,11 +17,6 @@ use super::state::effect;
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::inspect::bisect::{Bisection, Condition, Found, bisect};
-use crate::inspect::entry::EntryView;
-use crate::inspect::log::{Source, StoredEntry};
-use crate::raft::LogId;
-use crate::state_machine::ProgramAnswer;
 use crate::targets::log_source::{replay_failure, source};
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;

@@ -4,16 +4,16 @@ use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
+use raftctl_inspect::calls::{call_in, kept_answers};
+use raftctl_inspect::entry::EntryView;
+use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_node::program::lines::json;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::preview;
 use super::program::{AnswerView, answer_text};
-use crate::inspect::calls::{call_in, kept_answers};
-use crate::inspect::entry::EntryView;
-use crate::inspect::log::{Source, StoredEntry};
-use crate::node::program::lines::json;
-use crate::state_machine::ProgramAnswer;
 
 /// The answers beside a log, which are read when the first call is shown.
 pub(super) struct KeptAnswers<'a> {

@@ -3,15 +3,16 @@
 
 use std::ffi::OsString;
 
+use raftctl_inspect::diff::{Diff, DiffError, Difference, LogEnds, Verdict, diff};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::tails::Tail;
+use raftctl_inspect::votes::{Election, Outcome};
+use raftctl_storage::reader::Damage;
+
 use super::name;
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::inspect::diff::{Diff, DiffError, Difference, LogEnds, Verdict, diff};
-use crate::inspect::log::Source;
-use crate::inspect::tails::Tail;
-use crate::inspect::votes::{Election, Outcome};
-use crate::storage::reader::Damage;
 use crate::targets::log_source::{damage_failure, sources, walk_failure};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::Progress;

@@ -2,19 +2,20 @@
 
 use std::ffi::OsString;
 
+use raftctl_inspect::export::{
+    END_SCHEMA, ENTRY_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, ExportedEntry, hexadecimal,
+};
+use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::record::LINK_ORIGIN;
+use raftctl_raft::{ClusterId, Index, LogId, NodeId};
+use raftctl_storage::reader::{Damage, Item};
+use raftctl_storage::segment::SegmentHeader;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::{OutputFormat, Range, range};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::codec::record::LINK_ORIGIN;
-use crate::inspect::export::{
-    END_SCHEMA, ENTRY_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, ExportedEntry, hexadecimal,
-};
-use crate::inspect::log::{Source, StoredEntry};
-use crate::raft::{ClusterId, Index, LogId, NodeId};
-use crate::storage::reader::{Damage, Item};
-use crate::storage::segment::SegmentHeader;
 use crate::targets::log_source::{damaged, source, walk_failure};
 use crate::terminal::progress::Progress;
 

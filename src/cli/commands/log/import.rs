@@ -5,15 +5,16 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _};
 use std::path::PathBuf;
 
+use raftctl_inspect::export::{Importer, LINE_BYTES_MAX, Line};
+use raftctl_kv::codec::text::{self, TextReader};
+use raftctl_raft::Index;
+use raftctl_storage::layout::SEGMENT_SIZE_BYTES_DEFAULT;
+use raftctl_storage::rebuild::{Rebuild, RebuildError};
+
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
-use crate::codec::text::{self, TextReader};
-use crate::inspect::export::{Importer, LINE_BYTES_MAX, Line};
-use crate::raft::Index;
-use crate::storage::layout::SEGMENT_SIZE_BYTES_DEFAULT;
-use crate::storage::rebuild::{Rebuild, RebuildError};
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
 use crate::text::words::counted;

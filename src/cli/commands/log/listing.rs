@@ -6,18 +6,19 @@
 
 use std::cell::Cell;
 
+use raftctl_inspect::configs::ConfigChanges;
+use raftctl_inspect::entry::{EntryView, attaches_lease, author_of};
+use raftctl_inspect::filter::Filter;
+use raftctl_inspect::log::{Source, StoredEntry, read_entry, watch};
+use raftctl_kv::codec::{Kind, RecordHeader};
+use raftctl_raft::{Index, LogId};
+use raftctl_storage::reader::{Damage, Item};
+
 use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
 use super::outcomes::Outcomes;
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::codec::{Kind, RecordHeader};
-use crate::inspect::configs::ConfigChanges;
-use crate::inspect::entry::{EntryView, attaches_lease, author_of};
-use crate::inspect::filter::Filter;
-use crate::inspect::log::{Source, StoredEntry, read_entry, watch};
-use crate::raft::{Index, LogId};
-use crate::storage::reader::{Damage, Item};
 use crate::targets::log_source::walk_failure;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 
+use raftctl_inspect::effects::{Effect, Effects, STATE_BYTES_MAX};
+use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_kv::codec::Kind;
 use serde::Serialize;
 
 use crate::Context;
-use crate::codec::Kind;
-use crate::inspect::effects::{Effect, Effects, STATE_BYTES_MAX};
-use crate::inspect::log::{Source, StoredEntry};
 
 /// The outcomes of the writes in one log.
 pub(super) struct Outcomes<'a> {

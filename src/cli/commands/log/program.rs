@@ -5,18 +5,18 @@
 
 use std::collections::VecDeque;
 
+use raftctl_inspect::calls::{Calls, LoggedCall};
+use raftctl_inspect::log::{Progress, Source, StoredEntry};
+use raftctl_inspect::replay::{Begin, Replay, ReplayError};
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_node::program::lines::{Id, Line, as_json, json};
+use raftctl_raft::{Index, LogId};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::inspect::calls::{Calls, LoggedCall};
-use crate::inspect::log::{Progress, Source, StoredEntry};
-use crate::inspect::replay::{Begin, Replay, ReplayError};
-use crate::node::program::lines::{Id, Line, as_json, json};
 use crate::processes::program_copy::{OPEN_MAX, ProgramCopy, Trouble, command_of};
-use crate::raft::{Index, LogId};
-use crate::state_machine::ProgramAnswer;
 use crate::targets::log_source::{replay_failure, walk_failure};
 
 /// Maximum number of calls without an answer. A read request follows each of them.

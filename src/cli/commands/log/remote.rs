@@ -2,11 +2,12 @@
 
 use std::ffi::OsString;
 
+use raftctl_inspect::log::Source;
+
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::connection::remote_log::RemoteLog;
-use crate::inspect::log::Source;
 use crate::targets::{log_source, selection};
 
 /// Whether the arguments name nodes that only a connection can reach.

@@ -5,6 +5,10 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
 
 use clap::ValueEnum;
+use raftctl_inspect::filter::Filter;
+use raftctl_inspect::log::Source;
+use raftctl_kv::codec::Kind;
+use raftctl_kv::codec::settings::parse_size;
 
 use super::listing::Show;
 use super::{follow, remote};
@@ -12,10 +16,6 @@ use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, SpanEnd, range, span_end};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::codec::Kind;
-use crate::codec::settings::parse_size;
-use crate::inspect::filter::Filter;
-use crate::inspect::log::Source;
 use crate::targets::log_source::{damage_failure, sources, walk_failure};
 use crate::terminal::progress::Progress;
 

@@ -4,6 +4,14 @@
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 
+use raftctl_inspect::effects::Effect;
+use raftctl_inspect::entry::{EntryView, author_of};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::Target;
+use raftctl_inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes};
+use raftctl_kv::codec::Kind;
+use raftctl_kv::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
+use raftctl_raft::Index;
 use serde::Serialize;
 
 use super::program::ReadRequest;
@@ -11,15 +19,7 @@ use super::{answers, preview, remote, warn_of_uncommitted};
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::codec::Kind;
 use crate::connection::earlier_state::{index_in, moment};
-use crate::inspect::effects::Effect;
-use crate::inspect::entry::{EntryView, author_of};
-use crate::inspect::log::Source;
-use crate::inspect::moment::Target;
-use crate::inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes};
-use crate::raft::Index;
-use crate::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
 use crate::targets::log_source::{replay_failure, source};
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::Progress;
@@ -386,8 +386,9 @@ fn rejected(rejection: &TransactionRejection) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::Rejection;
+
     use super::*;
-    use crate::state_machine::Rejection;
 
     #[test]
     fn the_first_step_of_a_transaction_is_step_1() {

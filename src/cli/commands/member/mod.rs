@@ -7,21 +7,21 @@ mod allow_stop;
 
 use std::time::Duration;
 
+use raftctl_client::view::{ClusterView, MemberView};
+use raftctl_client::{Aim, Client};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::judgement::{spare, standing};
+use raftctl_kv::api::{Answer, ChangeProblem, HEARD_TIMEOUTS, MemberChange, NodeFacts, NodeStatus, RequestBody};
+use raftctl_raft::{Change, Member, NodeId};
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::judgement::{spare, standing};
-use crate::api::{Answer, ChangeProblem, HEARD_TIMEOUTS, MemberChange, NodeFacts, NodeStatus, RequestBody};
 use crate::base::arguments::{GlobalArguments, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::view::{ClusterView, MemberView};
-use crate::client::{Aim, Client};
 use crate::connection::members::{self, View};
 use crate::connection::{invitations, remote, status_report};
 use crate::local::clusters::{context_of, retire};
-use crate::raft::{Change, Member, NodeId};
 use crate::targets::joined;
 use crate::targets::selection::{self, How, LocalCluster};
 use crate::terminal::confirm::confirm;

@@ -4,18 +4,19 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Mutex, TryLockError};
 use std::time::Duration;
 
+use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
+use raftctl_cluster::spec::MemberRole;
+use raftctl_formation::{Admission, admission};
+use raftctl_kv::api::{Answer, MemberChange, NodeStatus, RequestBody};
+use raftctl_raft::{NodeId, TrustChange};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::{Authority, ClientRole, NODE_ADMIN};
+
 use super::group::{Group, Reply};
 use crate::Context;
-use crate::api::{Answer, MemberChange, NodeStatus, RequestBody};
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Client, ClientOptions, Endpoint};
-use crate::cluster::spec::MemberRole;
 use crate::connection::{invitations, members, remote};
-use crate::formation::{Admission, admission};
-use crate::raft::{NodeId, TrustChange};
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::disk_status;
-use crate::transport::identity::{Authority, ClientRole, NODE_ADMIN};
 
 /// Time to find the leader, and for a member to answer.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use raftctl_client::Client;
+use raftctl_cluster::differences::Difference;
+use raftctl_cluster::plan::pods::{self, Section};
+use raftctl_cluster::steps::Step;
+use raftctl_kv::api::MemberChange;
+
 use super::admin::with_leader;
 use super::group::Group;
 use crate::Context;
-use crate::api::MemberChange;
 use crate::base::failure::Failure;
-use crate::client::Client;
-use crate::cluster::differences::Difference;
-use crate::cluster::plan::pods::{self, Section};
-use crate::cluster::steps::Step;
 use crate::connection::{members, shared_settings, stop_permit};
 
 /// Brings the cluster-wide settings that the file has into force. `refused`: the sections that the last attempt could not

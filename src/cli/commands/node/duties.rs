@@ -5,23 +5,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftctl_client::{Aim, ClientOptions};
+use raftctl_cluster::make::CLIENT_DIRECTORY;
+use raftctl_cluster::plan::pods::{Removal, Replicas};
+use raftctl_cluster::renew;
+use raftctl_kv::api::{MemberChange, RequestBody};
+use raftctl_raft::NodeId;
+use raftctl_storage::layout;
+use raftctl_transport::identity::{Authority, Identity, Revocations};
+
 use super::admin::{ANSWER_TIMEOUT, as_admin, context_of, status, with_client, with_leader};
 use super::apply_file::{apply_roles, apply_settings};
 use super::group::Group;
 use super::peer_watch::PeerWatch;
 use crate::Context;
-use crate::api::{MemberChange, RequestBody};
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::client::{Aim, ClientOptions};
-use crate::cluster::make::CLIENT_DIRECTORY;
-use crate::cluster::plan::pods::{Removal, Replicas};
-use crate::cluster::renew;
 use crate::connection::{members, remote, stop_permit};
-use crate::raft::NodeId;
-use crate::storage::layout;
 use crate::targets::selection;
-use crate::transport::identity::{Authority, Identity, Revocations};
 
 /// Interval of a duty that asks only this node.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);

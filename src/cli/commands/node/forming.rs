@@ -6,26 +6,26 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::{place, process};
+use raftctl_formation::{Decision, Formation, Presence};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::token::Token;
+use raftctl_node::{Supervision, wall_ms};
+use raftctl_raft::{ClusterId, NodeId};
+use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::Signal;
 
 use super::group::{Group, Question, Reply, Request, ask};
 use super::{Args, admin, duties, secret};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, refuse_used, unusable};
 use crate::base::threads;
-use crate::cluster::{place, process};
-use crate::codec::token::Token;
 use crate::connection::new_member::{self, Place, has_joined};
 use crate::connection::remote;
-use crate::formation::{Decision, Formation, Presence};
 use crate::local::file_access::access_advice;
 use crate::local::node_process::{self, remember_in, save_other_hosts};
-use crate::node::{Supervision, wall_ms};
 use crate::processes::signals::Signals;
-use crate::raft::{ClusterId, NodeId};
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::waiting::{CONFLICT_FIX, DAMAGE_FIX, Waiting};
@@ -171,7 +171,7 @@ fn has_logged_removal(directory: &Path) -> bool {
 fn answer_peers(context: &Context, group: &Arc<Group>, idle: &Idle) -> Result<(), Failure> {
     let runtime = remote::runtime()?;
     let entered = runtime.enter();
-    let listener = crate::peers::channel::bind(group.listen).map_err(|error| {
+    let listener = raftctl_peers::channel::bind(group.listen).map_err(|error| {
         Failure::new("E0605", format!("cannot answer peers on TCP port {}", group.listen))
             .because(&error)
             .fix("free the port, or give this node another one in the list of peers")

@@ -5,20 +5,20 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_cluster::spec::{MemberRole, NODES_MAX, Spec};
+use raftctl_formation::{Presence, ordinal};
+use raftctl_peers::channel::Secret;
+use raftctl_peers::kubernetes::StatefulSet;
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::Authority;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
 use super::{Args, cluster_of, pod_file};
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::cluster::spec::{MemberRole, NODES_MAX, Spec};
 use crate::connection::remote;
-use crate::formation::{Presence, ordinal};
-use crate::peers::channel::Secret;
-use crate::peers::kubernetes::StatefulSet;
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::node_settings::{self, NodeFlags, Sources};
-use crate::transport::identity::Authority;
 
 /// Port of a pod: UDP for Raft, and TCP for its peers' questions.
 pub(super) const POD_PORT: u16 = 7101;

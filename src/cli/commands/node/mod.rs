@@ -2,16 +2,17 @@
 
 use std::path::PathBuf;
 
+use raftctl_cluster::make::AUTHORITY_DIRECTORY;
+use raftctl_cluster::spec::{MemberRole, NodeSpec, Spec};
+use raftctl_node::Supervision;
+use raftctl_raft::ENTRY_VERSION_NEWEST;
+use raftctl_storage::layout::NodeFile;
+
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::make::AUTHORITY_DIRECTORY;
-use crate::cluster::spec::{MemberRole, NodeSpec, Spec};
 use crate::local::node_process::{Said, run as run_node, save, save_other_hosts, start};
-use crate::node::Supervision;
-use crate::raft::ENTRY_VERSION_NEWEST;
-use crate::storage::layout::NodeFile;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::terminal::output::object;

@@ -6,6 +6,8 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use raftctl_formation::{Presence, ordinal};
+use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::{Signal, getpid, kill_process};
 
 use super::admin::{as_admin, with_leader};
@@ -13,8 +15,6 @@ use super::group::{Group, POD_PORT, Question, Reply, ask};
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::files::{Temporary, unusable};
-use crate::formation::{Presence, ordinal};
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::selection;
 use crate::targets::waiting::Conflict;
 

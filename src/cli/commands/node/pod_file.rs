@@ -2,8 +2,8 @@
 //!
 //! The Helm chart passes the user's file on unchanged, and Kustomize renames pods without changing their file.
 
-use crate::cluster::spec::{MemberRole, NodeSpec, OF_NODE, Spec};
-use crate::formation::ordinal;
+use raftctl_cluster::spec::{MemberRole, NodeSpec, OF_NODE, Spec};
+use raftctl_formation::ordinal;
 
 /// Names the nodes of the file after the pods of `set`, and makes sure that the file has an entry for `pod`.
 pub(super) fn adapt(file: &mut Spec, set: &str, pod: &str) {
@@ -30,8 +30,9 @@ pub(super) fn adapt(file: &mut Spec, set: &str, pod: &str) {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_cluster::spec::parse;
+
     use super::*;
-    use crate::cluster::spec::parse;
 
     fn adapted(nodes: &str, pod: &str) -> Spec {
         let mut file = parse("f.yaml", &format!("cluster: db\nnodes: {nodes}\n"), None, &[]).unwrap();

@@ -5,13 +5,14 @@
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
+use raftctl_client::Client;
+use raftctl_client::view::ClusterReport;
+use raftctl_cluster::process;
+
 use super::admin::{as_admin, context_of, with_client};
 use super::group::Group;
 use crate::Context;
 use crate::base::failure::{Exit, Failure, FailureKind};
-use crate::client::Client;
-use crate::client::view::ClusterReport;
-use crate::cluster::process;
 use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{remote, status_report};
 

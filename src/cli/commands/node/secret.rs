@@ -3,11 +3,12 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
+use raftctl_node::SecretFingerprint;
+
 use super::duties;
 use super::group::Group;
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::node::SecretFingerprint;
 use crate::text::words::quoted_path;
 
 /// Keeps the fingerprint in the node's status up to date, and warns of a secret that is unusable or not private.

@@ -3,11 +3,11 @@
 
 use std::io::{self, Write as _};
 
+use raftctl_kv::codec::text::json::in_one_line;
 use tokio::sync::mpsc;
 
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::codec::text::json::in_one_line;
 
 /// Size of the unwritten lines from which the pipe sends no new requests, in bytes.
 const BEHIND_BYTES: usize = 1 << 20;

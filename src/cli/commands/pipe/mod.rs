@@ -6,6 +6,12 @@ use std::pin::Pin;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
+use raftctl_client::view::ClusterReport;
+use raftctl_client::{
+    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, LockError, LockOptions, REQUESTS_OPEN_MAX,
+    ReplyKind,
+};
+use raftctl_kv::codec::text;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -14,12 +20,6 @@ use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::input_lines::{Input, read_lines};
-use crate::client::view::ClusterReport;
-use crate::client::{
-    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, LockError, LockOptions, REQUESTS_OPEN_MAX,
-    ReplyKind,
-};
-use crate::codec::text;
 use crate::connection::background_locks::{HeldLocks, LOCKS_MAX, LockChange, LockEnd};
 use crate::connection::remote;
 use crate::connection::requests::write::settle::Ticket;
@@ -287,7 +287,7 @@ impl<'a> Pipe<'a> {
     fn hello(&self, id: &Value) -> Value {
         json!({
             "id": id, "ok": true, "protocol": 1, "ops": protocol::OPERATIONS,
-            "limits": {"line_bytes": LINE_BYTES_MAX, "in_flight": self.limit, "key_bytes": crate::api::KEY_SIZE_MAX},
+            "limits": {"line_bytes": LINE_BYTES_MAX, "in_flight": self.limit, "key_bytes": raftctl_kv::api::KEY_SIZE_MAX},
             "session": self.client.session().map(|session| session.to_string()),
         })
     }

@@ -9,19 +9,19 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftctl_client::{Cause, ClientError, DataReply, DataRequest, Done, LockOptions, NotDone};
+use raftctl_kv::api::{Consistency, Item, KeyChange, Keys};
+use raftctl_kv::codec::text;
+use raftctl_kv::codec::text::transaction::{self, ConditionText, StepText, TransactionText};
+use raftctl_kv::codec::text::values::{ItemView, as_text, change_text, mark_base64};
+use raftctl_kv::state_machine::{Command, Expect, Operation, Rejection, TransactionRejection};
+use raftctl_raft::Index;
 use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, Visitor};
 use serde_json::map::Entry;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
-use crate::api::{Consistency, Item, KeyChange, Keys};
 use crate::base::arguments::consistency;
-use crate::client::{Cause, ClientError, DataReply, DataRequest, Done, LockOptions, NotDone};
-use crate::codec::text;
-use crate::codec::text::transaction::{self, ConditionText, StepText, TransactionText};
-use crate::codec::text::values::{ItemView, as_text, change_text, mark_base64};
-use crate::raft::Index;
-use crate::state_machine::{Command, Expect, Operation, Rejection, TransactionRejection};
 
 pub(crate) mod program;
 pub(crate) mod store;
@@ -545,8 +545,9 @@ fn rejected(id: &Value, because: Rejection) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::state_machine::{KeyRange, LeaseId, RangeQuery};
+
     use super::*;
-    use crate::state_machine::{KeyRange, LeaseId, RangeQuery};
 
     fn wrong(text: &str) -> String {
         parse(text.as_bytes()).unwrap_err().message

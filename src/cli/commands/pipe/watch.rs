@@ -4,12 +4,12 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Aim, Call, ClientError, Completion, Initial, Reply, Watcher};
+use raftctl_kv::api::{Answer, Consistency, KeyChange, Keys, Query, RequestBody};
+use raftctl_raft::Index;
 use serde_json::{Value, json};
 
 use super::protocol::{self, Start};
-use crate::api::{Answer, Consistency, KeyChange, Keys, Query, RequestBody};
-use crate::client::{Aim, Call, ClientError, Completion, Initial, Reply, Watcher};
-use crate::raft::Index;
 
 pub(crate) struct Watch {
     keys: Keys,

@@ -6,6 +6,9 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum as _;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_node::program::lines::{as_json, json};
+use raftctl_simulator::sim::rng::SeededRng;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -15,14 +18,11 @@ use super::search::{Check, Comparison};
 use super::situation::Situation;
 use super::times::{TimedCall, timed};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
-use crate::node::program::lines::{as_json, json};
 use crate::processes::program_copy::{ANSWER_TIMEOUT, own_command, place_for_copies, serve_command};
 use crate::processes::program_examples::Example;
-use crate::sim::rng::SeededRng;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
 

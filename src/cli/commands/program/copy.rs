@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use raftctl_node::program::lines::ENVIRONMENT;
+
 use super::situation::Situation;
-use crate::node::program::lines::ENVIRONMENT;
 use crate::processes::child_process::child_step;
 use crate::processes::program_copy::{ProgramCopy, Trouble};
 

@@ -1,13 +1,13 @@
 //! A difference between two copies of a program, and its likely cause.
 
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_node::program::lines::json;
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::situation::{ROUNDED, Situation};
 use super::times::TimedCall;
-use crate::node::program::lines::json;
 use crate::processes::program_copy::{COPIES_DIRECTORY, Trouble};
-use crate::state_machine::ProgramAnswer;
 
 /// Largest relative difference between two numbers that counts as different rounding.
 const ROUNDING_MAX: f64 = 1e-5;

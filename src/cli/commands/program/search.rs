@@ -10,6 +10,9 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_kv::state_machine::calls::seed_of_call;
+use raftctl_node::program::lines::{Id, Line};
 use serde_json::value::RawValue;
 
 use super::copy::Surroundings;
@@ -17,10 +20,7 @@ use super::difference::{CopyAnswer, Difference};
 use super::situation::Situation;
 use super::times::{Lines, TimedCall};
 use crate::base::files::TemporaryDirectory;
-use crate::node::program::lines::{Id, Line};
 use crate::processes::program_copy::{OPEN_MAX, ProgramCopy, Trouble};
-use crate::state_machine::ProgramAnswer;
-use crate::state_machine::calls::seed_of_call;
 
 /// Longest time for the search for fewer calls.
 const SHORTEN_TIME_MAX: Duration = Duration::from_secs(6);

@@ -7,22 +7,23 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::make::{self, Backup, NewCluster};
+use raftctl_cluster::spec::{self, NodeConfig, Source as SpecSource, Spec};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::recovery_plan::Plan;
+use raftctl_inspect::survivor::Survivor;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_node::wall_ms;
+use raftctl_storage::layout::{self, ProgramCommand};
+
 use super::plan::{warn_of_dropped, warn_of_forks};
 use super::{name_after, read_plan, read_survivor, witness};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{is_free, unusable, write_open_file};
-use crate::cluster::make::{self, Backup, NewCluster};
-use crate::cluster::spec::{self, NodeConfig, Source as SpecSource, Spec};
-use crate::inspect::log::Source;
-use crate::inspect::recovery_plan::Plan;
-use crate::inspect::survivor::Survivor;
 use crate::local::clusters::losses::ArchiveEnd;
-use crate::node::wall_ms;
-use crate::storage::layout::{self, ProgramCommand};
 use crate::targets::new_cluster::{creation_failure, exists};
 use crate::targets::program_calls::{PROGRAM_OFF, complete_program, has_calls};
 use crate::targets::saved_contexts;

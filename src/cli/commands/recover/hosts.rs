@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::site::{Node, Site};
+use raftctl_cluster::spec::{self, Source};
+use raftctl_cluster::steps::Description;
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::plan::Goal;
-use crate::cluster::plan::action::Action;
-use crate::cluster::plan::site::{Node, Site};
-use crate::cluster::spec::{self, Source};
-use crate::cluster::steps::Description;
 use crate::hosts::machines::{HostMachines, Options};
 use crate::terminal::output::object;
 use crate::terminal::plan;

@@ -12,21 +12,21 @@ mod witness;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::spec::NAME_LENGTH_MAX;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::recovery_plan::Plan;
+use raftctl_inspect::replay::ReplayError;
+use raftctl_inspect::survivor::{MemberIds, Scan, Survivor, SurvivorError, survivor};
+use raftctl_inspect::unreadable::is_unreadable;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::disk::{self, RealDisk};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{self, check_output_file, write_file};
-use crate::cluster::spec::NAME_LENGTH_MAX;
-use crate::inspect::log::Source;
-use crate::inspect::recovery_plan::Plan;
-use crate::inspect::replay::ReplayError;
-use crate::inspect::survivor::{MemberIds, Scan, Survivor, SurvivorError, survivor};
-use crate::inspect::unreadable::is_unreadable;
-use crate::storage::disk::{self, RealDisk};
 use crate::targets::log_source::{damaged, source, walk_failure};
 use crate::terminal::progress::Progress;
 

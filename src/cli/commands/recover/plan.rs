@@ -3,15 +3,16 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use raftctl_inspect::recovery_plan::{Dropped, Loss, Plan, PlanError};
+use raftctl_inspect::survivor::Scan;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout::{self, NodeFile};
+
 use super::{PLAN_SCHEMA, SCAN_SCHEMA, ScanWithIds, name_after, read_document, read_scan, save};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::inspect::recovery_plan::{Dropped, Loss, Plan, PlanError};
-use crate::inspect::survivor::Scan;
-use crate::storage::layout::{self, NodeFile};
 use crate::targets::log_source::source;
 use crate::targets::selection::{self, About};
 use crate::terminal::output::{Cell, Table};

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use raftctl_cluster::plan::witness::{ReadWitness, Source, voter_sets};
+use raftctl_inspect::survivor::Survivor;
+use raftctl_raft::NodeId;
+
 use crate::Context;
-use crate::cluster::plan::witness::{ReadWitness, Source, voter_sets};
 use crate::connection::old_witness;
-use crate::inspect::survivor::Survivor;
 use crate::local::clusters::losses;
-use crate::raft::NodeId;
 
 /// Whether the survivor needs no recovery if its witness agrees.
 pub(super) fn may_continue_alone(survivor: &Survivor) -> bool {

@@ -9,16 +9,21 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
 
-use write::{Outcome, Restore, leader_status};
+use raftctl_inspect::entry::time_text;
+use raftctl_inspect::moment::{EarlierState, Target};
+use raftctl_inspect::restore_plan::{Action, KeyPlan, LeasePlan};
+use raftctl_inspect::stopped_nodes::are_of_etcd;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::Settings;
+use raftctl_kv::codec::text::values::encode_base64;
+use raftctl_kv::state_machine::{Entry, KeyRange};
+use raftctl_storage::restore::ETCD_CLUSTER;
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::{bytes, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::threads;
-use crate::codec::Settings;
-use crate::codec::text::values::encode_base64;
 use crate::connection::archives::{Archive, KeyArgs};
 use crate::connection::backup::rescued::read_with_warnings;
 use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_database};
@@ -26,17 +31,12 @@ use crate::connection::earlier_state::{
     Found, MomentArgs, ProgramUse, in_archive, in_cluster, in_directories, is_backup_file, since_ms_in_cluster,
 };
 use crate::connection::remote;
-use crate::inspect::entry::time_text;
-use crate::inspect::moment::{EarlierState, Target};
-use crate::inspect::restore_plan::{Action, KeyPlan, LeasePlan};
-use crate::inspect::stopped_nodes::are_of_etcd;
 use crate::processes::interrupt::Interrupt;
-use crate::state_machine::{Entry, KeyRange};
-use crate::storage::restore::ETCD_CLUSTER;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::{object, printable};
 use crate::text::words::quoted_path;
+use write::{Outcome, Restore, leader_status};
 
 /// Restore keys to an earlier state, for example after an accidental deletion
 #[derive(Clone, Debug, clap::Args)]

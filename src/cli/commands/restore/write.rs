@@ -3,24 +3,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::Context;
-use crate::api::advice::raftctl;
-use crate::api::{Answer, Consistency, KEY_SIZE_MAX, NodeStatus, RequestBody};
-use crate::base::failure::Failure;
-use crate::client::{Aim, Client, DataRequest, Done, random_lease_id};
-use crate::codec::Settings;
-use crate::connection::earlier_state::clock_ahead_ms;
-use crate::connection::remote;
-use crate::connection::store;
-use crate::inspect::moment::EarlierState;
-use crate::inspect::restore_plan::{Action, KeyPlan, LeasePlan, Present, plan};
-use crate::inspect::restore_writes::{Change, Piece, pieces};
-use crate::node::wall_ms;
-use crate::raft::Index;
-use crate::state_machine::{
+use raftctl_client::{Aim, Client, DataRequest, Done, random_lease_id};
+use raftctl_inspect::moment::EarlierState;
+use raftctl_inspect::restore_plan::{Action, KeyPlan, LeasePlan, Present, plan};
+use raftctl_inspect::restore_writes::{Change, Piece, pieces};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::api::{Answer, Consistency, KEY_SIZE_MAX, NodeStatus, RequestBody};
+use raftctl_kv::codec::Settings;
+use raftctl_kv::state_machine::{
     Entry, KeyRange, LeaseId, LeaseInfo, QueryResponse, RangeQuery, StepResponse, StoreError, StoreQuery, StoreRequest,
     StoreResponse,
 };
+use raftctl_node::wall_ms;
+use raftctl_raft::Index;
+
+use crate::Context;
+use crate::base::failure::Failure;
+use crate::connection::earlier_state::clock_ahead_ms;
+use crate::connection::remote;
+use crate::connection::store;
 use crate::terminal::output::printable;
 use crate::terminal::progress::Progress;
 use crate::text::words::counted;

@@ -7,9 +7,10 @@ use std::io::IsTerminal as _;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use raftctl_client::ClientError;
+
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::client::ClientError;
 use crate::connection::status_report as status;
 use crate::processes::interrupt::ctrl_c;
 

@@ -7,10 +7,10 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{FromArgMatches as _, Subcommand as _};
+use raftctl_kv::api::Consistency;
+use raftctl_kv::api::advice::raftctl;
 
 use super::locks::{LockArgs, UnlockArgs};
-use crate::api::Consistency;
-use crate::api::advice::raftctl;
 use crate::base::arguments;
 use crate::base::facts::Facts;
 use crate::base::failure::Failure;

@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 use std::sync::mpsc as blocking;
 use std::time::Duration;
 
+use raftctl_client::Client;
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
@@ -23,7 +24,6 @@ use super::complete::{self, Completions};
 use super::history::{History, LINES_MAX};
 use crate::base::failure::Failure;
 use crate::base::threads;
-use crate::client::Client;
 use crate::entry::completions;
 
 /// Maximum time that a TAB waits for keys.

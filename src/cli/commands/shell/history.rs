@@ -10,8 +10,9 @@ use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::atomic_file::write_private;
+
 use crate::base::failure::Failure;
-use crate::cluster::atomic_file::write_private;
 
 /// Maximum number of lines.
 pub(super) const LINES_MAX: usize = 1_000;

@@ -3,11 +3,12 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
+use raftctl_client::LockOptions;
+
 use super::Shell;
 use super::attend::{WaitNotes, attend};
 use crate::base::arguments::{self, bytes};
 use crate::base::failure::{Exit, Failure};
-use crate::client::LockOptions;
 use crate::connection::background_locks::{LockChange, LockEnd};
 use crate::connection::locks as lock;
 use crate::connection::remote;

@@ -8,14 +8,16 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use raftctl_client::{Client, ClientError, DataReply, DataRequest};
+use raftctl_kv::api::Consistency;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::state_machine::Transaction;
+
 use crate::Context;
-use crate::api::Consistency;
-use crate::api::advice::{Advice, raftctl};
 use crate::base::arguments::{ReadOptions, consistency_word};
 use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Client, ClientError, DataReply, DataRequest};
 use crate::connection::background_locks::HeldLocks;
 use crate::connection::leadership::Said;
 use crate::connection::outage;
@@ -26,7 +28,6 @@ use crate::connection::requests::write::parse::LINE_BYTES_MAX;
 use crate::connection::requests::write::settle::Ticket;
 use crate::connection::requests::{get, scan, watch};
 use crate::connection::status_report as status;
-use crate::state_machine::Transaction;
 use crate::targets::selection::{self, Target};
 use crate::terminal::output::{object, printable};
 use crate::text::transaction_text;

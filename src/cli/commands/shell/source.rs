@@ -5,6 +5,7 @@
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
 
+use raftctl_client::Client;
 use tokio::sync::mpsc;
 
 use super::editor::{Editor, Next};
@@ -12,7 +13,6 @@ use super::history::History;
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::input_lines::{Input, read_lines};
-use crate::client::Client;
 use crate::connection::requests::write::parse::LINE_BYTES_MAX;
 use crate::processes::interrupt::ctrl_c;
 use crate::processes::signals::Signals;

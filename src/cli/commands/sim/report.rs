@@ -1,8 +1,8 @@
 //! The output for a simulated run: one row or object per run, and for a failure the command that repeats it.
 
+use raftctl_simulator::sim::Report;
 use serde::Serialize;
 
-use crate::sim::Report;
 use crate::terminal::values::millis;
 
 /// One run in the JSON output.

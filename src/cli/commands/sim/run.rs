@@ -3,17 +3,17 @@
 use std::ffi::OsString;
 use std::path::Path;
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::Rules;
+use raftctl_simulator::sim::script::{self, SeededWorld, shortened};
+use raftctl_simulator::sim::{FAULTS, Report, RunOptions};
 use serde::Serialize;
 
 use super::report::{self, RunView};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
-use crate::raft::Rules;
-use crate::sim::script::{self, SeededWorld, shortened};
-use crate::sim::{FAULTS, Report, RunOptions};
 use crate::targets::worlds::{WorldOptions, failure, replay_command, run_guarded, script_failure, warn_of_ignored};
 use crate::terminal::output::{Cell, Table};
 

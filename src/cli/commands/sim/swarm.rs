@@ -11,6 +11,9 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use raftctl_simulator::sim::script::{SeededWorld, shortened};
+use raftctl_simulator::sim::shrink::shrink;
+use raftctl_simulator::sim::{Report, RunOptions, Violation, run_seed};
 use serde::{Deserialize, Serialize};
 
 use super::report::RunView;
@@ -19,9 +22,6 @@ use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{check_output_file, write_file};
 use crate::base::threads;
-use crate::sim::script::{SeededWorld, shortened};
-use crate::sim::shrink::shrink;
-use crate::sim::{Report, RunOptions, Violation, run_seed};
 use crate::targets::worlds::{WorldOptions, failure, guarded, replay_command, run_guarded};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::values::millis;

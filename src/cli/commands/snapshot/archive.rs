@@ -1,15 +1,15 @@
 //! What `snapshot show` and `snapshot verify` say about the archive of a continuous backup.
 
+use raftctl_archive::rules::catalog::gaps;
+use raftctl_client::view::BackupView;
+use raftctl_inspect::entry::time_text;
+use raftctl_inspect::moment::{Numbering, Target};
 use serde::Serialize;
 
 use crate::Context;
-use crate::archive::rules::catalog::gaps;
 use crate::base::failure::Failure;
-use crate::client::view::BackupView;
 use crate::connection::archives::Archive;
 use crate::connection::earlier_state::{Found, ProgramUse, replay_archive};
-use crate::inspect::entry::time_text;
-use crate::inspect::moment::{Numbering, Target};
 use crate::terminal::progress::with_spinner;
 
 /// Times are in RFC 3339, UTC.

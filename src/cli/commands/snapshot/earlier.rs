@@ -1,6 +1,11 @@
 //! `raftctl snapshot save --at` and `--before`: makes a backup of an earlier state, from the logs of a running cluster or
 //! from directories of nodes.
 
+use raftctl_inspect::moment::Target;
+use raftctl_node::wall_ms;
+use raftctl_storage::snapshot_file::label::BackupLabel;
+use raftctl_storage::snapshot_file::write_backup;
+
 use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
@@ -8,10 +13,6 @@ use crate::base::files::{Temporary, check_output_file, unwritable};
 use crate::connection::archives::Archive;
 use crate::connection::backup::add_label;
 use crate::connection::earlier_state::{ProgramUse, in_archive, in_cluster, in_directories};
-use crate::inspect::moment::Target;
-use crate::node::wall_ms;
-use crate::storage::snapshot_file::label::BackupLabel;
-use crate::storage::snapshot_file::write_backup;
 use crate::terminal::output::object;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::{counted, quoted_path};

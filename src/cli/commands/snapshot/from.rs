@@ -6,6 +6,13 @@
 use std::io::{self, Write};
 use std::path::Path;
 
+use raftctl_inspect::moment::Target;
+use raftctl_inspect::rescue::Report;
+use raftctl_kv::codec::Settings;
+use raftctl_kv::codec::etcd_backup::Export;
+use raftctl_kv::state_machine::StateMachine;
+use raftctl_storage::layout;
+use raftctl_system::disk::sync;
 use ring::digest::{Context as Digest, SHA256};
 use serde::Serialize;
 
@@ -14,14 +21,7 @@ use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, check_output_file, publish, publish_new, unwritable};
 use crate::base::private_file;
-use crate::codec::Settings;
-use crate::codec::etcd_backup::Export;
 use crate::connection::backup::rescued::{explain, members_at, read, verdict};
-use crate::inspect::moment::Target;
-use crate::inspect::rescue::Report;
-use crate::state_machine::StateMachine;
-use crate::storage::layout;
-use crate::system::disk::sync;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::{counted, quoted_path};
 

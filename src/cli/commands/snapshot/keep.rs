@@ -10,19 +10,20 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_client::{Aim, Reply};
+use raftctl_kv::api::{Answer, RequestBody};
+use raftctl_kv::codec::Settings;
+use raftctl_raft::{ClusterId, SnapshotId};
+use raftctl_storage::snapshot_file::{self, SnapshotError};
+
 use super::save::{SaveArgs, Saved, interrupted, report, unless_interrupted};
 use crate::Context;
-use crate::api::{Answer, RequestBody};
 use crate::base::arguments::cluster_name;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, publish_new, unwritable};
-use crate::client::{Aim, Reply};
-use crate::codec::Settings;
 use crate::connection::backup::{fetch, not_as_announced, read_for_cluster};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
-use crate::raft::{ClusterId, SnapshotId};
-use crate::storage::snapshot_file::{self, SnapshotError};
 
 /// Age after which an unfinished file that does not change is abandoned: its save was killed.
 const LEFTOVER_AGE: Duration = Duration::from_secs(3_600);

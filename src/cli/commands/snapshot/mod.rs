@@ -9,21 +9,21 @@ mod save;
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::make::Backup;
+use raftctl_inspect::entry::{ConfigView, MemberView, time_text};
+use raftctl_inspect::moment::Target;
+use raftctl_inspect::stopped_nodes::{are_of_etcd, logs_at};
+use raftctl_raft::SnapshotMeta;
+use raftctl_storage::snapshot_file;
 use serde::Serialize;
 
 use self::archive::ArchiveView;
 use crate::Context;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::cluster::make::Backup;
 use crate::connection::archives::{Archive, KeyArgs, is_archive};
 use crate::connection::backup::{file_or_stdin, open_etcd, read_any, read_label, refused};
 use crate::connection::earlier_state::{Found, ProgramUse, in_archive};
-use crate::inspect::entry::{ConfigView, MemberView, time_text};
-use crate::inspect::moment::Target;
-use crate::inspect::stopped_nodes::{are_of_etcd, logs_at};
-use crate::raft::SnapshotMeta;
-use crate::storage::snapshot_file;
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::with_spinner;
 use crate::terminal::values::{self, ItemView};

@@ -7,19 +7,20 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::process;
+use raftctl_node::wall_ms;
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::NodeFile;
+
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, unwritable};
 use crate::base::private_file;
-use crate::cluster::make::Backup;
-use crate::cluster::process;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
-use crate::node::wall_ms;
-use crate::raft::ClusterId;
-use crate::storage::layout::NodeFile;
 use crate::targets::joined;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
@@ -122,7 +123,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         directory,
         external_ca,
         backup: backup_ref,
-        entry_version: crate::raft::ENTRY_VERSION_NEWEST,
+        entry_version: raftctl_raft::ENTRY_VERSION_NEWEST,
     };
     if waiting.is_some() {
         // The state directory may have outlived the data. No cluster has the id 0.

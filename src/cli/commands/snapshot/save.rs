@@ -10,10 +10,11 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::SnapshotId;
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure, FailureKind};
@@ -23,7 +24,6 @@ use crate::connection::backup::fetch;
 use crate::connection::earlier_state::MomentArgs;
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
-use crate::raft::SnapshotId;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(alias = "create")]

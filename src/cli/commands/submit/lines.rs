@@ -10,19 +10,19 @@ use std::io::Read;
 use std::time::{Duration, Instant};
 
 use indicatif::{HumanCount, ProgressBar, ProgressState, ProgressStyle};
+use raftctl_client::{Call, Client, ClientError, Completion};
+use raftctl_kv::api::advice::Advice;
+use raftctl_kv::codec::text::{self, TextError};
 use tokio::sync::mpsc;
 
 use super::LinesArgs;
 use super::key_order::KeyOrder;
 use super::line_ranges::LineRanges;
 use crate::Context;
-use crate::api::advice::Advice;
 use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::base::input_lines::{Input, read_lines};
-use crate::client::{Call, Client, ClientError, Completion};
-use crate::codec::text::{self, TextError};
 use crate::connection::remote;
 use crate::connection::requests::write::one::Write;
 use crate::connection::requests::write::parse::{LINE_BYTES_MAX, parse};

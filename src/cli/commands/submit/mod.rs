@@ -4,15 +4,16 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::state_machine::Branch;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::connection::requests::write;
 use crate::connection::requests::write::one::{intended_command, options_of, report, write_of};
 use crate::connection::requests::write::settle::{self, Settled, Ticket};
-use crate::state_machine::Branch;
 use crate::targets::selection;
 use crate::terminal::output::object;
 use crate::text::words::quoted;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::api::clients::ClientLoad;
+use raftctl_kv::api::clients::ClientLoad;
 
 /// Maximum number of clients on the screen.
 const SHOWN_MAX: usize = 5;

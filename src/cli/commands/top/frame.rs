@@ -5,9 +5,9 @@
 use std::collections::VecDeque;
 
 use anstyle::{Ansi256Color, AnsiColor, Color, Style};
+use raftctl_story::{Record, State, What};
 use unicode_width::UnicodeWidthChar as _;
 
-use crate::story::{Record, State, What};
 use crate::text::words::counted;
 
 /// Length of a node's past, in seconds.
@@ -380,7 +380,7 @@ mod tests {
         let take = |picture: &mut Picture, record: Record, time: &str| picture.take(&record, || time.to_owned());
         let fault = |node: &str, what: &str, says: &str| Record::new(3, What::fault(Some(node), what, says.to_owned()));
         take(&mut picture, fault("n1", "kill", "was killed"), "00:42:07");
-        let leader = crate::raft::Event::BecameLeader { term: crate::raft::Term(8), votes: 2 };
+        let leader = raftctl_raft::Event::BecameLeader { term: raftctl_raft::Term(8), votes: 2 };
         take(&mut picture, Record::of_raft(9, "n2", &leader, |id| id.to_string()), "00:42:08");
         let lines = |picture: &Picture| picture.draw((80, 24), "00:42:09", false);
         let now = lines(&picture);

@@ -5,28 +5,28 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftctl_client::story::{Closeness, since_boot_us};
+use raftctl_cluster::spec::Source as Spec;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::ClusterId;
+use raftctl_simulator::sim::RunOptions;
+use raftctl_story::{Header, Record, What};
+use raftctl_transport::identity::Identity;
+use raftctl_view::{Controls, EntrySource, LiveStory, Source, StatusRequest, StoryStore};
 use tokio::sync::mpsc;
 
 use super::{Args, keep, program, rules, serve};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure, FailureKind};
-use crate::client::story::{Closeness, since_boot_us};
-use crate::cluster::spec::Source as Spec;
 use crate::connection::live::{LiveRecords, Standing, Times};
 use crate::connection::remote;
 use crate::connection::remote::block_on;
 use crate::connection::status_report as status;
 use crate::local::clusters::temporary::{LESSON_WORD, TemporaryCluster};
 use crate::processes::interrupt::Interrupt;
-use crate::raft::ClusterId;
-use crate::sim::RunOptions;
-use crate::story::{Header, Record, What};
 use crate::targets::selection::{self, How};
 use crate::targets::worlds::warn_of_ignored;
 use crate::terminal::lines::Missing;
-use crate::transport::identity::Identity;
-use crate::view::{Controls, EntrySource, LiveStory, Source, StatusRequest, StoryStore};
 
 /// First word in the name of a cluster that this command starts.
 const TEMPORARY_WORD: &str = "view";

@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
-use crate::inspect::bundle;
-use crate::inspect::log::Source;
-use crate::inspect::stat::stat;
-use crate::story::State;
+use raftctl_inspect::bundle;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::stat::stat;
+use raftctl_story::State;
 
 /// Maximum number of terms in the state of a log; older ones are left out.
 const TERMS_MAX: usize = 100;

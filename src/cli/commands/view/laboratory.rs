@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use raftctl_simulator::learn::{RIDDLES, shipped};
+use raftctl_view::{Course, laboratory_page, laboratory_page_with, laboratory_script};
+
 use super::rules;
 use crate::Context;
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
-use crate::learn::{RIDDLES, shipped};
 use crate::text::catalogue;
 use crate::text::words::quoted_path;
-use crate::view::{Course, laboratory_page, laboratory_page_with, laboratory_script};
 
 /// Variable by which `packaging/laboratory.sh` passes the module that it has built.
 const MODULE_VARIABLE: &str = "RAFTCTL_LABORATORY_MODULE";

@@ -15,6 +15,10 @@ use std::process::Stdio;
 use std::sync::Arc;
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_simulator::learn::{Lesson, shipped};
+use raftctl_story::Story;
+use raftctl_system::process::own_program;
+use raftctl_view::{LessonCards, RulePage, RulePages, Server, Source, StoryStore, library, page_with};
 use tokio::process::Command;
 
 use crate::Context;
@@ -23,14 +27,10 @@ use crate::base::failure::{Exit, Failure};
 use crate::base::files::{self, check_output_file};
 use crate::connection::recording;
 use crate::connection::remote::block_on;
-use crate::learn::{Lesson, shipped};
 use crate::processes::interrupt::Interrupt;
-use crate::story::Story;
-use crate::system::process::own_program;
 use crate::targets::worlds::WorldOptions;
 use crate::terminal::output::object;
 use crate::text::catalogue;
-use crate::view::{LessonCards, RulePage, RulePages, Server, Source, StoryStore, library, page_with};
 
 /// Show how Raft works in a browser: elections, replication, failures, step by step
 #[derive(Clone, Debug, clap::Args)]

@@ -7,23 +7,24 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use raftctl_inspect::{bundle, node_logs};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::Rules;
+use raftctl_simulator::sim::script::record_script_story;
+use raftctl_simulator::sim::{RunOptions, record_seed};
+use raftctl_storage::archive::is_archive;
+use raftctl_story::{Record, STORY_BYTES_MAX, Story, What};
+use raftctl_view::{EntrySource, StoryCommand, library};
+
 use super::{Args, entries};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
 use crate::base::files::{self, Temporary};
 use crate::base::private_file;
 use crate::connection::logged_events::{compressed_warning, document_time, logs_failure};
-use crate::inspect::{bundle, node_logs};
-use crate::raft::Rules;
-use crate::sim::script::record_script_story;
-use crate::sim::{RunOptions, record_seed};
-use crate::storage::archive::is_archive;
-use crate::story::{Record, STORY_BYTES_MAX, Story, What};
 use crate::targets::log_source::archive_failure;
 use crate::targets::worlds::{guarded, script_failure, warn_of_ignored, world_arguments};
 use crate::text::hints;
-use crate::view::{EntrySource, StoryCommand, library};
 
 /// A story, the command that produces it again, and the place of its log entries.
 type OpenedStory = (Story, Option<StoryCommand>, Option<EntrySource>);

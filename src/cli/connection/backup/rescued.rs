@@ -3,20 +3,21 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::Context;
-use crate::api::advice::raftctl;
-use crate::base::failure::Failure;
-use crate::base::files::check_readable;
-use crate::cluster::make::Backup;
-use crate::codec::Settings;
-use crate::inspect::log::Source;
-use crate::inspect::moment::Target;
-use crate::inspect::rescue::{
+use raftctl_cluster::make::Backup;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::Target;
+use raftctl_inspect::rescue::{
     History, Keys, Listed, PagesReport, ReasonKind, Report, RescueError, Rescued, Sources, Span, Verdict, rescue_at,
 };
-use crate::raft::{Config, Index, LogId, SnapshotMeta, Term};
-use crate::storage::restore::ETCD_CLUSTER;
-use crate::storage::snapshot_file::Loaded;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::Settings;
+use raftctl_raft::{Config, Index, LogId, SnapshotMeta, Term};
+use raftctl_storage::restore::ETCD_CLUSTER;
+use raftctl_storage::snapshot_file::Loaded;
+
+use crate::Context;
+use crate::base::failure::Failure;
+use crate::base::files::check_readable;
 use crate::terminal::output::printable;
 use crate::terminal::progress::Progress;
 use crate::text::words::{counted, quoted_path};

@@ -1,15 +1,16 @@
 //! What `get --at` and `scan --at` share: whether the nodes have a state in memory, or only their logs show it.
 
+use raftctl_client::{Aim, Client, DataRequest, NotDone};
+use raftctl_inspect::moment::{Numbering, Target};
+use raftctl_kv::api::RequestBody;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::state_machine::StoreError;
+
 use super::send;
 use crate::Context;
-use crate::api::RequestBody;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Failure, FailureKind};
-use crate::client::{Aim, Client, DataRequest, NotDone};
 use crate::connection::backup::STATUS_TIMEOUT;
 use crate::connection::remote;
-use crate::inspect::moment::{Numbering, Target};
-use crate::state_machine::StoreError;
 
 /// A moment that only the logs of the nodes show.
 pub struct InLogs {

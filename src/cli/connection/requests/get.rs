@@ -2,19 +2,20 @@
 
 use std::ffi::OsString;
 
+use raftctl_client::{Client, DataReply, DataRequest, Done};
+use raftctl_inspect::moment::Target;
+use raftctl_kv::api::Item;
+use raftctl_kv::codec::text::values::{self, ItemView};
+use raftctl_raft::Index;
+
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
 use crate::Context;
-use crate::api::Item;
 use crate::base::arguments::{ReadOptions, bytes};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Client, DataReply, DataRequest, Done};
-use crate::codec::text::values::{self, ItemView};
 use crate::connection::earlier_state::{ProgramUse, in_cluster, moment};
 use crate::connection::remote;
-use crate::inspect::moment::Target;
-use crate::raft::Index;
 use crate::terminal::output::{object, printable};
 
 /// Print the value of a key

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use raftctl_client::{Client, DataRequest, Done, NotDone, random_lease_id};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::state_machine::{LeaseId, LeaseInfo, StoreError};
 use serde::Serialize;
 
 use super::send;
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments;
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Client, DataRequest, Done, NotDone, random_lease_id};
 use crate::connection::{remote, store};
-use crate::state_machine::{LeaseId, LeaseInfo, StoreError};
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::values::as_text;
 

@@ -9,9 +9,10 @@ mod sums;
 pub mod watch;
 pub mod write;
 
+use raftctl_client::{Client, DataReply, DataRequest};
+
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::client::{Client, DataReply, DataRequest};
 use crate::connection::remote;
 
 /// Sends a read or a write with the time limit of the command line. `what` names it in errors.

@@ -2,23 +2,24 @@
 
 use std::ffi::OsString;
 
+use raftctl_client::{Client, DataRequest, Done};
+use raftctl_inspect::moment::Target;
+use raftctl_inspect::text;
+use raftctl_kv::api::{Item, SCAN_BYTES_MAX};
+use raftctl_kv::codec::text::values::{self, ItemView};
+use raftctl_kv::state_machine::{Order, RangeQuery};
+use raftctl_raft::Index;
+
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
 use crate::Context;
-use crate::api::{Item, SCAN_BYTES_MAX};
 use crate::base::arguments::refuse_options_as_values;
 use crate::base::arguments::{ReadOptions, bytes};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Client, DataRequest, Done};
-use crate::codec::text::values::{self, ItemView};
 use crate::connection::earlier_state::{ProgramUse, in_cluster, moment};
 use crate::connection::remote;
 use crate::connection::store;
-use crate::inspect::moment::Target;
-use crate::inspect::text;
-use crate::raft::Index;
-use crate::state_machine::{Order, RangeQuery};
 use crate::terminal::output::{object, printable};
 use crate::text::words::quoted;
 
@@ -270,10 +271,10 @@ fn put_line(item: &Item, base64: bool) -> String {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use raftctl_kv::state_machine::{Command, Operation};
 
     use super::*;
     use crate::connection::requests::write::parse;
-    use crate::state_machine::{Command, Operation};
 
     fn item(key: &[u8], value: &[u8]) -> Item {
         Item { key: key.to_vec(), value: value.to_vec(), revision: Index(3), created: Index(3), version: 1 }

@@ -3,18 +3,18 @@
 use std::ffi::OsString;
 use std::time::{Duration, Instant};
 
+use raftctl_client::{Aim, Call, Client, Completion, Initial, Watcher};
+use raftctl_kv::api::{Consistency, KeyChange, Keys, RequestBody, State};
+use raftctl_kv::codec::text::values::{self, as_text, event_word};
+use raftctl_raft::Index;
 use serde::Serialize;
 
 use crate::Context;
-use crate::api::{Consistency, KeyChange, Keys, RequestBody, State};
 use crate::base::arguments::{ReadOptions, bytes, refuse_options_as_values};
 use crate::base::facts;
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Call, Client, Completion, Initial, Watcher};
-use crate::codec::text::values::{self, as_text, event_word};
 use crate::connection::remote;
 use crate::processes::interrupt::ended;
-use crate::raft::Index;
 use crate::terminal::output::printable;
 use crate::text::words::counted;
 

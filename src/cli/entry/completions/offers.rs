@@ -7,11 +7,11 @@ use std::ffi::OsStr;
 use clap::Arg;
 use clap_complete::CompletionCandidate;
 use clap_complete::engine::{ArgValueCandidates, ArgValueCompleter, PathCompleter, ValueCompleter as _};
+use raftctl_cluster::spec;
 use serde_json::Value;
 
 use crate::base::arguments::CONSISTENCIES;
 use crate::base::facts::Offer;
-use crate::cluster::spec;
 use crate::entry::help;
 use crate::text::catalogue;
 
@@ -153,8 +153,9 @@ fn settings(current: &OsStr) -> Vec<CompletionCandidate> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_cluster::process;
+
     use super::*;
-    use crate::cluster::process;
 
     fn values(candidates: Vec<CompletionCandidate>) -> Vec<String> {
         candidates.iter().map(|one| one.get_value().to_string_lossy().into_owned()).collect()

@@ -10,11 +10,11 @@ use std::path::Path;
 use clap_complete::CompletionCandidate;
 use clap_complete::engine::{PathCompleter, ValueCompleter as _};
 use clap_complete::env::{self, EnvCompleter, Shells};
+use raftctl_inspect::text;
 
 use super::expansion::Expansion;
 use super::offers;
 use super::typed::{self, Typed, meaning};
-use crate::inspect::text;
 use crate::text::words::in_quotes;
 
 /// All supported shells.

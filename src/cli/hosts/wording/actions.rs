@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
+use raftctl_cluster::plan::action::{Action, Condition, NewNode, Origin, Start};
+use raftctl_cluster::plan::addresses::PORT_DEFAULT;
+use raftctl_cluster::plan::finding::Question;
+use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::plan::steps::Step;
+use raftctl_cluster::plan::{Goal, Plan};
+use raftctl_cluster::spec::{MemberRole, NodeConfig, OF_NODE};
 use raftctl_hosts::fleet::Machine;
 
 use super::Words;
-use crate::cluster::plan::action::{Action, Condition, NewNode, Origin, Start};
-use crate::cluster::plan::addresses::PORT_DEFAULT;
-use crate::cluster::plan::finding::Question;
-use crate::cluster::plan::remains::Log;
-use crate::cluster::plan::steps::Step;
-use crate::cluster::plan::{Goal, Plan};
-use crate::cluster::spec::{MemberRole, NodeConfig, OF_NODE};
 use crate::terminal::plan::Line;
 
 /// The step of a running cluster that an action begins.

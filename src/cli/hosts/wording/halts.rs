@@ -1,15 +1,16 @@
 //! The error of a command that has stopped on its way. It says how far the command has come.
 
+use raftctl_client::view::ClusterReport;
+use raftctl_cluster::drive::Halt;
+use raftctl_cluster::plan::action::{Action, Condition};
+use raftctl_cluster::plan::finding::Refusal;
+use raftctl_cluster::plan::releases::{former_binary, left_out};
+use raftctl_cluster::plan::{Goal, has_created};
+use raftctl_cluster::work_error::WorkError;
+use raftctl_kv::api::advice::raftctl;
+
 use super::Words;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::client::view::ClusterReport;
-use crate::cluster::drive::Halt;
-use crate::cluster::plan::action::{Action, Condition};
-use crate::cluster::plan::finding::Refusal;
-use crate::cluster::plan::releases::{former_binary, left_out};
-use crate::cluster::plan::{Goal, has_created};
-use crate::cluster::work_error::WorkError;
 use crate::local::clusters::work_failure;
 
 /// Whether the error for this goal says which binaries the nodes have.

@@ -13,12 +13,13 @@ pub use self::actions::step;
 pub use self::halts::names_binaries;
 pub use self::progress::{activity, notice, notice_for};
 pub use self::questions::purged_directories;
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::hosts::Hosts;
+use raftctl_cluster::plan::releases::WhyFinal;
+use raftctl_cluster::plan::site::{Node, Route, Site};
+
 use crate::Context;
 use crate::base::failure::Failure;
-use crate::cluster::plan::Goal;
-use crate::cluster::plan::hosts::Hosts;
-use crate::cluster::plan::releases::WhyFinal;
-use crate::cluster::plan::site::{Node, Route, Site};
 
 /// What a message may refer to.
 pub struct Words<'a> {

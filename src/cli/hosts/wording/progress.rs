@@ -1,11 +1,11 @@
 //! What a command prints while it works on hosts.
 
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::action::Action;
 use raftctl_hosts::fleet::{Machine, Notice, OLD_AGENT_FIX};
 
 use super::listed;
 use crate::Context;
-use crate::cluster::plan::Goal;
-use crate::cluster::plan::action::Action;
 
 /// The text beside the spinner.
 pub fn activity(action: &Action) -> String {

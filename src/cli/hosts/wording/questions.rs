@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::place;
+use raftctl_cluster::plan::finding::{MissingWrites, Question};
+use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::plan::site::{Route, SiteState};
 use raftctl_hosts::fleet::Machine;
 
 use super::Words;
-use crate::cluster::place;
-use crate::cluster::plan::finding::{MissingWrites, Question};
-use crate::cluster::plan::remains::Log;
-use crate::cluster::plan::site::{Route, SiteState};
 use crate::local::clusters::losses;
 use crate::targets::saved_contexts;
 use crate::terminal::plan::Line;

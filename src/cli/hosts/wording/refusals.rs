@@ -1,19 +1,19 @@
 //! The errors for the refusals of the planner.
 
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::addresses::PORT_DEFAULT;
+use raftctl_cluster::plan::finding::{Refusal, Sickness};
+use raftctl_cluster::plan::readiness::PORT_MIN;
+use raftctl_cluster::plan::releases::{Phase, former_binary, phase};
+use raftctl_cluster::plan::site::{Node, Route, Site};
 use raftctl_hosts::error::ErrorKind;
 use raftctl_hosts::site::no_node;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout::superseded_file;
 
 use super::{ETCD_ON_IPV6, Words, etcd_unreachable, listed, why_final};
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::cluster::plan::Goal;
-use crate::cluster::plan::addresses::PORT_DEFAULT;
-use crate::cluster::plan::finding::{Refusal, Sickness};
-use crate::cluster::plan::readiness::PORT_MIN;
-use crate::cluster::plan::releases::{Phase, former_binary, phase};
-use crate::cluster::plan::site::{Node, Route, Site};
 use crate::local::clusters::findings::general_refusal;
-use crate::storage::layout::superseded_file;
 use crate::text::words::quoted_path;
 
 /// A host cannot run its node.

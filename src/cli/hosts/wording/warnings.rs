@@ -1,13 +1,13 @@
 //! The warnings of plans for hosts. Each has a kind, by which scripts recognise it in JSON.
 
+use raftctl_cluster::make::AUTHORITY_DIRECTORY;
+use raftctl_cluster::plan::finding::Warning;
+use raftctl_cluster::plan::hosts::NoLeader;
+use raftctl_cluster::plan::site::SiteState;
 use raftctl_hosts::fleet::Machine;
+use raftctl_kv::api::advice::{Advice, raftctl};
 
 use super::{ETCD_ON_IPV6, Words, etcd_unreachable, listed, why_final};
-use crate::api::advice::{Advice, raftctl};
-use crate::cluster::make::AUTHORITY_DIRECTORY;
-use crate::cluster::plan::finding::Warning;
-use crate::cluster::plan::hosts::NoLeader;
-use crate::cluster::plan::site::SiteState;
 use crate::local::clusters::findings::general_warning;
 use crate::terminal::plan::Finding;
 

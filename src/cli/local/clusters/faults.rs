@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
+use raftctl_client::Aim;
+use raftctl_cluster::faults::{self, SignalError};
+use raftctl_cluster::local::{self, LocalCluster, LocalNode};
+use raftctl_cluster::process;
+use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_kv::api::{Answer, CutLinks, FaultRequest, InjectedFaults, RequestBody};
+use raftctl_raft::NodeId;
+use raftctl_storage::layout::{NodeFile, RunFile};
 use rustix::process::Signal;
 
 use super::{NodeOutcome, ProgressPrinter, context_of};
 use crate::Context;
-use crate::api::advice::{Advice, raftctl};
-use crate::api::{Answer, CutLinks, FaultRequest, InjectedFaults, RequestBody};
 use crate::base::failure::Failure;
-use crate::client::Aim;
-use crate::cluster::faults::{self, SignalError};
-use crate::cluster::local::{self, LocalCluster, LocalNode};
-use crate::cluster::process;
 use crate::connection::remote;
-use crate::raft::NodeId;
-use crate::storage::layout::{NodeFile, RunFile};
 
 /// Signals besides `KILL` that end a node unless it is paused.
 const ENDING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::ABORT];

@@ -2,11 +2,12 @@
 
 use std::cell::RefCell;
 
+use raftctl_cluster::differences::{Cost, Difference};
+use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
+use raftctl_kv::api::advice::raftctl;
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::cluster::differences::{Cost, Difference};
-use crate::cluster::plan::finding::{Question, Refusal, Warning};
 use crate::terminal::plan::Finding;
 
 /// What a command has told the user. Its JSON result has the same warnings.

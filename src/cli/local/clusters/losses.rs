@@ -1,11 +1,12 @@
 //! The words for the writes that a new cluster lacks. Recoveries and restores share them, wherever the nodes run.
 
-use crate::cluster::plan::finding::RestoreLoss;
-use crate::cluster::plan::remains::Remains;
-use crate::cluster::plan::witness::WitnessFinding;
+use raftctl_cluster::plan::finding::RestoreLoss;
+use raftctl_cluster::plan::remains::Remains;
+use raftctl_cluster::plan::witness::WitnessFinding;
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::BackupConfig;
+
 use crate::connection::archives;
-use crate::raft::ClusterId;
-use crate::storage::layout::BackupConfig;
 
 /// The question before a restore. `backup` describes its contents.
 pub fn restore(backup: &str, losses: &[RestoreLoss], remains: &Remains) -> String {

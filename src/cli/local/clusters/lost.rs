@@ -4,15 +4,16 @@ use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::local::{self, LocalCluster, LocalNode};
+use raftctl_cluster::lost::{self, Loss, LostNode};
+use raftctl_cluster::{check, process};
+use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_raft::Config;
+use raftctl_raft::quorum::{Tally, tally};
+use raftctl_storage::layout::{EtcdAddress, NodeFile};
+
 use super::{file_of, obstacle_advice, owner_advice};
-use crate::api::advice::{Advice, CommandLine, raftctl};
 use crate::base::failure::Failure;
-use crate::cluster::local::{self, LocalCluster, LocalNode};
-use crate::cluster::lost::{self, Loss, LostNode};
-use crate::cluster::{check, process};
-use crate::raft::Config;
-use crate::raft::quorum::{Tally, tally};
-use crate::storage::layout::{EtcdAddress, NodeFile};
 use crate::targets::disk_status;
 use crate::targets::joined::members_elsewhere;
 use crate::text::typed_line::as_user;
@@ -238,10 +239,11 @@ pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_cluster::make::{NewCluster, make};
+    use raftctl_cluster::spec;
+    use raftctl_storage::layout;
+
     use super::*;
-    use crate::cluster::make::{NewCluster, make};
-    use crate::cluster::spec;
-    use crate::storage::layout;
 
     #[test]
     fn after_the_last_node_here_was_removed_the_advice_is_not_to_delete_the_admin_identity() {

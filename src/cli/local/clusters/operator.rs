@@ -3,24 +3,25 @@
 
 use std::time::Duration;
 
+use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_cluster::local::{LocalCluster, LocalNode};
+use raftctl_cluster::newcomers::snapshot_problem;
+use raftctl_cluster::operator::{NewNode, Operator};
+use raftctl_cluster::progress::Progress;
+use raftctl_cluster::work_error::WorkError;
+use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::Config;
+
 use super::{ProgressPrinter, context_of, start_failure};
 use crate::Context;
-use crate::api::MemberChange;
-use crate::api::advice::raftctl;
 use crate::base::failure::{Exit, Failure, FailureKind};
-use crate::client::view::{ClusterReport, ClusterView};
-use crate::cluster::local::{LocalCluster, LocalNode};
-use crate::cluster::newcomers::snapshot_problem;
-use crate::cluster::operator::{NewNode, Operator};
-use crate::cluster::progress::Progress;
-use crate::cluster::work_error::WorkError;
 use crate::connection::invitations::{InvitationRequest, invite};
 use crate::connection::new_member::{Place, prepare};
 use crate::connection::shared_settings::change_shared;
 use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{leadership, members, status_report};
 use crate::processes::interrupt::Interrupt;
-use crate::raft::Config;
 use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;

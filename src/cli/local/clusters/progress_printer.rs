@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
+use raftctl_cluster::local::LocalNode;
+use raftctl_cluster::process;
+use raftctl_cluster::progress::Progress;
 
 use crate::Context;
 use crate::base::threads;
-use crate::cluster::local::LocalNode;
-use crate::cluster::process;
-use crate::cluster::progress::Progress;
 use crate::text::words::quoted_path;
 
 /// Time between two frames of a spinner.

@@ -1,13 +1,14 @@
 //! Waits until a cluster that a command has started is ready, and explains why if it does not become ready.
 
+use raftctl_client::view::ClusterView;
+use raftctl_cluster::local::LocalCluster;
+use raftctl_cluster::ready::{self, NotReady};
+use raftctl_kv::api::advice::raftctl;
+use raftctl_storage::layout;
+
 use super::{ClusterOperator, lost_failure, not_started, show_log};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::failure::Failure;
-use crate::client::view::ClusterView;
-use crate::cluster::local::LocalCluster;
-use crate::cluster::ready::{self, NotReady};
-use crate::storage::layout;
 
 /// Waits until the cluster accepts writes and all nodes except those in `without` answer, or until `is_interrupted`
 /// returns true. The nodes keep running in any case.

@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
+use raftctl_cluster::leftover;
+use raftctl_cluster::local::{LocalCluster, LocalNode};
+use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_cluster::temporary::{self, TemporaryCluster as Library};
+use raftctl_node::wall_ms;
+
 use super::{ProgressPrinter, context_of, etcd_endpoints, start_failure, wait_until_ready};
 use crate::Context;
 use crate::base::failure::Failure;
 use crate::base::files::create_home;
-use crate::cluster::leftover;
-use crate::cluster::local::{LocalCluster, LocalNode};
-use crate::cluster::spec::{self, Source, Spec};
-use crate::cluster::temporary::{self, TemporaryCluster as Library};
-use crate::node::wall_ms;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection;
 

@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use bytes::BytesMut;
-
-use crate::codec::record::RECORD_HEADER_BYTES;
-use crate::codec::{Kind, Settings, WriteBatch, append_record};
-use crate::raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
-use crate::storage::bootstrap::{Bootstrap, bootstrap};
-use crate::storage::layout::{SEGMENT_SIZE_BYTES_MIN, data_dir};
-use crate::storage::{Journal, JournalOptions, SyncMode};
+use raftctl_kv::codec::record::RECORD_HEADER_BYTES;
+use raftctl_kv::codec::{Kind, Settings, WriteBatch, append_record};
+use raftctl_raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
+use raftctl_storage::bootstrap::{Bootstrap, bootstrap};
+use raftctl_storage::layout::{SEGMENT_SIZE_BYTES_MIN, data_dir};
+use raftctl_storage::{Journal, JournalOptions, SyncMode};
 
 /// Length of the payloads. Four such entries fill a segment.
 const PAYLOAD_BYTES: usize = 2_500;

@@ -8,9 +8,10 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::sync::Once;
 
+use raftctl_simulator::sim::{Report, RunOptions, run_seed};
+
 use super::failure;
 use crate::base::failure::Exit;
-use crate::sim::{Report, RunOptions, run_seed};
 
 thread_local! {
     /// The seed and options that this thread runs now.

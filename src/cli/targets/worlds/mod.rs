@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use raftctl_kv::api::advice::raftctl;
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::plan::NODES_MAX;
+use raftctl_simulator::sim::script::{CommandFault, ScriptFault, span};
+use raftctl_simulator::sim::{FAULTS, Fault, Report, RunOptions};
+
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments;
 use crate::base::failure::{Exit, Failure};
-use crate::raft::{Rule, Rules};
-use crate::sim::plan::NODES_MAX;
-use crate::sim::script::{CommandFault, ScriptFault, span};
-use crate::sim::{FAULTS, Fault, Report, RunOptions};
 
 mod guard;
 

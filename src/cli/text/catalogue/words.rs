@@ -118,7 +118,10 @@ mod tests {
         ] {
             assert!(meaning(text).is_some_and(|found| found.contains(expected)), "{text}: {:?}", meaning(text));
         }
-        let lessons = crate::learn::shipped().into_iter().flat_map(|one| one.lesson.steps).filter_map(|step| step.say);
+        let lessons = raftctl_simulator::learn::shipped()
+            .into_iter()
+            .flat_map(|one| one.lesson.steps)
+            .filter_map(|step| step.say);
         for text in lessons {
             for marked in text.split('*').skip(1).step_by(2) {
                 assert!(word(marked).is_some(), "a lesson introduces `{marked}`, and the glossary lacks it");

@@ -4,14 +4,18 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use raftctl_client::view::ClusterReport;
+use raftctl_inspect::outline::Outline;
+use raftctl_kv::api::MemberChange;
+use raftctl_kv::codec::settings::Settings;
+use raftctl_raft::PendingPromotion;
+use raftctl_raft::{Config, LogId, Member, NodeId, WitnessId};
+use raftctl_storage::layout::OldNode;
+
 use super::world::{self, Cluster, Disk, Witness, World, binary, cluster_id, host_of};
 use super::{Rule, Run};
-use crate::api::MemberChange;
-use crate::client::view::ClusterReport;
-use crate::codec::settings::Settings;
 use crate::drive::{Event, Machines, Round, quorum};
 use crate::host_record::{HostRecord, Release};
-use crate::inspect::outline::Outline;
 use crate::local::{LocalCluster, LocalNode};
 use crate::operator::{self, Operator};
 use crate::plan::action::{Action, Check, NewNode, Origin, Start};
@@ -24,11 +28,8 @@ use crate::plan::survey::{Known, survey};
 use crate::plan::witness::{NamedWitness, WitnessContents};
 use crate::plan::{BackupFacts, Goal, Needs, Observed};
 use crate::progress::Progress;
-use crate::raft::PendingPromotion;
-use crate::raft::{Config, LogId, Member, NodeId, WitnessId};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, shared_facts};
-use crate::storage::layout::OldNode;
 use crate::work_error::WorkError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

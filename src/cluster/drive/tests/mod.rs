@@ -17,9 +17,11 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use self::command::{Command, Error, Typed};
 pub(super) use self::mistakes::with_planted_mistake;
+use raftctl_inspect::outline::Outline;
+use raftctl_raft::LogId;
+
 use self::world::{BAD, HOSTS, Machine, NEW, OLD, World, cluster_id, host_of};
 use super::{Driver, Halt};
-use crate::inspect::outline::Outline;
 use crate::local::LocalCluster;
 use crate::plan::action::Action;
 use crate::plan::finding::{Refusal, Warning};
@@ -28,7 +30,6 @@ use crate::plan::site::Route;
 use crate::plan::steps::Description;
 use crate::plan::witness::{NamedWitness, voter_sets};
 use crate::plan::{BackupFacts, FileGoal, Goal};
-use crate::raft::LogId;
 use crate::spec::{self, HostSpec, MemberRole, NodeSpec, Spec};
 use crate::work_error::WorkError;
 
@@ -422,7 +423,7 @@ impl Run {
         let count = self.world.borrow().clusters.len();
         for at in 0..count {
             let world = self.world.borrow();
-            let route = |member: &crate::raft::Member| {
+            let route = |member: &raftctl_raft::Member| {
                 let holder = world.holder(at, member.id)?;
                 let host = world.machines.iter().position(|machine| std::ptr::eq(machine, holder))?;
                 Some(Route::new(&holder.disk.as_ref()?.name, &world.destination(host), true))

@@ -4,13 +4,14 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use crate::api::{MemberStatus, NodeFacts, NodeStatus, WitnessFacts};
-use crate::client::view::{ClusterReport, Evidence};
-use crate::client::{Cause, ClientError, Endpoint};
+use raftctl_client::view::{ClusterReport, Evidence};
+use raftctl_client::{Cause, ClientError, Endpoint};
+use raftctl_kv::api::{MemberStatus, NodeFacts, NodeStatus, WitnessFacts};
+use raftctl_raft::quorum::majority;
+use raftctl_raft::{ClusterId, Config, Index, Member, NodeId, with_predecessor_name_restored};
+
 use crate::host_record::{Binary, HostRecord};
 use crate::plan::site::{Host, Node, Process, Route, Service, Site, SiteState};
-use crate::raft::quorum::majority;
-use crate::raft::{ClusterId, Config, Index, Member, NodeId, with_predecessor_name_restored};
 use crate::record::FlatSettings;
 use crate::spec::NodeConfig;
 

@@ -4,7 +4,7 @@ idea: >-
   A client that gets no answer has to send its request again. But adding one twice is not the same as adding one, and the client cannot know whether
   the first request has arrived.
 paper: §8, thesis 6.3
-source: src/engine/state_machine/sessions.rs execute_once
+source: src/kv/state_machine/sessions.rs execute_once
 cluster:
   nodes: 3
   leader: n1

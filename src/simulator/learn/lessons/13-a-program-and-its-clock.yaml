@@ -3,7 +3,7 @@ minutes: 5
 idea: >-
   Raft gives each node the same calls in the same order. That keeps copies of any program equal, not only of keys and values. Of any program?
 paper: §2, thesis 6.4.1
-source: src/engine/replica/program/calls.rs add_call
+source: src/replica/program/calls.rs add_call
 cluster:
   nodes: 3
   leader: n1

@@ -2,8 +2,9 @@
 
 use core::time::Duration;
 
+use raftctl_raft::{Change, Config, NodeId, Rules, Term};
+
 use super::witness::{ADDRESS, STRAY_ID};
-use crate::raft::{Change, Config, NodeId, Rules, Term};
 
 /// Election timeout of every core in an explored world, by the core's own clock. Time passes in steps, called moments.
 pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);

@@ -7,15 +7,16 @@ use core::hash::Hash;
 use core::time::Duration;
 use std::sync::Arc;
 
-use super::Bounds;
-use super::bounds::ELECTION_TIMEOUT;
-use super::fingerprint::Fingerprinter;
-use super::witness::{ADDRESS, SHARED_ID};
-use crate::raft::{
+use raftctl_raft::{
     Change, Config, Core, Created, Effects, EntriesMeta, Envelope, HardState, Index, LogId, Member, Message,
     NOOP_LENGTH_BYTES, NodeId, Options, ReadOutcome, Recovered, Role, Setup, StorageId, Term, Time, WitnessAnswer,
     WitnessRequest, WitnessSeen, Write, WriteSeq,
 };
+
+use super::Bounds;
+use super::bounds::ELECTION_TIMEOUT;
+use super::fingerprint::Fingerprinter;
+use super::witness::{ADDRESS, SHARED_ID};
 use crate::sim::script::checks::{CoreView, View, Violation};
 use crate::sim::script::disk::{Disk, PendingWrite};
 use crate::sim::script::show::{self, TraceLine};

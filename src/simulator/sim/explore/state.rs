@@ -7,14 +7,15 @@
 use core::fmt;
 use core::hash::{Hash, Hasher};
 
+use raftctl_raft::{
+    Envelope, Index, LogId, Message, NodeId, ReadOutcome, Role, Rule, Term, WitnessAnswer, WitnessRequest,
+};
+
 use super::bounds::{Bounds, Mishap};
 use super::fingerprint::{Fingerprinter, Places};
 use super::node::{Brief, Brought, ExploredCluster, ExploredNode, Input};
 use super::packing::{read_byte, read_number, write_number};
 use super::witness::ExploredWitness;
-use crate::raft::{
-    Envelope, Index, LogId, Message, NodeId, ReadOutcome, Role, Rule, Term, WitnessAnswer, WitnessRequest,
-};
 use crate::sim::script::checks::{History, View, Violation};
 use crate::sim::script::show::TraceLine;
 
@@ -776,8 +777,9 @@ impl fmt::Debug for Memory {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::WitnessState;
+
     use super::*;
-    use crate::raft::WitnessState;
 
     #[test]
     fn a_state_is_read_as_it_was_written() {

@@ -1,7 +1,8 @@
 //! The witness of a small world, and what its operator does wrong.
 
+use raftctl_raft::{LogId, NodeId, Term, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
+
 use super::bounds::Mishap;
-use crate::raft::{LogId, NodeId, Term, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
 
 /// Address of the witness.
 pub(super) const ADDRESS: &str = "witness";

@@ -13,6 +13,14 @@ use bytes::BytesMut;
 use serde::Deserialize;
 
 pub use self::orders::{InjectedFault, LoggedEntry, Order, Outcome, rules_without};
+use raftctl_kv::api::{Consistency, Query, RequestBody};
+use raftctl_kv::codec::entry::encode_command;
+use raftctl_kv::codec::{RecordHeader, Settings};
+use raftctl_kv::state_machine::{Command, Operation};
+use raftctl_raft::{Change, ENTRY_VERSION_NEWEST, Goal, Index, NodeId, Rules, Time};
+use raftctl_replica::{Input, Limits};
+use raftctl_story::{Header, NodeEvent, RECORDS_MAX, Record, Recorder, State, Story};
+
 use self::orders::{describe, outcome};
 use self::past::Past;
 use super::checkers::Checked;
@@ -21,13 +29,6 @@ use super::plan::{Plan, RunOptions, Workload};
 use super::process::endpoint_of;
 use super::stories::{broken, names};
 use super::world::{MORE_AFTER, SimEvent, SimulatedCluster, TransportReport};
-use crate::api::{Consistency, Query, RequestBody};
-use crate::codec::entry::encode_command;
-use crate::codec::{RecordHeader, Settings};
-use crate::raft::{Change, ENTRY_VERSION_NEWEST, Goal, Index, NodeId, Rules, Time};
-use crate::replica::{Input, Limits};
-use crate::state_machine::{Command, Operation};
-use crate::story::{Header, NodeEvent, RECORDS_MAX, Record, Recorder, State, Story};
 
 /// Maximum number of nodes of a laboratory.
 pub const LABORATORY_NODES_MAX: usize = 9;

@@ -1,12 +1,11 @@
 //! What a learner can order, and what becomes of it. The JSON is that of the page of `raftctl view`.
 
+use raftctl_kv::api::Answer;
+use raftctl_kv::codec::{Entry, Kind, decode_entry};
+use raftctl_kv::state_machine::{Command, Operation};
+use raftctl_raft::{Rule, Rules};
+use raftctl_router::{ClientError, Completion};
 use serde::{Deserialize, Serialize};
-
-use crate::api::Answer;
-use crate::codec::{Entry, Kind, decode_entry};
-use crate::raft::{Rule, Rules};
-use crate::router::{ClientError, Completion};
-use crate::state_machine::{Command, Operation};
 
 /// What a learner does to the nodes, as the page of `raftctl view` sends it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

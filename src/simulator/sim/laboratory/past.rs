@@ -6,16 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::BytesMut;
+use raftctl_kv::codec::entry::encode_command;
+use raftctl_kv::codec::{Kind, WriteBatch, append_record};
+use raftctl_kv::state_machine::{Command, Operation};
+use raftctl_raft::{HardState, Index, LogId, NodeId, Rules, Term, WriteSeq};
+use raftctl_story::{State, Story};
 
 use super::super::plan::DiskPlan;
 use super::super::process::Machine;
 use super::super::world::SimulatedCluster;
 use super::LABORATORY_NODES_MAX;
-use crate::codec::entry::encode_command;
-use crate::codec::{Kind, WriteBatch, append_record};
-use crate::raft::{HardState, Index, LogId, NodeId, Rules, Term, WriteSeq};
-use crate::state_machine::{Command, Operation};
-use crate::story::{State, Story};
 
 /// Maximum length of a restored log.
 const ENTRIES_MAX: u64 = 10_000;

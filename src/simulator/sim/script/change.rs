@@ -2,12 +2,13 @@
 //!
 //! `change leader WHAT …` asks the leader of the highest term, and does nothing if there is none.
 
+use raftctl_raft::{Change, Goal, NodeId, Role};
+
 use super::CommandFault;
 use super::command::{Arguments, log_id, node};
 use super::run::member;
 use super::show;
 use super::world::ScriptedCluster;
-use crate::raft::{Change, Goal, NodeId, Role};
 
 pub(super) fn change(world: &mut ScriptedCluster, arguments: &mut Arguments) -> Result<(), CommandFault> {
     let asked = if arguments.take_flag("leader") { leader(world) } else { Some(arguments.take_node()?) };

@@ -7,8 +7,8 @@ use core::hash::{Hash, Hasher};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::raft::quorum::{overlap, reached};
-use crate::raft::{Config, HardState, Index, LogId, NodeId, Role, Term};
+use raftctl_raft::quorum::{overlap, reached};
+use raftctl_raft::{Config, HardState, Index, LogId, NodeId, Role, Term};
 
 /// A broken invariant.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -346,8 +346,9 @@ fn hold(holds: bool, rule: &'static str, what: impl FnOnce() -> String) -> Check
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{Member, StorageId};
+
     use super::*;
-    use crate::raft::{Member, StorageId};
 
     /// The parts of each view, in a state that breaks nothing: every node holds entry 1 of term 1 and entry 2 of term
     /// 2, and n1 leads term 2.

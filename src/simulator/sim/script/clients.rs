@@ -8,15 +8,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_kv::state_machine::{
+    Applied, CommandRef, OperationRef, Outcome, SessionId, SessionLimits, SessionTag, StateMachine, UpdateRef,
+    WriteRef, Written,
+};
+use raftctl_raft::{Core, Index, LogId, NodeId, Role};
+
 use super::CommandFault;
 use super::command::{Arguments, number};
 use super::show::{self, TraceLine};
 use super::world::ScriptedCluster;
-use crate::raft::{Core, Index, LogId, NodeId, Role};
-use crate::state_machine::{
-    Applied, CommandRef, OperationRef, Outcome, SessionId, SessionLimits, SessionTag, StateMachine, UpdateRef,
-    WriteRef, Written,
-};
 
 /// Longest value of a map in a script, in bytes.
 const VALUE_BYTES_MAX: u64 = 1_000;

@@ -5,8 +5,9 @@
 
 use core::time::Duration;
 
+use raftctl_raft::{LogId, NodeId};
+
 use super::CommandFault;
-use crate::raft::{LogId, NodeId};
 
 /// Highest term that a disk may hold at the start of a story.
 const TERM_MAX: u64 = 1_000_000;

@@ -6,7 +6,7 @@
 use core::hash::{Hash, Hasher};
 use std::collections::VecDeque;
 
-use crate::raft::{Core, HardState, Index, LogId, Rule, Rules, SnapshotMeta, Write, WriteSeq};
+use raftctl_raft::{Core, HardState, Index, LogId, Rule, Rules, SnapshotMeta, Write, WriteSeq};
 
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Disk {
@@ -214,8 +214,9 @@ impl Disk {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::Term;
+
     use super::*;
-    use crate::raft::Term;
 
     fn write(seq: u64, truncate_from: Option<u64>, append: &[(u64, u64)]) -> PendingWrite {
         PendingWrite {

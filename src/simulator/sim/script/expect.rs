@@ -1,10 +1,11 @@
 //! `expect …`: assertions for facts that a reader would otherwise have to find in the output. `docs/learn/scripts.md` lists
 //! the forms.
 
+use raftctl_raft::{Core, LogId, NodeId, Role};
+
 use super::CommandFault;
 use super::command::{Arguments, log_id, node, number};
 use super::world::{ScriptedCluster, log_of};
-use crate::raft::{Core, LogId, NodeId, Role};
 
 pub(super) fn expect(world: &ScriptedCluster, mut arguments: Arguments) -> Result<(), CommandFault> {
     let what = arguments.take("what to expect")?;

@@ -15,15 +15,16 @@
 //! A log id such as `3@2` is index 3 of term 2. Messages of a leader and answers to it carry the progress epoch in
 //! which the leader tracks the other node. `generation=` sets another one.
 
+use raftctl_raft::message::{
+    Append, AppendOutcome, AppendReply, Heartbeat, HeartbeatReply, Message, Snapshot, SnapshotOutcome, SnapshotReply,
+    TimeoutNow, VoteRequest,
+};
+use raftctl_raft::{Config, EntriesMeta, Envelope, Index, LogId, NodeId, SnapshotId, SnapshotMeta, Term};
+
 use super::CommandFault;
 use super::command::{Arguments, log_id, node, number};
 use super::snapshots::SNAPSHOT_BYTES;
 use super::world::ScriptedCluster;
-use crate::raft::message::{
-    Append, AppendOutcome, AppendReply, Heartbeat, HeartbeatReply, Message, Snapshot, SnapshotOutcome, SnapshotReply,
-    TimeoutNow, VoteRequest,
-};
-use crate::raft::{Config, EntriesMeta, Envelope, Index, LogId, NodeId, SnapshotId, SnapshotMeta, Term};
 
 /// Encoded length, in bytes, of an entry that exists only in a hand-made message.
 const FORGED_LENGTH: u32 = 100;

@@ -35,7 +35,7 @@ pub use run::run;
 pub use story::record_script_story;
 pub use whole::{SeededWorld, shortened, span};
 
-use crate::raft::NodeId;
+use raftctl_raft::NodeId;
 
 /// Longest script, in bytes.
 pub const SCRIPT_BYTES_MAX: usize = 1 << 20;
@@ -67,7 +67,7 @@ pub enum CommandFault {
     #[error("unexpected argument `{word}`")]
     LeftOver { word: String },
     #[error(transparent)]
-    UnknownRule(#[from] crate::raft::rules::UnknownRule),
+    UnknownRule(#[from] raftctl_raft::rules::UnknownRule),
     #[error("a script must start with `cluster`, and use it only once")]
     Order,
     #[error("disks can only be prepared before the nodes start")]
@@ -85,7 +85,7 @@ pub enum CommandFault {
     #[error("{node} has no pending write #{seq}")]
     NoSuchWrite { node: NodeId, seq: u64 },
     #[error("{node} does not start: {source}")]
-    Boot { node: NodeId, source: crate::raft::BootFault },
+    Boot { node: NodeId, source: raftctl_raft::BootFault },
     #[error("more than {} messages are in flight from {from} to {to}", network::LINK_MESSAGES_MAX)]
     LinkFull { from: NodeId, to: NodeId },
     #[error("the cluster is not idle after {steps} steps")]

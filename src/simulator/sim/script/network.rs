@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::raft::{Envelope, NodeId};
+use raftctl_raft::{Envelope, NodeId};
 
 /// Maximum number of messages under way in one direction between two nodes. More than that is a fault of the script.
 pub(super) const LINK_MESSAGES_MAX: usize = 10_000;

@@ -5,6 +5,8 @@
 
 use core::time::Duration;
 
+use raftctl_raft::{Config, HardState, Index, LogId, Member, NodeId, Options, Rules, StorageId, Term, WriteSeq};
+
 use super::command::{self, Arguments, duration, number, switch};
 use super::network::Link;
 use super::parse::{Piece, Script};
@@ -13,7 +15,6 @@ use super::story::{StoryWriter, run_recorded};
 use super::whole::SeededWorld;
 use super::world::{ScriptedCluster, ScriptedNode};
 use super::{CommandFault, SCRIPT_BYTES_MAX, ScriptFault, change, clients, expect, inject, snapshots, witness};
-use crate::raft::{Config, HardState, Index, LogId, Member, NodeId, Options, Rules, StorageId, Term, WriteSeq};
 
 /// Maximum number of rounds of delivery after which the world must be quiet.
 const ROUNDS_MAX: usize = 2_000;
@@ -471,7 +472,7 @@ fn take_messages(
     links: &[Link],
     count: usize,
     newest: bool,
-) -> Result<Vec<crate::raft::Envelope>, CommandFault> {
+) -> Result<Vec<raftctl_raft::Envelope>, CommandFault> {
     let named = if links.is_empty() { world.network.busy_links() } else { links.to_vec() };
     let mut taken = Vec::new();
     for link in named {
@@ -605,8 +606,9 @@ fn all(world: &ScriptedCluster) -> Vec<NodeId> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::Rule;
+
     use super::*;
-    use crate::raft::Rule;
 
     fn fault_of(script: &str) -> String {
         let fault = run(script, Rules::sound()).expect_err("the script has a fault");

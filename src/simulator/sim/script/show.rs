@@ -3,11 +3,12 @@
 //! Messages, events and log ids print by their own `Display`, as in logs. This module prints the rest: marks, writes,
 //! outcomes and the tables that a script asks for.
 
+use raftctl_raft::event::role_word;
+use raftctl_raft::{ChangeRefusal, Envelope, Event, LogId, NodeId, ReadFailure, ReadOutcome, Refusal};
+
 use super::CommandFault;
 use super::disk::PendingWrite;
 use super::world::{ScriptedCluster, ScriptedNode, log_of};
-use crate::raft::event::role_word;
-use crate::raft::{ChangeRefusal, Envelope, Event, LogId, NodeId, ReadFailure, ReadOutcome, Refusal};
 
 /// One output line and what kind it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -196,7 +197,7 @@ fn log_line(node: &ScriptedNode) -> String {
 
 /// The progress of each peer as the leader sees it.
 pub(super) fn progress(world: &ScriptedCluster, id: NodeId) -> Result<Vec<TraceLine>, CommandFault> {
-    let peer = |peer: crate::raft::PeerStatus| {
+    let peer = |peer: raftctl_raft::PeerStatus| {
         TraceLine::plain(format!(
             "{id} sees {}: {} matched={} next={}",
             peer.id,

@@ -3,12 +3,14 @@
 //! A snapshot here has metadata, but no bytes. Its file becomes durable independently of the numbered writes, as on a
 //! real disk. A crash keeps the stored chunks, and loses a request to install.
 
+use std::sync::Arc;
+
+use raftctl_raft::{ChunkToStore, Config, Core, Index, LogId, NodeId, SnapshotId, SnapshotMeta};
+
 use super::CommandFault;
 use super::command::Arguments;
 use super::show::TraceLine;
 use super::world::ScriptedCluster;
-use crate::raft::{ChunkToStore, Config, Core, Index, LogId, NodeId, SnapshotId, SnapshotMeta};
-use std::sync::Arc;
 
 /// Size of a snapshot unless the script says otherwise, in bytes.
 pub(super) const SNAPSHOT_BYTES: u64 = 1_000;

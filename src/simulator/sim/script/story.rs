@@ -10,15 +10,16 @@
 
 use core::mem;
 
+use raftctl_raft::{Envelope, Event, NodeId, Rules};
+use raftctl_story::{Answer, CAPTION_CHARACTERS_MAX, Header, Message, Record, Recorder, State, Story, What};
+
 use super::command::Arguments;
 use super::parse::Script;
 use super::run::play;
 use super::whole::SeededWorld;
 use super::world::ScriptedCluster;
 use super::{CommandFault, ScriptFault};
-use crate::raft::{Envelope, Event, NodeId, Rules};
 use crate::sim::stories::{broken, mark_difference, names, record_seed};
-use crate::story::{Answer, CAPTION_CHARACTERS_MAX, Header, Message, Record, Recorder, State, Story, What};
 
 /// Least time between the beginnings of two commands.
 const STEP_US: u64 = 10_000;
@@ -319,8 +320,9 @@ fn split(text: &str) -> (&str, &str) {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::Rule;
+
     use super::*;
-    use crate::raft::Rule;
 
     const STORY: &str = "# A leader dies.\n# n1 leads, and dies. Cites nothing.\n\ncluster 3 pre_vote=off check_quorum=off\nelect n1\n\n# ? Who is next?\n\
         # - n1\n# + n2\n# It has asked first.\n\ncrash n1\nquietly elect n2\nstatus\nrestart n1\nexpect leader n2\n";
@@ -342,7 +344,7 @@ mod tests {
         let killed = What::fault(Some("n1"), "kill", "was killed".into());
         assert!(records.iter().any(|one| one.what == killed));
         let leads = |node: &str| {
-            let is_it = |one: &&crate::story::Record| matches!(&one.what, What::Event { node: at, what, .. } if at == node && what == "became-leader");
+            let is_it = |one: &&raftctl_story::Record| matches!(&one.what, What::Event { node: at, what, .. } if at == node && what == "became-leader");
             records.iter().find(is_it).expect("it wins").at_us
         };
         assert!(leads("n1") < leads("n2"), "the story has quiet commands, too");

@@ -8,11 +8,12 @@
 use core::fmt;
 use core::time::Duration;
 
+use raftctl_kv::codec::settings::parse_duration;
+use raftctl_raft::Rules;
+
 use super::command::{Arguments, number};
 use super::parse::{Block, Piece, Script};
 use super::{CommandFault, Violation};
-use crate::codec::settings::parse_duration;
-use crate::raft::Rules;
 use crate::sim::plan::{Fault, NODES_MAX, RunOptions};
 use crate::sim::run::{Report, run_seed};
 
@@ -151,8 +152,9 @@ pub fn span(span: Duration) -> String {
 mod tests {
     use std::collections::BTreeSet;
 
+    use raftctl_raft::Rule;
+
     use super::*;
-    use crate::raft::Rule;
     use crate::sim::script::{ScriptFault, run};
 
     fn short_world() -> SeededWorld {

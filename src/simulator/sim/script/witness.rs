@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use raftctl_raft::{Config, NodeId, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
+
 use super::CommandFault;
 use super::command::{Arguments, switch};
 use super::show::TraceLine;
 use super::world::ScriptedCluster;
-use crate::raft::{Config, NodeId, WitnessAnswer, WitnessId, WitnessRequest, WitnessState};
 
 /// Address and id of the witness in configurations of scripts.
 const ADDRESS: &str = "witness";

@@ -8,6 +8,12 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftctl_raft::{
+    Config, Core, Created, Effects, EntriesMeta, Envelope, Event, Fault, HardState, Index, LogId, Member, Message,
+    NOOP_LENGTH_BYTES, NodeId, Options, ReadOutcome, ReadTicket, Recovered, Role, Rule, Rules, Setup, StorageId, Term,
+    Time, Write, WriteSeq,
+};
+
 use super::CommandFault;
 use super::checks::{CoreView, History, View, Violation};
 use super::clients::ScriptedClients;
@@ -17,11 +23,6 @@ use super::show::{self, TraceLine};
 use super::snapshots::Worker;
 use super::story::StoryWriter;
 use super::witness::ScriptedWitness;
-use crate::raft::{
-    Config, Core, Created, Effects, EntriesMeta, Envelope, Event, Fault, HardState, Index, LogId, Member, Message,
-    NOOP_LENGTH_BYTES, NodeId, Options, ReadOutcome, ReadTicket, Recovered, Role, Rule, Rules, Setup, StorageId, Term,
-    Time, Write, WriteSeq,
-};
 
 /// Maximum number of times that a core is drained for one input. After that it must have no more effects.
 const DRAINS_MAX: usize = 100;

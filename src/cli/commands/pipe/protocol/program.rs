@@ -1,13 +1,13 @@
 //! Calls and reads of the program that the nodes run.
 
+use raftctl_client::{DataReply, DataRequest};
+use raftctl_kv::state_machine::ProgramAnswer;
+use raftctl_node::program::lines::as_json;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::{Fields, PipeRequest, refusal, unexpected};
-use crate::client::{DataReply, DataRequest};
-use crate::node::program::lines::as_json;
-use crate::state_machine::ProgramAnswer;
 
 /// An answer of the program. It is printed as the program has written it: a `Value` would round large numbers.
 #[derive(Serialize)]
@@ -68,10 +68,11 @@ fn refused(line: &CalledLine<'_>, code: &str, because: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::api::Consistency;
+    use raftctl_raft::Index;
+
     use super::super::parse;
     use super::*;
-    use crate::api::Consistency;
-    use crate::raft::Index;
 
     #[test]
     fn the_program_gets_the_request_as_it_was_typed() {

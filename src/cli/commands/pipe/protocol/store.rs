@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use raftctl_client::{ClientError, DataRequest, Done, LOCK_TTL_MIN, LockError, LockOptions, random_lease_id};
+use raftctl_kv::codec::text::values::{as_text, mark_base64};
+use raftctl_kv::state_machine::{KeyRange, LeaseId, Operation, Order, RangeQuery, StoreError};
+use raftctl_raft::Index;
 use serde_json::{Value, json};
 
 use super::{Fields, PipeRequest, refusal, unexpected};
-use crate::client::{ClientError, DataRequest, Done, LOCK_TTL_MIN, LockError, LockOptions, random_lease_id};
-use crate::codec::text::values::{as_text, mark_base64};
 use crate::connection::background_locks::LockEnd;
 use crate::connection::requests::leases::LeaseView;
 use crate::connection::store;
-use crate::raft::Index;
-use crate::state_machine::{KeyRange, LeaseId, Operation, Order, RangeQuery, StoreError};
 
 /// Fields of a scan that need a query.
 const QUERY_FIELDS: [&str; 7] = ["from", "to", "sort", "reverse", "count_only", "at", "skip"];
@@ -191,7 +191,7 @@ pub(crate) fn locked(id: &Value, key: &[u8], token: Index, lease: LeaseId, base6
 pub(crate) fn unlocked(id: &Value, end: LockEnd, was_held: bool) -> Value {
     match (end, was_held) {
         (LockEnd::Released, true) => json!({"id": id, "end": "cancelled"}),
-        (LockEnd::Released, false) => super::failed(id, &ClientError::Unavailable(crate::client::Cause::Cancelled)),
+        (LockEnd::Released, false) => super::failed(id, &ClientError::Unavailable(raftctl_client::Cause::Cancelled)),
         (LockEnd::NotFree(obstacle), _) => {
             let why = obstacle.map_or_else(String::new, |obstacle| format!(": {obstacle}"));
             refusal(id, "unavailable", "E0521", &format!("the lock was not free in time{why}"), true)

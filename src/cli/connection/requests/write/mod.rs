@@ -4,10 +4,11 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use raftctl_kv::state_machine::LeaseId;
+
 use crate::base::arguments;
 use crate::base::facts;
 use crate::connection::store;
-use crate::state_machine::LeaseId;
 
 pub mod one;
 pub mod parse;

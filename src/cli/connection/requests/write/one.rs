@@ -5,22 +5,22 @@ use std::ffi::{OsStr, OsString};
 use std::io::Read as _;
 use std::time::{Duration, Instant};
 
+use raftctl_client::{DataReply, DataRequest, Done, NotDone};
+use raftctl_cluster::spec::duration_text;
+use raftctl_kv::api::advice::raftctl;
+use raftctl_kv::codec::text::transaction;
+use raftctl_kv::state_machine::{
+    self as machine, Command, Expect, Outcome, Rejection, Step, StepOutcome, TransactionRejection,
+};
 use serde::Serialize;
 
 use super::{CasArgs, Operation, TxnArgs, ValueArgs, WriteOptions};
 use super::{ranges, receipt};
 use crate::Context;
-use crate::api::advice::raftctl;
 use crate::base::arguments::{Lease, bytes};
 use crate::base::failure::{Exit, Failure};
 use crate::base::files;
-use crate::client::{DataReply, DataRequest, Done, NotDone};
-use crate::cluster::spec::duration_text;
-use crate::codec::text::transaction;
 use crate::connection::remote;
-use crate::state_machine::{
-    self as machine, Command, Expect, Outcome, Rejection, Step, StepOutcome, TransactionRejection,
-};
 use crate::terminal::output::printable;
 use crate::terminal::values;
 use crate::text::transaction_text;

@@ -5,11 +5,11 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 
 use clap::FromArgMatches as _;
+use raftctl_kv::state_machine::{self as machine, Command};
 
 use super::Operation;
 use super::one::{Write, options_of, write_of};
 use crate::base::failure::Failure;
-use crate::state_machine::{self as machine, Command};
 use crate::text::{hints, words};
 
 /// Longest line, in bytes.
@@ -118,10 +118,11 @@ pub fn takes_stdin(operation: &Operation) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_client::DataRequest;
+    use raftctl_kv::state_machine::{Expect, KeyRange, Operation as Machine};
+
     use super::*;
     use crate::base::failure::Exit;
-    use crate::client::DataRequest;
-    use crate::state_machine::{Expect, KeyRange, Operation as Machine};
 
     fn command(line: &[u8]) -> Command {
         parse(line).unwrap().unwrap().request.into_command().expect("one command was typed")

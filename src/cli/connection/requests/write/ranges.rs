@@ -2,15 +2,16 @@
 
 use std::ffi::OsString;
 
+use raftctl_client::{DataRequest, Done};
+use raftctl_kv::state_machine::{KeyRange, RangeQuery};
+
 use super::DeleteArgs;
 use super::one::Write;
 use crate::Context;
 use crate::base::arguments::{bytes, refuse_options_as_values};
 use crate::base::failure::{Exit, Failure};
-use crate::client::{DataRequest, Done};
 use crate::connection::requests::send;
 use crate::connection::{remote, store};
-use crate::state_machine::{KeyRange, RangeQuery};
 use crate::targets::selection;
 use crate::terminal::plan::{self, Plan};
 use crate::text::words::counted;

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use raftctl_kv::api::WriteTimings;
 use serde::Serialize;
-
-use crate::api::WriteTimings;
 
 /// Width of the longest bar, in characters. The text after it still fits a line of 80.
 const BAR_CHARACTERS: usize = 32;

@@ -10,16 +10,16 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use raftctl_client::{Aim, Cause, Client, ClientError, DataReply, DataRequest};
+use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_kv::api::{Answer, RequestBody};
+use raftctl_kv::codec::entry::{append_session, encode_update};
+use raftctl_kv::state_machine::{Branch, Current, Outcome, SessionId, SessionTag, StepOutcome, Transaction, Update};
+use raftctl_raft::{ClusterId, Index};
 
 use crate::Context;
-use crate::api::advice::{Advice, CommandLine, raftctl};
-use crate::api::{Answer, RequestBody};
 use crate::base::failure::{Exit, Failure};
-use crate::client::{Aim, Cause, Client, ClientError, DataReply, DataRequest};
-use crate::codec::entry::{append_session, encode_update};
 use crate::connection::remote;
-use crate::raft::{ClusterId, Index};
-use crate::state_machine::{Branch, Current, Outcome, SessionId, SessionTag, StepOutcome, Transaction, Update};
 
 /// A number that no session reaches by counting its writes.
 const LAST_SERIAL: u64 = 1 << 62;
@@ -223,9 +223,10 @@ fn judge(revision: Index, outcome: &Outcome) -> Settled {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::codec::entry::pack_response;
+    use raftctl_kv::state_machine::{StoreError, StoreResponse, TransactionOutcome, UsersError};
+
     use super::*;
-    use crate::codec::entry::pack_response;
-    use crate::state_machine::{StoreError, StoreResponse, TransactionOutcome, UsersError};
 
     #[test]
     fn a_ticket_counts_only_as_it_was_printed_and_only_for_its_cluster() {

@@ -1,0 +1,57 @@
+//! Explains the errors of a client whose certificate a member rejects, or that rejects the member's.
+
+use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_transport::DialError;
+
+use crate::{Cause, ClientError};
+
+/// The problem to report if a member answers, but one of the two sides rejects the certificate of the other.
+pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool) -> Option<Problem> {
+    let (ClientError::Denied(cause) | ClientError::Unavailable(cause)) = error else { return None };
+    let Cause::Unreachable { node, source } = cause else { return None };
+    // A node that takes the place of another one becomes a voter.
+    let replace = match is_learner {
+        true => format!("raftctl member remove {node}, then raftctl token create --learner"),
+        false => format!("raftctl token create --replace {node}"),
+    };
+    let correct = "correct the clock that is wrong; `timedatectl` shows the clock of this machine".to_owned();
+    let (code, fix) = match &**source {
+        // It cannot ask for a new certificate with this one. A voter with the authority's key needs no other node.
+        error if error.is_expired() => (
+            "E0613",
+            format!(
+                "{correct}; if both are right, {node} was off for too long to renew its certificate, and must be \
+                 replaced: {replace}"
+            ),
+        ),
+        error if error.is_about_time() => ("E0613", correct),
+        DialError::RefusedCertificate { .. } | DialError::Untrusted { .. } => {
+            ("E0303", "raftctl explain E0303".to_owned())
+        }
+        _ => return None,
+    };
+    Some(Problem::new(code, Severity::Error, Some(node), format!("cannot connect to {node}: {source}"), fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+
+    #[test]
+    fn a_node_with_an_expired_certificate_is_replaced_unless_a_clock_is_wrong() {
+        let fix = |because: &str, is_learner| {
+            let because = format!("{because}; compare the clocks of both machines");
+            let source = Arc::new(DialError::Untrusted { address: ([127, 0, 0, 1], 7101).into(), because });
+            let error = ClientError::Denied(Cause::Unreachable { node: "n4".to_owned(), source });
+            certificate_problem(&error, is_learner).expect("the certificate is the reason").fix
+        };
+        let [expired, early] =
+            ["expired: it was valid until 2026", "not valid yet: it is valid from 2028"].map(|text| fix(text, false));
+        let learner = fix("expired: it was valid until 2026", true);
+        assert!(learner.ends_with("raftctl member remove n4, then raftctl token create --learner"), "{learner}");
+        assert!(expired.starts_with(&early) && expired.ends_with("raftctl token create --replace n4"), "{expired}");
+        assert!(early.starts_with("correct the clock") && !early.contains("--replace"), "{early}");
+    }
+}

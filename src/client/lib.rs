@@ -1,0 +1,410 @@
+//! The client: finds the leader, follows it, and retries only what is safe.
+//!
+//! With a session (`Client::open_session`) a write takes effect once, no matter how many times it is sent, and its
+//! outcome is known unless its deadline passes (R107). Without a session, the client sends a write again only when it
+//! certainly was not applied. A write that was in flight on a lost connection, or at a leader that lost its term, is
+//! `Unknown` and stays so (R106). Reads have no effect, and the client retries them until their deadline. Every call
+//! ends by its deadline, with exactly one completion.
+//!
+//! `Client::write`, `Client::get` and `Client::changes` do one thing after another; `Client::submit` and
+//! `Client::completions` keep many requests open. `examples/client.rs` shows both a session and a watch.
+//!
+//! The logic runs inside `Client::completions`, in the task of the caller that waits for answers; each connection has a
+//! small task that only carries frames. A client normally keeps one connection, to the leader. It uses TCP or QUIC,
+//! whichever works, and goes through another member if it cannot reach one directly.
+
+#![forbid(unsafe_code)]
+
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use raftctl_kv::api::{Answer, NodeFacts, NodeStatus, RequestBody};
+use raftctl_kv::codec::client::{WireAsk, released};
+use raftctl_kv::state_machine::SessionId;
+use raftctl_raft::{ClusterId, NodeId, Time};
+use raftctl_router::{LinkEvent, Router};
+use raftctl_transport::{BindError, ClientConnection, DialError, Dialer, Identity, LocalNode};
+use tokio::sync::mpsc;
+use tokio::time::Sleep;
+
+mod balancer;
+mod calls;
+mod certificates;
+mod data;
+mod entry_points;
+mod faults;
+mod first_contact;
+mod initial;
+pub mod join;
+mod known_clients;
+mod link;
+mod lock;
+mod queries;
+pub mod restarts;
+mod routes;
+mod settings;
+mod snapshots;
+pub mod story;
+pub mod view;
+mod watcher;
+mod witness;
+
+use link::Connector;
+use routes::Routes;
+
+pub use calls::{Answered, Read, Written, encode, encode_request};
+pub use data::{DataReply, DataRequest, Done, NotDone, ReplyKind};
+pub use initial::Initial;
+pub use lock::{LOCK_TTL_MIN, Lock, LockError, LockOptions, random_lease_id};
+pub use queries::{Found, LockHolder, query_call};
+pub use raftctl_kv::codec::client::Question;
+pub use raftctl_router::{Aim, Cause, ClientError, Completion, Endpoint, REQUESTS_OPEN_MAX, Reply};
+pub use raftctl_transport::SOCKET_BUFFER_BYTES;
+pub use settings::SettingsInForce;
+pub use watcher::{WATCH_WAIT, Watcher};
+
+/// Finds out which node of the identity's cluster answers at `address`. If the look-up of a host name takes longer than
+/// `timeout`, this function waits as long again: when the first name server is down, the system takes five seconds.
+///
+/// While nothing answers, it tries again until `timeout`, because a load balancer may have chosen a dead node. An
+/// address that refuses eight connections fails sooner.
+///
+/// # Errors
+/// No node answers there, or the one that answers is not of this cluster.
+pub async fn identify(identity: Identity, address: &str, timeout: Duration) -> Result<Endpoint, IdentifyError> {
+    connect_to_any(identity, address, timeout).await.map(|(endpoint, _)| endpoint)
+}
+
+/// `identify`, and the members that the same node reports; none if it reports nothing in time. Behind a load balancer,
+/// a second connection may reach another node.
+///
+/// Later clients of this process ask for relays at `address`, too, even if no node answers there now.
+///
+/// # Errors
+/// As `identify`.
+pub async fn identify_with_members(
+    identity: Identity,
+    address: &str,
+    timeout: Duration,
+) -> Result<(Endpoint, Option<Vec<Endpoint>>), IdentifyError> {
+    let cluster = identity.cluster();
+    entry_points::record(cluster, address, None);
+    let (endpoint, mut connection) = connect_to_any(identity, address, timeout).await?;
+    let asked = Instant::now();
+    let members = tokio::time::timeout(timeout, balancer::members(&mut connection)).await.ok().flatten();
+    entry_points::record(cluster, address, members.is_some().then(|| asked.elapsed()));
+    Ok((endpoint, members))
+}
+
+async fn connect_to_any(
+    identity: Identity,
+    address: &str,
+    timeout: Duration,
+) -> Result<(Endpoint, ClientConnection), IdentifyError> {
+    let cluster = identity.cluster();
+    let dialer = Dialer::new(identity)?;
+    let connection = first_contact::connect(&dialer, address, cluster, timeout).await?;
+    let id = connection.node();
+    Ok((Endpoint { id, name: id.numbered(), address: address.to_owned() }, connection))
+}
+
+/// Why an endpoint was not identified.
+#[derive(Debug, thiserror::Error)]
+pub enum IdentifyError {
+    #[error(transparent)]
+    Bind(#[from] BindError),
+    #[error(transparent)]
+    Dial(#[from] DialError),
+}
+
+impl IdentifyError {
+    /// Whether the node answers, but one of the two does not trust the other.
+    pub fn is_denied(&self) -> bool {
+        matches!(self, IdentifyError::Dial(error) if error.is_denied())
+    }
+
+    /// Whether a node of another cluster answers.
+    pub fn is_other_cluster(&self) -> bool {
+        matches!(self, IdentifyError::Dial(error) if error.is_other_cluster())
+    }
+
+    /// Whether the only reason is the time: one of the two clocks is wrong.
+    pub fn is_about_time(&self) -> bool {
+        matches!(self, IdentifyError::Dial(error) if error.is_about_time())
+    }
+}
+
+/// What a client needs to start.
+#[derive(Clone)]
+pub struct ClientOptions {
+    pub cluster: ClusterId,
+    /// At least one member; the client learns the others.
+    pub endpoints: Vec<Endpoint>,
+    pub identity: Identity,
+    /// Node to which all requests go; the client does not follow the leader.
+    pub pinned: Option<NodeId>,
+}
+
+/// One request.
+pub struct Call {
+    /// Chosen by the caller, and returned with the completion.
+    pub token: u64,
+    pub ask: RequestBody,
+    pub aim: Aim,
+    pub deadline: Instant,
+}
+
+/// A client of one cluster. Lives inside a tokio runtime; not shared between tasks.
+pub struct Client {
+    router: Router<Connector>,
+    dialer: Dialer,
+    cluster: ClusterId,
+    events: mpsc::UnboundedReceiver<LinkEvent>,
+    /// Origin of the times that the router gets.
+    started: Instant,
+    /// Fires when the router has something to do, or earlier. A new timer for each request would cost more.
+    timer: Pin<Box<Sleep>>,
+}
+
+impl Client {
+    /// # Errors
+    /// The identity cannot be used.
+    pub fn start(options: ClientOptions) -> Result<Client, BindError> {
+        Client::start_with(options, None)
+    }
+
+    /// Starts a client in the process of a node, which it reaches through memory.
+    #[doc(hidden)]
+    pub fn start_in(local: LocalNode, options: ClientOptions) -> Result<Client, BindError> {
+        Client::start_with(options, Some(local))
+    }
+
+    fn start_with(options: ClientOptions, local: Option<LocalNode>) -> Result<Client, BindError> {
+        let dialer = Dialer::new(options.identity)?;
+        let (sender, events) = mpsc::unbounded_channel();
+        let dialer = if local.is_some() { dialer.quic_only() } else { dialer };
+        let routes = Arc::new(Routes::new(dialer.clone(), options.cluster, &options.endpoints));
+        let connector = Connector { routes, local, events: sender };
+        let router = Router::new(connector, options.endpoints, options.pinned, Time::default());
+        Ok(Client {
+            router,
+            dialer,
+            cluster: options.cluster,
+            events,
+            started: Instant::now(),
+            timer: Box::pin(tokio::time::sleep(Duration::ZERO)),
+        })
+    }
+
+    /// The id of the cluster to which this client belongs.
+    pub fn cluster(&self) -> ClusterId {
+        self.cluster
+    }
+
+    fn now(&self) -> Time {
+        self.time_of(Instant::now())
+    }
+
+    /// Everything before the start of the client counts as its start.
+    fn time_of(&self, at: Instant) -> Time {
+        Time::default() + at.saturating_duration_since(self.started)
+    }
+
+    /// Makes every later write one of a session: the client sends it again, under the same number, until its outcome is
+    /// known, and it takes effect once (R107). The session opens with the first write and needs no entry of its own. It
+    /// ends when it was idle for its lifetime; the next write then opens a new one.
+    pub fn open_session(&mut self) {
+        self.router.open_session();
+    }
+
+    /// As `open_session`, for the writes that a node passes on for clients of its etcd API. Once these clients need a
+    /// user and a password, each of the writes must name its user.
+    pub fn open_session_for_etcd_clients(&mut self) {
+        self.router.open_session_for_etcd_clients();
+    }
+
+    /// The current session. Its id changes when it ends and a new one opens.
+    pub fn session(&self) -> Option<SessionId> {
+        self.router.session()
+    }
+
+    /// Accepts calls without waiting. The caller limits how many it keeps open (`REQUESTS_OPEN_MAX` at most).
+    pub fn submit(&mut self, calls: impl IntoIterator<Item = Call>) {
+        let now = self.now();
+        // A write that was sent to a lost connection would be unknown.
+        self.take_events(now);
+        for Call { token, ask, aim, deadline } in calls {
+            let deadline = self.time_of(deadline);
+            self.router.submit(token, released::ask_from_body(ask), aim, deadline, now);
+        }
+        self.router.dispatch(now);
+    }
+
+    /// Number of calls that have no completion yet.
+    pub fn open(&self) -> usize {
+        self.router.open_requests()
+    }
+
+    /// Waits until there is at least one completion, and appends all that there are. Waits forever when no call is
+    /// open. Cancel safe.
+    pub async fn completions(&mut self, into: &mut Vec<Completion>) {
+        loop {
+            let now = self.now();
+            self.take_events(now);
+            self.router.on_time(now);
+            self.router.dispatch(now);
+            if self.router.take_done(into) {
+                return;
+            }
+            let due: Option<tokio::time::Instant> =
+                self.router.next_time(now).map(|time| (self.started + time.since(Time::default())).into());
+            if let Some(due) = due.filter(|due| *due < self.timer.deadline() || self.timer.is_elapsed()) {
+                self.timer.as_mut().reset(due);
+            }
+            tokio::select! {
+                biased;
+                event = self.events.recv() => {
+                    let event = event.expect("the router keeps a sender");
+                    self.router.on_event(event, self.now());
+                }
+                // After a pause of this process, answers are already in the sockets. They must be read first, or the
+                // router would suspect the leader.
+                () = &mut self.timer, if due.is_some() => tokio::task::yield_now().await,
+            }
+        }
+    }
+
+    fn take_events(&mut self, now: Time) {
+        while let Ok(event) = self.events.try_recv() {
+            self.router.on_event(event, now);
+        }
+    }
+
+    /// Makes one call and waits for its reply. No other call may be open.
+    ///
+    /// # Errors
+    /// See `ClientError`, which says whether the request may have had an effect.
+    pub async fn call(&mut self, ask: RequestBody, aim: Aim, timeout: Duration) -> Result<Reply, ClientError> {
+        self.call_wire(released::ask_from_body(ask), aim, timeout).await
+    }
+
+    /// As `call`, also for requests that `RequestBody` cannot express.
+    async fn call_wire(&mut self, ask: WireAsk, aim: Aim, timeout: Duration) -> Result<Reply, ClientError> {
+        assert_eq!(self.open(), 0, "a single call is made while nothing else is open");
+        let now = self.now();
+        self.router.submit(0, ask, aim, now + timeout, now);
+        let mut done = Vec::with_capacity(1);
+        self.completions(&mut done).await;
+        done.pop().expect("one call has one completion").result
+    }
+
+    /// Stores the address at which a member is found now.
+    pub fn learn(&mut self, endpoint: &Endpoint) {
+        self.router.learn(endpoint, self.now());
+    }
+
+    /// Requests the status of every member, also of those that only the answers name, and waits at most `wait` for
+    /// silent ones. Members in `down` are known to be silent at their old addresses: the client does not wait for them,
+    /// unless the others report a new address. The result is in the order of the ids.
+    pub async fn status_of_all(
+        &mut self,
+        down: &[NodeId],
+        wait: Duration,
+    ) -> Vec<(Endpoint, Result<NodeStatus, ClientError>)> {
+        let wait = wait.max(raftctl_transport::tunnel::patience()).max(entry_points::answer_time(self.cluster));
+        let mut endpoints = self.router.endpoints();
+        let (mut requested, mut done, mut answers) = (0, Vec::with_capacity(endpoints.len()), Vec::new());
+        while answers.len() < endpoints.len() {
+            let now = Instant::now();
+            let request = |(token, endpoint): (usize, &Endpoint)| Call {
+                token: token as u64,
+                ask: RequestBody::Status,
+                aim: Aim::Node(endpoint.id),
+                deadline: if down.contains(&endpoint.id) { now } else { now + wait },
+            };
+            self.submit(endpoints.iter().enumerate().skip(requested).map(request));
+            requested = endpoints.len();
+            self.completions(&mut done).await;
+            for completion in done.drain(..) {
+                let endpoint = endpoints[usize::try_from(completion.token).expect("it is an index")].clone();
+                let status = completion.result.and_then(status_in);
+                if let Ok(status) = &status {
+                    self.router.learn_members(status, self.now());
+                    let is_new = |one: &Endpoint| endpoints.iter().all(|known| known.id != one.id);
+                    let new: Vec<Endpoint> = self.router.endpoints().into_iter().filter(is_new).collect();
+                    endpoints.extend(new);
+                }
+                answers.push((endpoint, status));
+            }
+        }
+        for (endpoint, status) in answers.iter_mut().filter(|(endpoint, _)| down.contains(&endpoint.id)) {
+            if let Some(moved) = self.router.moved_endpoint(endpoint.id) {
+                *status = self.call(RequestBody::Status, Aim::Node(endpoint.id), wait).await.and_then(status_in);
+                *endpoint = moved;
+            }
+        }
+        answers.sort_by_key(|(endpoint, _)| endpoint.id);
+        answers
+    }
+
+    /// Facts that nodes sent with their newest statuses; empty for nodes that are too old to send any.
+    pub fn facts(&self) -> BTreeMap<NodeId, NodeFacts> {
+        self.router.facts().clone()
+    }
+
+    /// Gives up a call: a write that has left completes as unknown, everything else as unavailable.
+    pub fn cancel(&mut self, token: u64) {
+        self.router.cancel(token);
+    }
+
+    /// Gives up all open calls, as `cancel` does, and returns the outcome of each. For callers that dropped a `call`
+    /// before it ended.
+    pub fn abandon(&mut self) -> Vec<Completion> {
+        self.router.cancel_all();
+        let mut done = Vec::new();
+        self.router.take_done(&mut done);
+        done
+    }
+
+    /// Closes all connections, and waits only a short time for it.
+    pub async fn close(self) {
+        let Client { router, dialer, events, .. } = self;
+        drop(events);
+        drop(router);
+        dialer.close().await;
+    }
+}
+
+fn status_in(reply: Reply) -> Result<NodeStatus, ClientError> {
+    match reply.answer {
+        Answer::Status(status) => Ok(*status),
+        _ => Err(calls::unexpected_response("a request for the status")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::UdpSocket;
+
+    use raftctl_transport::host_names::look_up;
+    use raftctl_transport::identity::{Authority, ClientRole};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_host_name_may_be_found_after_the_time_of_the_first_attempt() {
+        let free = UdpSocket::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).expect("a port is free");
+        let (timeout, place) = (Duration::from_secs(2), "slow.example:7101");
+        let name_server = move |_: &str| {
+            std::thread::sleep(timeout + timeout / 10);
+            Ok(vec![free])
+        };
+        drop(look_up(place, name_server).expect("there are threads"));
+        let authority = Authority::create("demo", ClusterId(7)).expect("it can be made");
+        let identity = authority.issue_client(ClientRole::Client, "test").expect("it can be issued");
+        let error = identify(identity, place, timeout).await.expect_err("nothing listens there");
+        assert!(matches!(error, IdentifyError::Dial(DialError::Unreachable { .. })), "{error}");
+    }
+}

@@ -1,0 +1,128 @@
+//! Changes the settings of the whole cluster: the client repeats the request until it is certain that they are in
+//! force.
+
+use std::time::{Duration, Instant};
+
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, ChangeProblem, RequestBody, SettingsChange};
+use raftctl_kv::codec::client::WireAsk;
+use raftctl_raft::{LogId, Settings, SettingsRevision};
+
+use crate::calls::unexpected_response;
+use crate::{Aim, Cause, Client, ClientError, Reply, status_in};
+
+/// Pause before the next attempt.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+
+/// The settings in force at the leader.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SettingsInForce {
+    pub settings: Settings,
+    /// The configuration entry that carries the settings.
+    pub at: LogId,
+    pub is_committed: bool,
+    /// Address of the witness with which one of two voters can go on alone.
+    pub witness: Option<String>,
+}
+
+impl Client {
+    /// # Errors
+    /// There is no leader, or its version does not report the settings.
+    pub async fn settings(&mut self, timeout: Duration) -> Result<SettingsInForce, ClientError> {
+        let reply = self.call(RequestBody::Status, Aim::Leader, timeout).await?;
+        let node = reply.node.clone();
+        let status = status_in(reply)?;
+        let facts = self.facts().remove(&status.id).unwrap_or_default();
+        let (reported, witness) = (facts.settings, facts.witness.map(|witness| witness.address));
+        let (settings, at) = reported.ok_or_else(|| ClientError::Invalid {
+            because: format!("{node}, the leader, runs an older version that cannot change settings"),
+        })?;
+        Ok(SettingsInForce { settings, at, is_committed: status.commit >= at.index, witness })
+    }
+
+    /// The log time of the cluster, with which the ends of leases are compared.
+    ///
+    /// # Errors
+    /// There is no leader.
+    pub async fn log_time_ms(&mut self, timeout: Duration) -> Result<u64, ClientError> {
+        Ok(status_in(self.call(RequestBody::Status, Aim::Leader, timeout).await?)?.log_time_ms)
+    }
+
+    /// The history of the settings, oldest first; the last ones are in force. A change that may still be rolled back is
+    /// not included.
+    ///
+    /// # Errors
+    /// There is no leader, or its version keeps no history.
+    pub async fn settings_history(&mut self, timeout: Duration) -> Result<Vec<SettingsRevision>, ClientError> {
+        let deadline = Instant::now() + timeout;
+        loop {
+            let left = deadline.saturating_duration_since(Instant::now());
+            let in_force = self.settings(left).await?;
+            let reply = self.call(RequestBody::Administer(Administration::Config), Aim::Leader, left).await?;
+            let Answer::Administered(AdministrationAnswer::Config { config, at, .. }) = reply.answer else {
+                return Err(unexpected_response("a request for the configuration"));
+            };
+            if config.settings_history.is_empty() {
+                let because =
+                    format!("{}, the leader, runs an older version that keeps no settings history", reply.node);
+                return Err(ClientError::Invalid { because });
+            }
+            if in_force.is_committed && in_force.at == at {
+                return Ok(config.settings_history);
+            }
+            if deadline.saturating_duration_since(Instant::now()) < RETRY_AFTER {
+                let because = "a change of the configuration is not committed yet".to_owned();
+                return Err(ClientError::Unavailable(Cause::Refused { node: reply.node, because }));
+            }
+            tokio::time::sleep(RETRY_AFTER).await;
+        }
+    }
+
+    /// Applies `make` to the settings in force, and waits until the entry with the new settings is committed. Returns
+    /// that entry. If another client changes the settings meanwhile, its change is kept and `make` runs again. If
+    /// `make` changes nothing, nothing is written.
+    ///
+    /// # Errors
+    /// The new settings may be in force after `Unknown`, and are not after any other error.
+    pub async fn change_settings(
+        &mut self,
+        make: impl Fn(&Settings) -> Result<Settings, ClientError>,
+        timeout: Duration,
+    ) -> Result<LogId, ClientError> {
+        let deadline = Instant::now() + timeout;
+        let (mut was_sent, mut last) = (false, None);
+        loop {
+            let left = deadline.saturating_duration_since(Instant::now());
+            let in_force = match self.settings(left).await {
+                Err(error) if was_sent => return Err(error.after_a_lost_attempt()),
+                // The cause of an earlier attempt says more than a timeout.
+                Err(ClientError::Unavailable(cause)) => {
+                    return Err(ClientError::Unavailable(last.unwrap_or(cause)));
+                }
+                in_force => in_force?,
+            };
+            let settings = make(&in_force.settings)?;
+            if settings == in_force.settings && in_force.is_committed {
+                return Ok(in_force.at);
+            }
+            let change = Box::new(SettingsChange::new(settings, Some(in_force.at)));
+            let left = deadline.saturating_duration_since(Instant::now());
+            match self.call_wire(WireAsk::ChangeSettings(change), Aim::Leader, left).await {
+                Ok(Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. }) => return Ok(at),
+                Ok(_) => return Err(unexpected_response("a change of settings")),
+                Err(ClientError::Unknown(cause)) => (was_sent, last) = (true, Some(cause)),
+                Err(ClientError::Unavailable(cause)) => last = Some(cause),
+                Err(ClientError::Unchanged { problem: ChangeProblem::NotNow, because }) => {
+                    last = Some(Cause::Refused { node: "the leader".to_owned(), because });
+                }
+                Err(error) if was_sent => return Err(error.after_a_lost_attempt()),
+                Err(error) => return Err(error),
+            }
+            if deadline.saturating_duration_since(Instant::now()) < RETRY_AFTER {
+                let last = last.unwrap_or(Cause::NoLeader);
+                return Err(if was_sent { ClientError::Unknown(last) } else { ClientError::Unavailable(last) });
+            }
+            tokio::time::sleep(RETRY_AFTER).await;
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! Sends the state as a backup of etcd, for `etcdctl snapshot save`.
+//!
+//! A thread with a low priority computes the file from a copy of the state, no faster than the client reads it. The
+//! node stores nothing for a backup, but data that is overwritten or deleted meanwhile stays in memory until the end.
+//! So the node watches its free memory, and ends the backup before it would have to refuse new entries.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftctl_etcd_protocol::messages::{Empty, ResponseHeader, SnapshotResponse};
+use raftctl_etcd_protocol::{CLUSTER_VERSION, Failure};
+use raftctl_kv::codec::etcd_backup::Export;
+use raftctl_kv::state_machine::StateMachine;
+use raftctl_system::memory::{MemoryLimit, MemoryLimits};
+use raftctl_system::threads::Threads;
+use ring::digest::{Context, SHA256};
+use tokio::sync::mpsc;
+use tokio::time::sleep;
+
+use crate::grpc::encode;
+use crate::requests::Requests;
+use crate::service::Service;
+use crate::streams::Messages;
+
+/// Maximum number of backups that a node sends at the same time.
+pub const BACKUPS_MAX: usize = 2;
+
+/// Threads for backups, which wait for their clients. There are more than `BACKUPS_MAX`, because a thread ends a little
+/// later than its backup.
+static THREADS: Threads = Threads::new("etcd-backup", 8 * BACKUPS_MAX);
+
+/// Bytes of the file in one message. On a busy machine the thread waits for its turn after each message. Most clients
+/// accept messages of up to 4 MiB.
+const PART_BYTES: usize = 1 << 20;
+
+/// Interval between checks of the free memory.
+const CHECK_MEMORY_EVERY: Duration = Duration::from_millis(500);
+
+/// Memory that a backup leaves free, so that the node can take new entries. Under a small limit, a backup leaves twice
+/// `MemoryLimit::spare_bytes`.
+const FREE_BYTES_MIN: u64 = 512 << 20;
+
+/// Memory for each key and change while the file is computed.
+const CHANGE_BYTES: u64 = 32;
+
+impl Service {
+    /// Answers with the parts of the file, and its SHA-256 at the end. The file has all acknowledged writes or, if
+    /// there is no leader, those that this node has applied.
+    pub async fn send_backup(&self, mut requests: Requests, messages: &Messages) -> Result<(), Failure> {
+        if requests.next::<Empty>().await?.is_none() {
+            return Ok(());
+        }
+        let place = Arc::clone(&self.backups).try_acquire_owned().map_err(|_| busy())?;
+        let view = match self.state(false).await {
+            Err(_) => self.state(true).await?,
+            newest => newest?,
+        };
+        if !view.content.takes_requests() {
+            return Err(Failure::NOT_CAPABLE);
+        }
+        let limits = MemoryLimits::of_this_process();
+        let changes = view.content.map().len() + view.content.map().history().len();
+        check_memory(&limits, changes as u64 * CHANGE_BYTES)?;
+        let header = self.header(view.etcd_revision, view.term);
+        let (parts, computed) = mpsc::channel(1);
+        let work = move || {
+            raftctl_system::threads::lower_priority();
+            let _place = place;
+            compute(&view.content, header, &parts)
+        };
+        let outcome = THREADS.call(work).map_err(|_| Failure::TOO_MANY)?;
+        pass_on(computed, outcome, messages, until_memory_is_short(&limits)).await
+    }
+}
+
+/// Passes messages on to the client, even if it takes them slowly, until all are sent or `short` returns an error. The
+/// thread that computes them ends with this future, and frees its copy of the state.
+async fn pass_on(
+    mut computed: mpsc::Receiver<Bytes>,
+    outcome: impl Future<Output = Option<Result<(), Failure>>>,
+    messages: &Messages,
+    short: impl Future<Output = Failure>,
+) -> Result<(), Failure> {
+    let all = async {
+        while let Some(message) = computed.recv().await {
+            // An error means that the client has gone, so it cannot get a reason.
+            messages.send(Ok(message)).await.map_err(|_| Failure::STOPPED)?;
+        }
+        outcome.await.unwrap_or(Err(Failure::STOPPED))
+    };
+    tokio::select! {
+        end = all => end,
+        failure = short => Err(failure),
+    }
+}
+
+async fn until_memory_is_short(limits: &MemoryLimits) -> Failure {
+    loop {
+        sleep(CHECK_MEMORY_EVERY).await;
+        if let Err(failure) = check_memory(limits, 0) {
+            return failure;
+        }
+    }
+}
+
+/// Computes the whole file, as long as its messages are taken.
+fn compute(state: &StateMachine, header: ResponseHeader, messages: &mpsc::Sender<Bytes>) -> Result<(), Failure> {
+    let export = Export::new(state);
+    let writer = export.writer();
+    let mut sending = Sending {
+        header,
+        messages,
+        remaining_bytes: writer.length_bytes(),
+        part: Vec::with_capacity(PART_BYTES),
+        sha256: Context::new(&SHA256),
+    };
+    writer.write(&mut |page| sending.take(page))?;
+    sending.flush()?;
+    let sha256 = sending.sha256.finish();
+    send(messages, header, 0, sha256.as_ref().to_vec().into())
+}
+
+struct Sending<'a> {
+    header: ResponseHeader,
+    messages: &'a mpsc::Sender<Bytes>,
+    remaining_bytes: u64,
+    part: Vec<u8>,
+    sha256: Context,
+}
+
+impl Sending<'_> {
+    fn take(&mut self, mut bytes: &[u8]) -> Result<(), Failure> {
+        while !bytes.is_empty() {
+            let (now, later) = bytes.split_at(bytes.len().min(PART_BYTES - self.part.len()));
+            self.part.extend_from_slice(now);
+            bytes = later;
+            if self.part.len() == PART_BYTES {
+                self.flush()?;
+            }
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<(), Failure> {
+        if self.part.is_empty() {
+            return Ok(());
+        }
+        self.sha256.update(&self.part);
+        let blob = Bytes::from(core::mem::replace(&mut self.part, Vec::with_capacity(PART_BYTES)));
+        self.remaining_bytes -= blob.len() as u64;
+        send(self.messages, self.header, self.remaining_bytes, blob)
+    }
+}
+
+/// Waits until there is room for the message.
+fn send(
+    messages: &mpsc::Sender<Bytes>,
+    header: ResponseHeader,
+    remaining_bytes: u64,
+    blob: Bytes,
+) -> Result<(), Failure> {
+    let response =
+        SnapshotResponse { header: Some(header), remaining_bytes, blob, version: CLUSTER_VERSION.to_owned() };
+    // An error means that the backup has ended.
+    messages.blocking_send(encode(&response)).map_err(|_| Failure::STOPPED)
+}
+
+/// Refuses to go on if these bytes would leave too little memory for new entries.
+fn check_memory(limits: &MemoryLimits, needed_bytes: u64) -> Result<(), Failure> {
+    match limits.look().limits.iter().find(|limit| is_short(limit, needed_bytes)) {
+        Some(limit) => Err(Failure::exhausted(&format!(
+            "this node has too little memory for a backup: {limit}; ask another member, or use `raftctl snapshot save`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn is_short(limit: &MemoryLimit, needed_bytes: u64) -> bool {
+    limit.free_bytes().saturating_sub(needed_bytes) < (2 * limit.spare_bytes).min(FREE_BYTES_MIN)
+}
+
+fn busy() -> Failure {
+    Failure::exhausted(&format!(
+        "this node is already sending {BACKUPS_MAX} backups; try again later, or ask another member"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::super::testing;
+    use super::*;
+
+    #[tokio::test]
+    async fn a_backup_ends_when_memory_gets_short_although_its_client_does_not_read() {
+        let ((messages, _unread), (parts, computed)) = (mpsc::channel(1), mpsc::channel(1));
+        let outcome = core::future::pending();
+        messages.try_send(Ok(Bytes::new())).expect("there is room");
+        parts.try_send(Bytes::new()).expect("there is room");
+        let short = async { Failure::exhausted("there is no memory") };
+        let end = timeout(testing::TIMEOUT, pass_on(computed, outcome, &messages, short)).await;
+        assert_eq!(end.expect("it ends"), Err(Failure::exhausted("there is no memory")));
+        assert!(parts.is_closed(), "the thread ends, too");
+    }
+
+    #[test]
+    fn a_backup_leaves_memory_for_new_entries() {
+        const MIB: u64 = 1 << 20;
+        let is_short = |limit_mib: u64, used_mib: u64, needed_mib: u64| {
+            is_short(&MemoryLimit::new(limit_mib * MIB, used_mib * MIB, "it has"), needed_mib * MIB)
+        };
+        assert!(!is_short(8_192, 7_000, 0) && is_short(8_192, 7_000, 700) && is_short(8_192, 7_700, 0));
+        assert!(!is_short(160, 100, 0) && is_short(160, 130, 0), "a small container has less to spare");
+    }
+}

@@ -1,0 +1,293 @@
+//! Requests over HTTP: passes most on to `grpc`, `json` and `plain`, and answers those for a few pages itself.
+
+use core::convert::Infallible;
+use core::pin::Pin;
+use core::task::{Context, Poll, ready};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Limited};
+use hyper::body::{Frame, Incoming, SizeHint};
+use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue, X_CONTENT_TYPE_OPTIONS};
+use hyper::{Method, Request, Response, StatusCode};
+use raftctl_etcd_protocol::{CLUSTER_VERSION, Failure, Shape, VERSION};
+use raftctl_kv::api::Consistency;
+use raftctl_kv::state_machine::Need;
+use raftctl_node::Page;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+
+use crate::access::Caller;
+use crate::calls::NewCalls;
+use crate::progress::{OpenRequest, Progress, Unread};
+use crate::service::Service;
+use crate::{grpc, json, plain};
+
+/// Pages that only show whether a node is healthy. Load balancers may request them under any host name.
+const OPEN_PAGES: [&str; 5] = ["/version", "/health", "/livez", "/healthz", "/readyz"];
+
+/// Size of the parts in which a long answer is sent, so that `Progress` sees whether the client takes them.
+const PART_BYTES_MAX: usize = 256 * 1024;
+
+/// The content of an answer: bytes, and the trailers of gRPC.
+pub struct Body {
+    data: Bytes,
+    /// Next messages of a stream. Its end, or an error, goes into the trailers.
+    messages: Option<mpsc::Receiver<Result<Bytes, Failure>>>,
+    form: Form,
+    trailers: Option<HeaderMap>,
+    /// Whether the client goes on reading; none for short answers, and for streams that may pause.
+    progress: Option<Arc<Progress>>,
+    /// The last frame, until the client wants the next one.
+    unread: Option<Unread>,
+    /// Share of this answer in the memory for all answers.
+    _room: Option<OwnedSemaphorePermit>,
+    /// The request, which stays open until the whole answer is sent.
+    _request: Option<OpenRequest>,
+}
+
+/// Encoding of a stream's messages.
+#[derive(Clone, Copy)]
+enum Form {
+    /// Unchanged, with trailers that carry the result.
+    Grpc,
+    /// Lines of JSON; the last one may be an error.
+    Json(&'static Shape),
+    /// Server-sent events, unchanged.
+    Events,
+}
+
+impl Body {
+    pub fn new(
+        data: Bytes,
+        trailers: Option<HeaderMap>,
+        progress: &Arc<Progress>,
+        room: Option<OwnedSemaphorePermit>,
+    ) -> Body {
+        let is_long = data.len() > PART_BYTES_MAX;
+        let body = Body { trailers, _room: room, ..Body::short(data) };
+        if is_long { body.close_if_unread(progress) } else { body }
+    }
+
+    /// A short answer.
+    pub fn short(text: impl Into<Bytes>) -> Body {
+        Body {
+            data: text.into(),
+            messages: None,
+            form: Form::Grpc,
+            trailers: None,
+            progress: None,
+            unread: None,
+            _room: None,
+            _request: None,
+        }
+    }
+
+    /// Ends the connection when the client does not go on reading, because this answer holds much memory.
+    pub fn close_if_unread(mut self, progress: &Arc<Progress>) -> Body {
+        self.unread = Some(Unread::new(progress));
+        self.progress = Some(Arc::clone(progress));
+        self
+    }
+
+    /// Keeps this request open until the whole answer is sent.
+    pub fn set_request(&mut self, request: OpenRequest) {
+        self._request = Some(request);
+    }
+
+    /// A stream of gRPC messages.
+    pub fn stream(messages: mpsc::Receiver<Result<Bytes, Failure>>) -> Body {
+        let mut body = Body::short(Bytes::new());
+        body.messages = Some(messages);
+        body
+    }
+
+    /// A stream of JSON lines.
+    pub fn lines(messages: mpsc::Receiver<Result<Bytes, Failure>>, shape: &'static Shape) -> Body {
+        let mut body = Body::stream(messages);
+        body.form = Form::Json(shape);
+        body
+    }
+
+    /// A stream of events for browsers.
+    pub fn events(messages: mpsc::Receiver<Result<Bytes, Failure>>) -> Body {
+        let mut body = Body::stream(messages);
+        body.form = Form::Events;
+        body
+    }
+}
+
+impl hyper::body::Body for Body {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        self.unread = None;
+        if self.data.is_empty()
+            && let Some(messages) = &mut self.messages
+        {
+            let next = ready!(messages.poll_recv(cx));
+            if !matches!(next, Some(Ok(_))) {
+                self.messages = None;
+            }
+            match (next, self.form) {
+                (Some(message), Form::Json(shape)) => self.data = json::line(shape, message),
+                (Some(Ok(message)), Form::Grpc | Form::Events) => self.data = message,
+                (Some(Err(failure)), Form::Grpc) => self.trailers = Some(grpc::status(Some(&failure))),
+                (None, Form::Grpc) => self.trailers = Some(grpc::status(None)),
+                (None, Form::Json(_)) | (None | Some(Err(_)), Form::Events) => {}
+            }
+        }
+        if !self.data.is_empty() {
+            let length = self.data.len().min(PART_BYTES_MAX);
+            self.unread = self.progress.as_ref().map(Unread::new);
+            return Poll::Ready(Some(Ok(Frame::data(self.data.split_to(length)))));
+        }
+        Poll::Ready(self.trailers.take().map(|trailers| Ok(Frame::trailers(trailers))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.data.is_empty() && self.trailers.is_none() && self.messages.is_none()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        match self.trailers.is_none() && self.messages.is_none() {
+            true => SizeHint::with_exact(self.data.len() as u64),
+            // gRPC messages carry their own length.
+            false => SizeHint::default(),
+        }
+    }
+}
+
+/// What the requests of one connection share.
+pub struct Connection {
+    pub service: Arc<Service>,
+    pub caller: Caller,
+    pub progress: Arc<Progress>,
+    /// Starts tasks that end with the connection.
+    pub new_calls: NewCalls,
+    /// For `EtcdMeter::note_writer`.
+    pub wrote_in: AtomicU64,
+}
+
+/// Answers any request.
+pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
+    if grpc::is_call(request.headers()) {
+        return grpc::respond(connection, request).await;
+    }
+    // Boxed, because this future is large: without the box, each gRPC call would need as much memory for its own.
+    let mut response = Box::pin(respond_plainly(connection, request)).await;
+    let headers = response.headers_mut();
+    // A browser must never treat stored data as a page or a script.
+    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    response
+}
+
+async fn respond_plainly(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
+    let Connection { service, caller, .. } = connection;
+    let path = request.uri().path();
+    if let Err(suspicion) = caller.check_sender(&request)
+        && !OPEN_PAGES.contains(&path)
+    {
+        return page(StatusCode::FORBIDDEN, "text/plain", format!("{suspicion}\n"));
+    }
+    if let Some(method) = json::method(path) {
+        return match *request.method() {
+            Method::POST => json::respond(connection, method, request).await,
+            _ => not_allowed("POST"),
+        };
+    }
+    if plain::is_path(path) {
+        return plain::respond(connection, request).await;
+    }
+    let needs = || if OPEN_PAGES.contains(&path) { Vec::new() } else { vec![Need::Cluster] };
+    if caller.right.is_none() || caller.login.permit(needs, None).is_err() {
+        return page(StatusCode::FORBIDDEN, "text/plain", "permission denied\n");
+    }
+    if !OPEN_PAGES.contains(&path) && path != "/metrics" {
+        return page(StatusCode::NOT_FOUND, "text/plain", "there is no such page\n");
+    }
+    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+        return not_allowed("GET, HEAD");
+    }
+    match path {
+        "/version" => {
+            let text = format!(
+                r#"{{"etcdserver":"{VERSION}","etcdcluster":"{CLUSTER_VERSION}","storage":"{CLUSTER_VERSION}"}}"#
+            );
+            page(StatusCode::OK, "application/json", text)
+        }
+        "/health" => {
+            let mut options = request.uri().query().unwrap_or_default().split('&');
+            let consistency = match options.any(|option| option == "serializable=true") {
+                // The health of this node alone, whatever the state of the others.
+                true => Consistency::Stale,
+                false => Consistency::Linearizable,
+            };
+            let is_healthy = service.is_healthy(consistency).await;
+            page(status(is_healthy), "application/json", format!(r#"{{"health":"{is_healthy}"}}"#))
+        }
+        "/livez" | "/healthz" => node_page(service, Page::Health).await,
+        "/readyz" => node_page(service, Page::Readiness).await,
+        _ => node_page(service, Page::Metrics).await,
+    }
+}
+
+async fn node_page(service: &Service, which: Page) -> Response<Body> {
+    let reply = service.page(which).await;
+    page(status(reply.is_good), "text/plain; version=0.0.4; charset=utf-8", reply.text)
+}
+
+fn status(is_good: bool) -> StatusCode {
+    if is_good { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
+}
+
+/// The answer to a request with another method than the `allowed` ones.
+fn not_allowed(allowed: &'static str) -> Response<Body> {
+    let text = format!("only {allowed} is allowed here\n");
+    let mut response = page(StatusCode::METHOD_NOT_ALLOWED, "text/plain", text);
+    response.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
+    response
+}
+
+/// A short answer.
+pub fn page(status: StatusCode, kind: &'static str, text: impl Into<Bytes>) -> Response<Body> {
+    let response = Response::builder().status(status).header(CONTENT_TYPE, kind);
+    response.body(Body::short(text)).expect("the header is plain")
+}
+
+/// The whole body of a request; none when it is longer than `bytes_max`, or incomplete.
+pub async fn read(body: Incoming, bytes_max: usize) -> Option<Bytes> {
+    Some(Limited::new(body, bytes_max).collect().await.ok()?.to_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use core::time::Duration;
+    use std::time::Instant;
+
+    use hyper::body::Body as _;
+
+    use super::*;
+
+    /// HTTP/2 asks for the next frame once the client has made room for it.
+    #[tokio::test]
+    async fn a_stream_is_stuck_while_its_client_leaves_a_frame_unread_and_not_while_it_has_none() {
+        let progress = Arc::new(Progress::new());
+        let is_stuck = || progress.is_stuck(Instant::now() + Duration::from_secs(60));
+        let (messages, sent) = mpsc::channel(2);
+        let mut body = Body::stream(sent).close_if_unread(&progress);
+        assert!(is_stuck(), "the client has no room for the first frame");
+        for _ in 0..2 {
+            messages.send(Ok(Bytes::from_static(b"part"))).await.expect("the stream is open");
+            assert!(body.frame().await.is_some() && is_stuck());
+        }
+        let mut next = Context::from_waker(core::task::Waker::noop());
+        assert!(Pin::new(&mut body).poll_frame(&mut next).is_pending() && !is_stuck(), "the node is slow");
+        messages.send(Ok(Bytes::from_static(b"part"))).await.expect("the stream is open");
+        assert!(body.frame().await.is_some() && is_stuck());
+        drop(body);
+        assert!(!is_stuck());
+    }
+}

@@ -1,0 +1,239 @@
+//! Connections: HTTP/1.1 and HTTP/2 on one port, with TLS or without, each with its bounds.
+//!
+//! A client that is silent, stops reading or sends garbage loses its connection and does not affect others. A stopping
+//! node accepts no new connection. It informs connected clients that they should use another node, and still answers
+//! their open requests.
+
+use core::convert::Infallible;
+use core::future::{Future as _, poll_fn};
+use core::pin::pin;
+use core::sync::atomic::{AtomicBool, Ordering};
+use core::task::Poll;
+use core::time::Duration;
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::server::conn::auto::Builder;
+use raftctl_node::StateHandle;
+use raftctl_observe::EtcdLimit;
+use raftctl_transport::connection_threads::ConnectionThreads;
+use raftctl_transport::open_files::is_reserved;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+
+use crate::access::Caller;
+use crate::calls::{Calls, NewCalls};
+use crate::http::{self, Connection};
+use crate::progress::{HEAD_TIME_MAX, ObservedStream, Progress};
+use crate::service::{CALLS_MAX, Service};
+
+/// Maximum number of connections at a time; further ones are refused, also when they would take descriptors that are
+/// reserved for the node.
+const CONNECTIONS_MAX: u32 = 32_768;
+
+/// Largest head of a request in bytes.
+const HEAD_BYTES_MAX: u32 = 16 * 1024;
+
+/// Time for which a client may keep an HTTP/1.1 connection without sending a request.
+const IDLE_TIME_MAX: Duration = Duration::from_secs(5 * 60);
+
+/// Maximum number of streams that a client has cancelled before the node has read them, and of streams that are refused
+/// because of errors of the client; beyond that, the connection is closed. After a pause of the node, thousands of
+/// calls may have timed out.
+const RESETS_WAITING_MAX: usize = 16 * 1024;
+const REFUSED_STREAMS_MAX: usize = 1_024;
+
+/// Bytes of requests that one connection may have in flight. The HTTP/2 library derives from it how many short messages
+/// may wait: about 16,000. On a busy machine, the streams of a program with many leases and watches read them late.
+const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
+
+/// Intervals between checks of a connection's progress, and of one that has been served and waits for nothing.
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+const IDLE_CHECK_EVERY: Duration = Duration::from_secs(10);
+
+/// Interval between pings that detect dead connections, and time limit for their answer.
+const PING_EVERY: Duration = Duration::from_secs(10);
+const PING_TIME_MAX: Duration = Duration::from_secs(20);
+
+/// Pause after a connection could not be accepted, as when the process has no descriptor left.
+const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(100);
+
+/// Time for which a stopping node lets open calls finish, if it runs that long.
+const END_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// Time for which a node that has just started may keep new clients waiting.
+const READY_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// Serves until the node stops.
+pub async fn run(listener: TcpListener, service: Arc<Service>, turn: StateHandle, threads: ConnectionThreads) {
+    run_with_limit(listener, service, turn, threads, CONNECTIONS_MAX).await;
+}
+
+pub(crate) async fn run_with_limit(
+    listener: TcpListener,
+    service: Arc<Service>,
+    turn: StateHandle,
+    mut threads: ConnectionThreads,
+    connections_max: u32,
+) {
+    let open = Arc::new(Semaphore::new(connections_max as usize));
+
+    let mut stopping = turn.clone();
+    tokio::select! {
+        () = wait_until_ready(&service) => {}
+        () = stopping.stopping() => return,
+    }
+    loop {
+        let accepted = tokio::select! {
+            accepted = listener.accept() => accepted,
+            () = stopping.stopping() => break,
+        };
+        let Ok(stream) = accepted.and_then(|(stream, _)| stream.into_std()) else {
+            sleep(ACCEPT_RETRY_AFTER).await;
+            continue;
+        };
+        if is_reserved(&stream) {
+            continue;
+        }
+        let Ok(room) = Arc::clone(&open).try_acquire_owned() else {
+            service.limits.note(EtcdLimit::Connections);
+            continue;
+        };
+        let (service, turn) = (Arc::clone(&service), turn.clone());
+        let (runtime, _) = threads.choose(connections_max as usize - open.available_permits() - 1);
+        runtime.spawn(async move {
+            if let Ok(stream) = TcpStream::from_std(stream) {
+                serve_connection(stream, service, turn).await;
+            }
+            drop(room);
+        });
+    }
+    drop(listener);
+
+    let _ = timeout(END_TIME_MAX, open.acquire_many(connections_max)).await;
+}
+
+/// Waits until the node has what was committed before it started. Meanwhile, a client with several endpoints uses the
+/// others. If it could connect to this node, all its calls would wait here.
+async fn wait_until_ready(service: &Service) {
+    // If there is still no leader then, calls fail with an error that says so.
+    let _ = timeout(READY_TIME_MAX, service.position(false)).await;
+}
+
+async fn serve_connection(stream: TcpStream, service: Arc<Service>, turn: StateHandle) {
+    // Answers are small, and a client waits for each.
+    let _ = stream.set_nodelay(true);
+    let Some(tls) = service.access.tls() else {
+        let caller = service.access.caller(None);
+        return serve_http(stream, caller, service, turn).await;
+    };
+    match timeout(HEAD_TIME_MAX, tls.accept(stream)).await {
+        Ok(Ok(stream)) => {
+            let shown = stream.get_ref().1.peer_certificates();
+            let caller = service.access.caller(shown.map(<[_]>::to_vec));
+            serve_http(stream, caller, service, turn).await;
+        }
+        Ok(Err(error)) => service.access.log_failure(&error),
+        Err(_) => {}
+    }
+}
+
+async fn serve_http(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    caller: Caller,
+    service: Arc<Service>,
+    mut turn: StateHandle,
+) {
+    let _metered = service.meter.connected();
+    let progress = Arc::new(Progress::new());
+    let (io, mut calls) = (TokioIo::new(ObservedStream::new(stream, &progress)), Calls::default());
+    let new_calls = calls.new_calls();
+    let builder = builder(new_calls.clone());
+    let shared = Arc::new(Connection { service, caller, progress, new_calls, wrote_in: 0.into() });
+    let Connection { service, caller, progress, .. } = &*shared;
+    let connection = builder.serve_connection(
+        io,
+        service_fn(|request| {
+            let (open, shared) = (progress.begin_request(), Arc::clone(&shared));
+            async move {
+                let mut response = http::respond(&shared, request).await;
+                response.body_mut().set_request(open);
+                Ok::<_, Infallible>(response)
+            }
+        }),
+    );
+    let mut connection = pin!(connection);
+    let (is_stopping, is_noted) = (AtomicBool::new(false), AtomicBool::new(false));
+    let note_unreadable = || {
+        if progress.is_unreadable() && !is_noted.swap(true, Ordering::Relaxed) {
+            service.meter.note_unreadable();
+        }
+    };
+    let checks = async {
+        while !progress.should_close(Instant::now()) {
+            note_unreadable();
+            sleep(if progress.is_idle() { IDLE_CHECK_EVERY } else { CHECK_EVERY }).await;
+        }
+    };
+    let stopping = async {
+        turn.stopping().await;
+        is_stopping.store(true, Ordering::Relaxed);
+        core::future::pending::<()>().await;
+    };
+    // This set polls its future only when that was woken, not with each request.
+    let mut reasons_to_end = FuturesUnordered::from_iter([async {
+        tokio::select! {
+            // The client may connect again, and then gets the reason.
+            () = service.access.until_rights_change(caller) => {}
+            () = checks => {}
+            () = stopping => {}
+        }
+    }]);
+    // The result does not matter: the client is gone.
+    poll_fn(|cx| {
+        if reasons_to_end.poll_next_unpin(cx).is_ready() {
+            return Poll::Ready(());
+        }
+        if is_stopping.swap(false, Ordering::Relaxed) {
+            connection.as_mut().graceful_shutdown();
+        }
+        // Calls are polled before the connection, so that it sends their answers at once, and after it, so that the
+        // calls that it has received begin at once.
+        calls.poll(cx);
+        let end = connection.as_mut().poll(cx).map(drop);
+        calls.poll(cx);
+        end
+    })
+    .await;
+    // A client that gets errors may give up long before the next check.
+    note_unreadable();
+}
+
+fn builder(new_calls: NewCalls) -> Builder<NewCalls> {
+    let mut builder = Builder::new(new_calls);
+    builder
+        .http1()
+        .timer(TokioTimer::new())
+        // The library also counts idle time here; `Progress` bounds the time for a head.
+        .header_read_timeout(IDLE_TIME_MAX)
+        .max_buf_size(HEAD_BYTES_MAX as usize)
+        .http2()
+        .timer(TokioTimer::new())
+        // No gRPC client reads this header.
+        .auto_date_header(false)
+        .max_header_list_size(HEAD_BYTES_MAX)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .max_pending_accept_reset_streams(RESETS_WAITING_MAX)
+        .max_local_error_reset_streams(REFUSED_STREAMS_MAX)
+        // A client that reaches the limit of its connection waits without an error, so only the limit for all
+        // connections applies.
+        .max_concurrent_streams(u32::try_from(CALLS_MAX).expect("it is a small number"))
+        .keep_alive_interval(PING_EVERY)
+        .keep_alive_timeout(PING_TIME_MAX);
+    builder
+}

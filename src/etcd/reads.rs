@@ -1,0 +1,102 @@
+//! Reads: get the state from this node's event loop, and try again while the leader changes or the node is busy.
+
+use core::future::Future;
+use core::sync::atomic::{AtomicU64, Ordering};
+use core::time::Duration;
+
+use raftctl_etcd_protocol::Failure;
+use raftctl_kv::api::Consistency;
+use raftctl_node::{StateQueryError, View};
+use raftctl_raft::Index;
+use tokio::time::{Instant, sleep, timeout};
+
+/// Pauses between attempts while the leader changes, and when there has been no leader for some time.
+const RETRY_AFTER: Duration = Duration::from_millis(20);
+const LEADERLESS_RETRY_AFTER: Duration = Duration::from_millis(100);
+
+/// Time for which a read waits for a leader: as long as in etcd with its default settings.
+const LEADER_WAIT_MAX: Duration = Duration::from_secs(7);
+
+/// Time for which a read of this node's own state waits for a write that this node has acknowledged.
+pub const OWN_WRITE_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// See the top of this file.
+#[derive(Default)]
+pub struct Reads {
+    written: AtomicU64,
+}
+
+impl Reads {
+    /// Notes a write before it is acknowledged to a client.
+    pub fn note_written(&self, revision: Index) {
+        self.written.fetch_max(revision.0, Ordering::Relaxed);
+    }
+
+    /// The highest revision of a write that this node has acknowledged to a client.
+    pub fn written(&self) -> Index {
+        Index(self.written.load(Ordering::Relaxed))
+    }
+
+    /// Returns the result of `read`. A serializable read sees this node's own state. It first waits, at most for
+    /// `OWN_WRITE_WAIT_MAX`, until this state has all writes that this node has acknowledged. Any other read waits
+    /// until a leader confirms it.
+    ///
+    /// # Errors
+    /// There was no leader for `LEADER_WAIT_MAX`, or there are too many requests. The caller may allow less time.
+    pub async fn view<T, F>(
+        &self,
+        is_serializable: bool,
+        read: impl Fn(Consistency, Index) -> F,
+    ) -> Result<View<T>, Failure>
+    where
+        F: Future<Output = Result<View<T>, StateQueryError>>,
+    {
+        if is_serializable {
+            return match timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, self.written())).await {
+                Ok(Ok(view)) => Ok(view),
+                _ => read(Consistency::Stale, Index(0)).await.map_err(failure),
+            };
+        }
+        let began = Instant::now();
+        loop {
+            match read(Consistency::Linearizable, Index(0)).await {
+                Ok(view) => return Ok(view),
+                Err(error) => sleep(pause_after(error, began.elapsed()).ok_or_else(|| failure(error))?).await,
+            }
+        }
+    }
+}
+
+/// The pause before a read tries again; none when it gives up.
+fn pause_after(error: StateQueryError, waited: Duration) -> Option<Duration> {
+    let pause = match error {
+        StateQueryError::LeaderChanges | StateQueryError::Busy => RETRY_AFTER,
+        StateQueryError::NoLeader => LEADERLESS_RETRY_AFTER,
+        _ => return None,
+    };
+    (waited + pause < LEADER_WAIT_MAX).then_some(pause)
+}
+
+/// The error that a client gets.
+pub fn failure(error: StateQueryError) -> Failure {
+    match error {
+        StateQueryError::NoLeader | StateQueryError::LeaderChanges => Failure::NO_LEADER,
+        StateQueryError::Busy => Failure::TOO_MANY,
+        StateQueryError::Stopping => Failure::STOPPED,
+        _ => Failure::TIMED_OUT,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_read_waits_for_the_next_leader_as_long_as_with_etcd() {
+        let is_repeated = |error, seconds| pause_after(error, Duration::from_secs(seconds)).is_some();
+        for error in [StateQueryError::LeaderChanges, StateQueryError::NoLeader, StateQueryError::Busy] {
+            assert!(is_repeated(error, 0) && is_repeated(error, 6) && !is_repeated(error, 7), "{error}");
+        }
+        assert!(!is_repeated(StateQueryError::TimedOut, 0));
+    }
+}

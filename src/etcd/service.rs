@@ -1,0 +1,699 @@
+//! The supported methods: each reads its request, gets data from the event loop or sends a write to the leader, and
+//! builds its answer.
+
+use core::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
+use core::time::Duration;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
+use prost::Message;
+use raftctl_client::{encode as encode_update, encode_request};
+use raftctl_etcd_protocol::messages::{
+    CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, Empty, HeaderOnly, HealthCheckResponse,
+    LeaseRevokeRequest, MemberListRequest, MemberListResponse, PutRequest, PutResponse, RangeRequest, RangeResponse,
+    ResponseHeader, ServingStatus, StatusResponse, TxnRequest, TxnResponse,
+};
+use raftctl_etcd_protocol::txn;
+use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Failure, RangeQuery, TxnQuery, missing, needed_user, signed};
+use raftctl_kv::api::{Consistency, NodeStatus, Right};
+use raftctl_kv::codec::entry::{append_user, decode_command, refused_user, unpack_response_as_of};
+use raftctl_kv::state_machine::{
+    self as store, ENTRY_VERSION_OF_AUTHORS, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, StateMachine, StepResponse,
+    StoreRequest, StoreResponse, Txn, TxnStep, Update, UsersError, Verdict,
+};
+use raftctl_node::{EtcdSetup, LowPriorityThreads, Page, Principals, Reply, StateHandle, View, bytes_below};
+use raftctl_observe::client_meter::{Protocol, Timer};
+use raftctl_observe::{EtcdLimit, EtcdMeter, MeteredCall};
+use raftctl_raft::{Index, NodeId, Term};
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::access::{Access, Caller};
+use crate::backups::BACKUPS_MAX;
+use crate::grpc::{Parts, decode, encode, encode_parts, send_lazily, send_parts};
+use crate::leases::Renewals;
+use crate::limits::{AnswerMemory, Limits};
+use crate::logins::{Login, Logins};
+use crate::passwords::Passwords;
+use crate::reads::Reads;
+use crate::streams::Stream;
+use crate::users::permit_read;
+use crate::watches::Watches;
+use crate::writes::{Writes, Written};
+
+/// Maximum number of open calls, for all connections together.
+pub const CALLS_MAX: usize = 32 * 1024;
+
+const RANGE_STREAM: &str = "etcdserverpb.KV/RangeStream";
+
+/// Maximum number of long computations at the same time: each may need some hundred megabytes.
+const LONG_WORK_MAX: usize = 2;
+
+static LONG_WORK: LowPriorityThreads = LowPriorityThreads::new("etcd-long-work", LONG_WORK_MAX);
+
+/// Maximum number of attempts of a write that the cluster refuses because it names no user.
+const NAMING_TRIES_MAX: usize = 3;
+
+/// Time limits of a call, whatever its client allows, and of a call that waits for other clients.
+pub const CALL_TIME_MAX: Duration = Duration::from_secs(10);
+const WAIT_TIME_MAX: Duration = Duration::from_secs(366 * 24 * 3_600);
+
+/// Time limit of a health check.
+pub const HEALTH_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// The method of a call, its caller, and its deadline.
+#[derive(Clone, Copy)]
+pub struct Call<'a> {
+    /// `PACKAGE.SERVICE/METHOD`
+    pub path: &'a str,
+    pub deadline: Instant,
+    /// Rights of the caller.
+    pub right: Right,
+    pub login: &'a Login,
+}
+
+impl<'a> Call<'a> {
+    /// A call that this node makes for a program, as a part of another one.
+    pub fn internal(login: &'a Login, deadline: Instant) -> Call<'a> {
+        Call { path: "", deadline, right: Right::Write, login }
+    }
+}
+
+/// An encoded answer.
+pub enum Answer {
+    Whole {
+        message: Bytes,
+        /// Whether the call may have changed something, so that the client must get the answer.
+        is_of_write: bool,
+    },
+    /// Several messages, or one that is too long to be built as a whole: their bytes, encoded as the client takes them.
+    Parts(Parts),
+}
+
+/// State that all calls share.
+pub struct Service {
+    cluster_id: u64,
+    node: NodeId,
+    pub turn: StateHandle,
+    pub reads: Reads,
+    pub writes: Writes,
+    pub watches: Watches,
+    pub renewals: Renewals,
+    pub access: Access,
+    pub logins: Logins,
+    pub passwords: Passwords,
+    pub meter: Arc<EtcdMeter>,
+    pub principals: Arc<Principals>,
+    /// The newest entry version that every member is known to understand.
+    entry_version: AtomicU16,
+    /// Whether programs need a user, as far as this node knows. A refused write corrects it.
+    needs_users: AtomicBool,
+    calls: Arc<Semaphore>,
+    pub limits: Limits,
+    pub answers: AnswerMemory,
+    long_work: Arc<Semaphore>,
+    pub backups: Arc<Semaphore>,
+    /// The highest term in any answer so far.
+    term: AtomicU64,
+}
+
+impl Service {
+    /// Must be called inside a runtime.
+    ///
+    /// # Errors
+    /// As `Writes::start`.
+    pub fn start(setup: &EtcdSetup) -> io::Result<Service> {
+        Ok(Service {
+            cluster_id: setup.cluster.for_etcd(),
+            node: setup.node,
+            turn: setup.turn.clone(),
+            reads: Reads::default(),
+            writes: Writes::start(setup)?,
+            watches: Watches::new(setup.turn.clone()),
+            renewals: Renewals::new(),
+            access: Access::start(setup)?,
+            logins: Logins::default(),
+            passwords: Passwords::new(),
+            meter: Arc::clone(&setup.meter),
+            principals: Arc::clone(&setup.principals),
+            entry_version: AtomicU16::new(0),
+            needs_users: AtomicBool::new(false),
+            calls: Arc::new(Semaphore::new(CALLS_MAX)),
+            limits: Limits::new(setup),
+            answers: AnswerMemory::new(Limits::new(setup)),
+            long_work: Arc::new(Semaphore::new(LONG_WORK_MAX)),
+            backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
+            term: AtomicU64::new(0),
+        })
+    }
+
+    /// Begins to count a call in the metrics that have etcd's names; none for an unknown method.
+    pub fn meter_call(&self, path: &str) -> Option<MeteredCall> {
+        let path = raftctl_etcd_protocol::method(path).ok()?.path;
+        let kind = match Stream::of(path) {
+            Some(Stream::Watch | Stream::KeepAlive) => "bidi_stream",
+            None if path != RANGE_STREAM => "unary",
+            _ => "server_stream",
+        };
+        Some(self.meter.begin_call(path, kind))
+    }
+
+    /// Begins to time a call with a single answer; none unless it is about keys, or if it waits for other clients.
+    pub fn time_call(&self, protocol: Protocol, path: &str) -> Option<Timer<'_>> {
+        let method = raftctl_etcd_protocol::method(path).ok()?;
+        let is_timed =
+            method.concerns == raftctl_etcd_protocol::Concerns::Keys && Service::time_max(path) == CALL_TIME_MAX;
+        let is_write = method.right >= Right::Write || path == "etcdserverpb.KV/Txn";
+        is_timed.then(|| self.principals.meter.time(protocol, is_write))
+    }
+
+    /// Checks a call, and returns the rights of its caller.
+    ///
+    /// # Errors
+    /// The method does not exist, or the caller may not use it.
+    pub fn admit(&self, path: &str, caller: &Caller) -> Result<Right, Failure> {
+        let method = raftctl_etcd_protocol::method(path)?;
+        self.meter.count_call(method.path.rsplit_once('.').map_or(method.path, |(_, name)| name));
+        // Monitoring does not appear as load.
+        if method.concerns != raftctl_etcd_protocol::Concerns::Nothing {
+            caller.login.count(1, 0, 0);
+        }
+        if method.concerns == raftctl_etcd_protocol::Concerns::Cluster {
+            caller.login.permit(|| vec![Need::Cluster], None)?;
+        }
+        caller.right.filter(|right| *right >= method.right).ok_or(Failure::DENIED)
+    }
+
+    /// Answers a call that `admit` has accepted.
+    ///
+    /// # Errors
+    /// The error that the client gets.
+    pub async fn call(self: &Arc<Self>, call: Call<'_>, request: Bytes) -> Result<Answer, Failure> {
+        let answer = match call.path {
+            // `put` respects the deadline itself.
+            "etcdserverpb.KV/Put" => Ok(answered(self.put(call, decode(request)).await).map(Answer::of_write)),
+            "etcdserverpb.KV/Range" => timeout_at(call.deadline, self.range(call, decode(request))).await,
+            // Boxed, because these futures are larger, and each call would take their size.
+            "etcdserverpb.KV/Txn" => timeout_at(call.deadline, Box::pin(self.txn(call, decode(request)))).await,
+            RANGE_STREAM => timeout_at(call.deadline, Box::pin(self.range_stream(call, decode(request)))).await,
+            path => {
+                let is_of_write = raftctl_etcd_protocol::method(path)?.right >= Right::Write;
+                let answer = timeout_at(call.deadline, Box::pin(self.call_other(call, request))).await;
+                answer.map(|answer| answer.map(|message| Answer::Whole { message, is_of_write }))
+            }
+        };
+        answer.unwrap_or(Err(Failure::TIMED_OUT))
+    }
+
+    async fn call_other(self: &Arc<Self>, call: Call<'_>, request: Bytes) -> Result<Bytes, Failure> {
+        if let Some(method) = call.path.strip_prefix("etcdserverpb.Auth/") {
+            return self.call_auth(call, method, request).await;
+        }
+        if let Some(needed) = needed_user(call.path) {
+            self.check_user(needed, call.login).await?;
+        }
+        match call.path {
+            "etcdserverpb.KV/DeleteRange" => answered(self.delete_range(call, decode(request)).await),
+            "etcdserverpb.KV/Compact" => answered(self.compact(call, decode(request)).await),
+            "etcdserverpb.Lease/LeaseGrant" => answered(self.grant_lease(call, decode(request)).await),
+            "etcdserverpb.Lease/LeaseRevoke" => answered(self.revoke_lease(call, decode(request)).await),
+            "etcdserverpb.Lease/LeaseTimeToLive" => answered(self.time_to_live(call, decode(request)).await),
+            "etcdserverpb.Lease/LeaseLeases" => answered(self.leases(call).await),
+            "etcdserverpb.Cluster/MemberList" => answered(self.member_list(decode(request)).await),
+            "etcdserverpb.Maintenance/Status" => answered(self.status().await),
+            "etcdserverpb.Maintenance/Alarm" => answered(self.alarm(call, decode(request)).await),
+            "etcdserverpb.Maintenance/Hash" => answered(self.hash().await),
+            "etcdserverpb.Maintenance/HashKV" => answered(self.hash_kv(decode(request)).await),
+            "etcdserverpb.Maintenance/MoveLeader" => answered(self.move_leader(call, decode(request)).await),
+            "v3lockpb.Lock/Lock" => answered(self.lock(call, decode(request)).await),
+            "v3lockpb.Lock/Unlock" => answered(self.unlock(call, decode(request)).await),
+            "v3electionpb.Election/Campaign" => answered(self.campaign(call, decode(request)).await),
+            "v3electionpb.Election/Proclaim" => answered(self.proclaim(call, decode(request)).await),
+            "v3electionpb.Election/Leader" => answered(self.leader(call, decode(request)).await),
+            "v3electionpb.Election/Resign" => answered(self.resign(call, decode(request)).await),
+            "grpc.health.v1.Health/Check" => answered(Ok(self.check_health().await)),
+            // There is nothing to defragment.
+            "etcdserverpb.Maintenance/Defragment" => answered(decode::<Empty>(request).and(self.header_only().await)),
+            path => Err(missing(path)),
+        }
+    }
+
+    /// Longest duration of a call. A call that waits for a lock has no practical limit.
+    pub fn time_max(path: &str) -> Duration {
+        match path {
+            "v3lockpb.Lock/Lock" | "v3electionpb.Election/Campaign" => WAIT_TIME_MAX,
+            _ => CALL_TIME_MAX,
+        }
+    }
+
+    async fn range(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
+        let query = RangeQuery::of(request?)?;
+        let Some(key) = query.only_key() else { return Box::pin(self.range_of_many(call, query)).await };
+        let entry = |consistency, at_least| self.turn.entry(key.to_vec(), consistency, at_least);
+        let View { content, etcd_revision, term, users, .. } = self.reads.view(query.is_serializable, entry).await?;
+        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let header = Some(self.header(etcd_revision, term));
+        Ok(Answer::of_read(encode(&RangeResponse { header, ..query.answer_one(content.as_ref()) })))
+    }
+
+    async fn range_of_many(&self, call: Call<'_>, query: RangeQuery) -> Result<Answer, Failure> {
+        let view = self.state_with(query.query.revision, query.is_serializable).await?;
+        let View { content, etcd_revision, term, users, .. } = view;
+        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let header = self.header(etcd_revision, term);
+        let is_long = query.is_long(content.map());
+        let answer = move || {
+            let (size_bytes, parts) = query.answer_in_parts(content.map(), header)?;
+            // Kubernetes reads all objects of a kind when it starts, 10,000 at a time.
+            if size_bytes > ANSWER_BYTES_MAX {
+                send_parts(parts).map(Answer::Parts)
+            } else {
+                Ok(Answer::of_read(encode_parts(parts)))
+            }
+        };
+        self.compute(is_long, answer).await?
+    }
+
+    async fn range_stream(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
+        let query = RangeQuery::of_stream(request?)?;
+        let view = self.state_with(query.query.revision, query.is_serializable).await?;
+        let View { content, etcd_revision, term, users, .. } = view;
+        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let header = self.header(etcd_revision, term);
+        let is_long = query.is_long(content.map());
+        let chunks = self.compute(is_long, move || query.answer_in_chunks(content.map(), header)).await??;
+        Ok(Answer::Parts(send_lazily(chunks.map(|chunk| encode(&chunk)))))
+    }
+
+    /// Computes a result: here if that is quick, otherwise on another thread, so that other calls continue.
+    ///
+    /// # Errors
+    /// The node is stopping.
+    pub async fn compute<T: Send + 'static>(
+        &self,
+        is_long: bool,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Failure> {
+        if !is_long {
+            return Ok(work());
+        }
+        // A client that gives up leaves the computation running, which keeps its place.
+        let place = Arc::clone(&self.long_work).acquire_owned().await;
+        // The work may start the task that sends a very large answer.
+        let runtime = Handle::current();
+        let work = LONG_WORK.compute(move || {
+            let _place = place;
+            let _inside = runtime.enter();
+            work()
+        });
+        work.await.ok_or(Failure::STOPPED)
+    }
+
+    async fn put(&self, call: Call<'_>, request: Result<PutRequest, Failure>) -> Result<PutResponse, Failure> {
+        let (header, step) = self.write(call, txn::put(request?)?).await?;
+        Ok(PutResponse { header: Some(header), ..txn::put_response(step) })
+    }
+
+    async fn delete_range(
+        &self,
+        call: Call<'_>,
+        request: Result<DeleteRangeRequest, Failure>,
+    ) -> Result<DeleteRangeResponse, Failure> {
+        let (header, step) = self.write(call, txn::delete(request?)?).await?;
+        Ok(DeleteRangeResponse { header: Some(header), ..txn::delete_response(step) })
+    }
+
+    async fn txn(&self, call: Call<'_>, request: Result<TxnRequest, Failure>) -> Result<Answer, Failure> {
+        let query = TxnQuery::of(&request?)?;
+        if query.is_read() {
+            let view = self.state_with(query.newest_revision(), query.is_serializable).await?;
+            let View { content, etcd_revision, term, users, .. } = view;
+            for part in query.txn.parts() {
+                permit_read(users.as_ref(), call.login, &part.keys())?;
+            }
+            let (header, is_long) = (Some(self.header(etcd_revision, term)), query.is_long(content.map()));
+            let answer = move || query.read(content.map()).map(|answer| encode(&TxnResponse { header, ..answer }));
+            return self.compute(is_long, answer).await?.map(Answer::of_read);
+        }
+        if call.right < Right::Write {
+            return Err(Failure::DENIED);
+        }
+        self.check_known(query.newest_revision()).await?;
+        let (header, response) = self.transact(call, query.txn).await?;
+        let answer = TxnResponse { header: Some(header), ..txn::txn_response(response, header.revision)? };
+        Ok(Answer::of_write(encode(&answer)))
+    }
+
+    async fn compact(
+        &self,
+        call: Call<'_>,
+        request: Result<CompactionRequest, Failure>,
+    ) -> Result<HeaderOnly, Failure> {
+        let revision = u64::try_from(request?.revision).unwrap_or(0);
+        self.check_known(revision).await?;
+        let (header, _) = self.request(call, &StoreRequest::Compact { revision }).await?;
+        Ok(HeaderOnly { header: Some(header) })
+    }
+
+    /// A copy of the state.
+    ///
+    /// # Errors
+    /// As `Reads::view`.
+    pub async fn state(&self, is_serializable: bool) -> Result<View<Arc<StateMachine>>, Failure> {
+        self.reads.view(is_serializable, |consistency, at_least| self.turn.state(consistency, at_least)).await
+    }
+
+    /// As `state`, but always with this revision, if the cluster has it. etcd's Go client asks each request at another
+    /// member: its software transactions read this node's own state at a revision that another member has named.
+    async fn state_with(&self, revision: u64, is_serializable: bool) -> Result<View<Arc<StateMachine>>, Failure> {
+        let view = self.state(is_serializable).await?;
+        if !is_serializable || revision <= view.etcd_revision {
+            return Ok(view);
+        }
+        drop(view);
+        self.state(false).await
+    }
+
+    /// The index up to which the state is applied, without a copy of the state.
+    ///
+    /// # Errors
+    /// As `Reads::view`.
+    pub async fn position(&self, is_serializable: bool) -> Result<View<()>, Failure> {
+        self.reads.view(is_serializable, |consistency, at_least| self.turn.position(consistency, at_least)).await
+    }
+
+    /// Checks that the store has had this revision, before a request that names it is written. The store itself also
+    /// accepts some later ones, because other clients may name the index of an entry that has changed no key.
+    ///
+    /// # Errors
+    /// The store has not reached this revision yet, or there is no leader.
+    async fn check_known(&self, revision: u64) -> Result<(), Failure> {
+        if revision == 0 {
+            return Ok(());
+        }
+        let newest = self.position(false).await?;
+        if revision > newest.etcd_revision { Err(Failure::FUTURE) } else { Ok(()) }
+    }
+
+    async fn revoke_lease(
+        &self,
+        call: Call<'_>,
+        request: Result<LeaseRevokeRequest, Failure>,
+    ) -> Result<HeaderOnly, Failure> {
+        let id = LeaseId(request?.id);
+        let (header, _) = self.request(call, &StoreRequest::RevokeLease { id }).await?;
+        Ok(HeaderOnly { header: Some(header) })
+    }
+
+    /// Writes one key, or deletes a range of keys.
+    pub async fn write(&self, call: Call<'_>, step: TxnStep) -> Result<(ResponseHeader, StepResponse), Failure> {
+        let txn = Txn::new(Vec::new(), vec![step], Vec::new());
+        let (header, response) = self.transact(call, txn).await?;
+        let step = response.steps.into_iter().next();
+        step.map(|step| (header, step)).ok_or(Failure::TIMED_OUT)
+    }
+
+    async fn transact(&self, call: Call<'_>, txn: Txn) -> Result<(ResponseHeader, store::TxnResponse), Failure> {
+        match self.request(call, &StoreRequest::Txn(txn)).await? {
+            (header, StoreResponse::Txn(response)) => Ok((header, response)),
+            _ => Err(Failure::TIMED_OUT),
+        }
+    }
+
+    /// Writes a request, which every member must understand.
+    ///
+    /// # Errors
+    /// The request had no effect, or its outcome is unknown at the deadline.
+    pub async fn request(
+        &self,
+        call: Call<'_>,
+        request: &StoreRequest,
+    ) -> Result<(ResponseHeader, StoreResponse), Failure> {
+        self.request_at(call, request).await.map(|(_, header, response)| (header, response))
+    }
+
+    /// As `request`, with the index of the entry. The header has the revision that programs written for etcd see.
+    ///
+    /// # Errors
+    /// As `request`.
+    pub async fn request_at(
+        &self,
+        call: Call<'_>,
+        request: &StoreRequest,
+    ) -> Result<(Index, ResponseHeader, StoreResponse), Failure> {
+        if self.entry_version.load(Ordering::Relaxed) < ENTRY_VERSION_OF_REQUESTS {
+            // Rare steps are boxed, so that the future of each put stays small.
+            let check = Box::pin(timeout_at(call.deadline, self.check_capable(ENTRY_VERSION_OF_REQUESTS)));
+            check.await.unwrap_or(Err(Failure::TIMED_OUT))?;
+        }
+        let Written { revision, term, outcome } = self.commit(call, || encode_request(request)).await?;
+        let (response, etcd_revision) = unpack_response_as_of(outcome).map_err(|_| Failure::TIMED_OUT)?;
+        let response = response.map_err(|error| Failure::of_store(&error))?;
+        Ok((revision, self.header(etcd_revision.unwrap_or(revision.0), term), response))
+    }
+
+    /// Writes an update, which every version understands.
+    ///
+    /// # Errors
+    /// As `request`.
+    pub async fn update(&self, call: Call<'_>, update: &Update) -> Result<Written, Failure> {
+        self.commit(call, || encode_update(update)).await
+    }
+
+    /// Writes a command if the prefixes of its caller allow it. It names its author, and its user if users are needed.
+    async fn commit(&self, call: Call<'_>, encode: impl Fn() -> Bytes) -> Result<Written, Failure> {
+        for _ in 0..NAMING_TRIES_MAX {
+            let mut command = BytesMut::from(encode());
+            let needs = || decode_command(&command).map_or_else(|_| vec![Need::Cluster], |write| write.needs());
+            let verdict = call.login.permit(needs, None)?;
+            if let Some(principal) = &call.login.principal {
+                principal.load.count_writes(1, command.len());
+                if verdict != Verdict::Allowed && !self.has_authors() {
+                    let check = Box::pin(timeout_at(call.deadline, self.check_capable(ENTRY_VERSION_OF_AUTHORS)));
+                    check.await.unwrap_or(Err(Failure::TIMED_OUT))?;
+                }
+                if verdict != Verdict::Allowed || self.has_authors() {
+                    principal.append_to(&mut command, verdict);
+                }
+            }
+            let user = if self.needs_users() { Box::pin(self.user_of_write(call.login)).await? } else { None };
+            if let Some(user) = user {
+                append_user(user, &mut command);
+            }
+            let written = self.writes.write(command.freeze(), call.deadline.into_std()).await?;
+            self.reads.note_written(written.revision);
+            match refused_user(&written.outcome) {
+                None => return Ok(written),
+                // This node did not know that users are needed.
+                Some(UsersError::UserEmpty) if user.is_none() => self.note_needed_users(true),
+                Some(error) => return Err(Failure::of_users(error)),
+            }
+        }
+        Err(Failure::NO_USER_NAME)
+    }
+
+    fn has_authors(&self) -> bool {
+        self.principals.has_authors() || self.entry_version.load(Ordering::Relaxed) >= ENTRY_VERSION_OF_AUTHORS
+    }
+
+    /// Whether programs need a user, as far as this node knows.
+    pub fn needs_users(&self) -> bool {
+        self.needs_users.load(Ordering::Relaxed)
+    }
+
+    /// Notes whether programs need a user.
+    pub fn note_needed_users(&self, are_needed: bool) {
+        self.needs_users.store(are_needed, Ordering::Relaxed);
+    }
+
+    /// # Errors
+    /// A member does not understand this entry version yet, as during an upgrade.
+    pub async fn check_capable(&self, needed: u16) -> Result<(), Failure> {
+        // Versions only rise. This node may be behind, so it reads the leader's version before it refuses.
+        for is_serializable in [true, false] {
+            if self.entry_version.load(Ordering::Relaxed) >= needed {
+                return Ok(());
+            }
+            let version = self.node_status(is_serializable).await?.content.entry_version;
+            self.entry_version.fetch_max(version, Ordering::Relaxed);
+        }
+        if self.entry_version.load(Ordering::Relaxed) >= needed { Ok(()) } else { Err(Failure::NOT_CAPABLE) }
+    }
+
+    async fn member_list(&self, request: Result<MemberListRequest, Failure>) -> Result<MemberListResponse, Failure> {
+        let is_serializable = !request?.linearizable;
+        let config = self.reads.view(is_serializable, |consistency, _| self.turn.config(consistency)).await?;
+        let header = Some(self.header(config.etcd_revision, config.term));
+        Ok(MemberListResponse { header, ..raftctl_etcd_protocol::members(&config.content, self.node) })
+    }
+
+    async fn status(&self) -> Result<StatusResponse, Failure> {
+        let status = self.node_status(true).await?;
+        let header = Some(self.header(status.etcd_revision, status.term));
+        let directory = Path::new(&status.content.data_dir);
+        let free = rustix::fs::statvfs(directory).map_or(0, |facts| facts.f_bavail.saturating_mul(facts.f_frsize));
+        Ok(StatusResponse { header, ..raftctl_etcd_protocol::status(&status.content, bytes_below(directory), free) })
+    }
+
+    async fn header_only(&self) -> Result<HeaderOnly, Failure> {
+        let view = self.position(true).await?;
+        Ok(HeaderOnly { header: Some(self.header(view.etcd_revision, view.term)) })
+    }
+
+    pub async fn node_status(&self, is_serializable: bool) -> Result<View<Box<NodeStatus>>, Failure> {
+        self.reads.view(is_serializable, |consistency, _| self.turn.status(consistency)).await
+    }
+
+    async fn check_health(&self) -> HealthCheckResponse {
+        let status = if self.is_healthy(Consistency::Linearizable).await {
+            ServingStatus::Serving
+        } else {
+            ServingStatus::NotServing
+        };
+        HealthCheckResponse { status: status as i32 }
+    }
+
+    /// Whether this node answers a read. A leader has to confirm the read, unless it is a stale one.
+    pub async fn is_healthy(&self, consistency: Consistency) -> bool {
+        let position = self.turn.position(consistency, Index(0));
+        matches!(timeout(HEALTH_TIME_MAX, position).await, Ok(Ok(_)))
+    }
+
+    /// # Errors
+    /// This node has known no leader for some time.
+    pub async fn check_leader(&self) -> Result<(), Failure> {
+        let Ok(view) = self.turn.position(Consistency::Stale, Index(0)).await else { return Ok(()) };
+        self.watches.note_leader(view.is_leaderless);
+        if view.is_leaderless { Err(Failure::NO_LEADER) } else { Ok(()) }
+    }
+
+    /// The answer of the port for health checks.
+    pub async fn page(&self, page: Page) -> Reply {
+        self.turn.page(page).await
+    }
+
+    /// Reserves a place for one more call, until the result is dropped.
+    ///
+    /// # Errors
+    /// Too many calls are open.
+    pub fn open_call(&self) -> Result<OwnedSemaphorePermit, Failure> {
+        Arc::clone(&self.calls).try_acquire_owned().map_err(|_| {
+            self.limits.note(EtcdLimit::Calls);
+            Failure::TOO_MANY
+        })
+    }
+
+    /// The highest revision of a write that this node has acknowledged to a client.
+    pub fn written(&self) -> Index {
+        self.reads.written()
+    }
+
+    /// The header of an answer. Its term never falls, because some clients leave a member whose term falls.
+    pub fn header(&self, etcd_revision: u64, term: Term) -> ResponseHeader {
+        let highest = self.term.fetch_max(term.0, Ordering::Relaxed);
+        ResponseHeader {
+            cluster_id: self.cluster_id,
+            member_id: self.node.0,
+            revision: signed(etcd_revision),
+            raft_term: highest.max(term.0),
+        }
+    }
+}
+
+impl Answer {
+    fn of_read(message: Bytes) -> Answer {
+        Answer::Whole { message, is_of_write: false }
+    }
+
+    fn of_write(message: Bytes) -> Answer {
+        Answer::Whole { message, is_of_write: true }
+    }
+}
+
+fn answered(answer: Result<impl Message, Failure>) -> Result<Bytes, Failure> {
+    answer.map(|message| encode(&message))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::super::limits::{ANSWERS_BYTES_MAX, SMALL_ANSWER_BYTES};
+    use super::super::{port, testing};
+    use super::*;
+
+    /// Sends a request over HTTP, and returns the whole answer.
+    async fn answer(address: SocketAddr, request: &str, body: &str) -> String {
+        let mut stream = TcpStream::connect(address).await.expect("it listens");
+        let length = body.len();
+        let head = format!("{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}");
+        stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).await.expect("it is taken");
+        let mut answer = String::new();
+        timeout(testing::TIMEOUT, stream.read_to_string(&mut answer)).await.expect("it answers").expect("it is text");
+        answer
+    }
+
+    #[tokio::test]
+    async fn reads_wait_and_writes_are_answered_while_unread_answers_use_all_memory() {
+        let (_node, setup, service) = testing::serve();
+        let address = setup.listener.local_addr().expect("it has an address");
+        let listener = TcpListener::from_std(setup.listener).expect("it listens");
+        let threads =
+            || raftctl_transport::connection_threads::ConnectionThreads::start("etcd", 2).expect("there are threads");
+        tokio::spawn(port::run(listener, Arc::clone(&service), setup.turn.clone(), threads()));
+        let full = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+        let mut refused = tokio::net::TcpStream::connect(full.local_addr().unwrap()).await.expect("it listens");
+        tokio::spawn(port::run_with_limit(full, Arc::clone(&service), setup.turn, threads(), 0));
+        assert!(!matches!(tokio::io::AsyncReadExt::read(&mut refused, &mut [0]).await, Ok(1)));
+        let is_counted = |line: &str| line.contains("limit=\"connections\"") && line.ends_with(" 1");
+        assert!(answer(address, "GET /metrics", "").await.lines().any(is_counted));
+        let long = "v".repeat(2 * SMALL_ANSWER_BYTES);
+        for key in ["a", "b", "c"] {
+            assert!(answer(address, &format!("PUT /kv/{key}"), &long).await.starts_with("HTTP/1.1 200 "));
+        }
+        let others = service.answers.try_take(ANSWERS_BYTES_MAX).expect("nothing else is unread");
+        let reads = [("GET /kv/c", ""), ("GET /kv/c?list", ""), ("POST /v3/kv/range", r#"{"key": "Yw=="}"#)];
+        let reads = reads.map(|(request, body)| tokio::spawn(answer(address, request, body)));
+        while !answer(address, "GET /metrics", "")
+            .await
+            .lines()
+            .any(|line| line.contains("limit=\"answers\"") && line.ends_with(" 3"))
+        {
+            assert!(!reads.iter().any(tokio::task::JoinHandle::is_finished), "they wait");
+        }
+        assert!(answer(address, "GET /metrics", "").await.contains(r#"raftctl_problem{code="E0627""#));
+        // The key is `a`.
+        let deletion = r#"{"key": "YQ==", "prev_kv": true}"#;
+        let transaction = r#"{"then": [{"op": "get", "key": "b"}, {"op": "delete", "key": "b"}]}"#;
+        for (request, body) in [("POST /v3/kv/deleterange", deletion), ("POST /txn", transaction)] {
+            let answer = answer(address, request, body).await;
+            assert!(answer.starts_with("HTTP/1.1 200 ") && answer.len() > long.len(), "{request}: {answer}");
+        }
+        drop(others);
+        for read in reads {
+            let answer = read.await.expect("it ends");
+            assert!(answer.starts_with("HTTP/1.1 200 ") && answer.len() > long.len(), "{answer}");
+        }
+    }
+
+    #[tokio::test]
+    async fn long_work_can_begin_to_send_an_answer_in_parts() {
+        let (_node, _setup, service) = testing::serve();
+        let parts = service.compute(true, || send_parts(core::iter::once(RangeResponse::default()))).await;
+        let mut parts = parts.expect("the work does not panic").expect("the answer is small");
+        assert!(parts.recv().await.is_some_and(|part| part.is_ok()));
+    }
+
+    #[test]
+    fn a_cluster_has_a_number_that_is_never_zero() {
+        use raftctl_raft::ClusterId;
+        assert_eq!(ClusterId(7 << 64 | 9).for_etcd(), 7);
+        assert_eq!(ClusterId(9).for_etcd(), 1);
+    }
+}

@@ -1,0 +1,97 @@
+//! Methods that answer with a stream of messages. Each has a task that runs until its client is gone.
+
+use core::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftctl_etcd_protocol::{Failure, NeededUser};
+use raftctl_observe::MeteredCall;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+
+use crate::grpc::end_call;
+use crate::logins::Login;
+use crate::requests::{Overflow, Requests};
+use crate::service::Service;
+use crate::watches::OpenStream;
+
+/// Channel for the messages of a stream; an error ends it.
+pub type Messages = mpsc::Sender<Result<Bytes, Failure>>;
+
+/// A method that answers with a stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stream {
+    Watch,
+    KeepAlive,
+    Observe,
+    Backup,
+}
+
+impl Stream {
+    /// None for a method with a single answer.
+    pub fn of(path: &str) -> Option<Stream> {
+        Some(match path {
+            "etcdserverpb.Watch/Watch" => Stream::Watch,
+            "etcdserverpb.Lease/LeaseKeepAlive" => Stream::KeepAlive,
+            "v3electionpb.Election/Observe" => Stream::Observe,
+            "etcdserverpb.Maintenance/Snapshot" => Stream::Backup,
+            _ => return None,
+        })
+    }
+
+    /// Whether the client may stop reading for any time. A backup holds a copy of the state until its end.
+    pub fn may_pause(self) -> bool {
+        self != Stream::Backup
+    }
+
+    /// Begins the stream, and returns its messages.
+    pub fn serve(
+        self,
+        service: &Arc<Service>,
+        (requests, mut overflow): (Requests, Overflow),
+        login: Login,
+        needs_leader: bool,
+        (open, metered): (OwnedSemaphorePermit, Option<MeteredCall>),
+    ) -> mpsc::Receiver<Result<Bytes, Failure>> {
+        let (messages, sent) = mpsc::channel(1);
+        let service = Arc::clone(service);
+        tokio::spawn(async move {
+            let mut turn = service.turn.clone();
+            let end = {
+                let mut answer = pin!(async {
+                    match self {
+                        Stream::Watch => OpenStream::new(&service).run(requests, &login, &messages).await,
+                        Stream::KeepAlive => service.keep_alive(requests, &login, &messages).await,
+                        Stream::Observe => service.observe(requests, &login, &messages).await,
+                        Stream::Backup => {
+                            service.check_user(NeededUser::Root, &login).await?;
+                            service.send_backup(requests, &messages).await
+                        }
+                    }
+                });
+                let run = async {
+                    if needs_leader {
+                        service.check_leader().await?;
+                    }
+                    tokio::select! {
+                        end = answer.as_mut() => end,
+                        () = service.watches.until_leaderless(), if needs_leader => Err(Failure::NO_LEADER),
+                    }
+                };
+                tokio::select! {
+                    end = run => end,
+                    Ok(full) = &mut overflow => Err(full),
+                    () = messages.closed() => return,
+                    () = turn.stopping() => Err(Failure::STOPPED),
+                }
+            };
+            end_call(metered, end.as_ref().err());
+            if let Err(failure) = end {
+                service.meter.count_error(failure.code.word());
+                // The client may have gone already.
+                let _ = messages.send(Err(failure)).await;
+            }
+            drop(open);
+        });
+        sent
+    }
+}

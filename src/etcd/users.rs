@@ -1,0 +1,172 @@
+//! Users, passwords and roles: the calls of the service `Auth`, and what other calls need.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftctl_etcd_protocol::messages::{
+    AuthStatusResponse, AuthenticateResponse, ChangePasswordRequest, GrantPermissionRequest, GrantRoleRequest,
+    HeaderOnly, NameRequest, PasswordRequest, ResponseHeader, RevokePermissionRequest, RevokeRoleRequest,
+    RoleGetResponse, RoleRequest, RolesResponse, UserAddRequest, UsersResponse,
+};
+use raftctl_etcd_protocol::{Failure, NeededUser, missing, users};
+use raftctl_kv::state_machine::{
+    Access, ENTRY_VERSION_OF_USERS, KeyRange, LeaseId, Need, StateMachine, StoreRequest, UserChange, Users, UsersError,
+};
+
+use crate::grpc::{decode, encode};
+use crate::logins::Login;
+use crate::passwords;
+use crate::service::{Call, Service};
+
+impl Service {
+    /// Answers a call of the service `Auth`; `method` is without the name of the service.
+    ///
+    /// # Errors
+    /// As in etcd.
+    pub async fn call_auth(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
+        let change = match method {
+            "Authenticate" => return self.authenticate(decode(request)?).await.map(|answer| encode(&answer)),
+            "AuthStatus" | "UserGet" | "UserList" | "RoleGet" | "RoleList" => {
+                return self.show_users(call, method, request).await;
+            }
+            "AuthEnable" => UserChange::TurnOn,
+            "AuthDisable" => UserChange::TurnOff,
+            "UserAdd" => {
+                let UserAddRequest { name, password, options } = decode(request)?;
+                let has_password = options.is_none_or(|options| !options.no_password);
+                let hash = if has_password { Some(self.passwords.hash(password).await?) } else { None };
+                UserChange::AddUser { name, hash }
+            }
+            "UserDelete" => UserChange::DeleteUser { name: decode::<NameRequest>(request)?.name },
+            "UserChangePassword" => {
+                let ChangePasswordRequest { name, password, hashed_password } = decode(request)?;
+                let hash = match password.is_empty() {
+                    true => passwords::given_hash(&hashed_password)?,
+                    false => self.passwords.hash(password).await?,
+                };
+                UserChange::ChangePassword { name, hash }
+            }
+            "UserGrantRole" => {
+                let GrantRoleRequest { user, role } = decode(request)?;
+                UserChange::GrantRole { user, role }
+            }
+            "UserRevokeRole" => {
+                let RevokeRoleRequest { name, role } = decode(request)?;
+                UserChange::RevokeRole { user: name, role }
+            }
+            "RoleAdd" => UserChange::AddRole { name: decode::<NameRequest>(request)?.name },
+            "RoleDelete" => UserChange::DeleteRole { name: decode::<RoleRequest>(request)?.role },
+            "RoleGrantPermission" => {
+                let GrantPermissionRequest { role, permission } = decode(request)?;
+                UserChange::GrantPermission { role, permission: users::permission(permission)? }
+            }
+            "RoleRevokePermission" => {
+                let RevokePermissionRequest { role, key, range_end } = decode(request)?;
+                UserChange::RevokePermission { role, keys: KeyRange::new(key, range_end) }
+            }
+            _ => return Err(missing(call.path)),
+        };
+        self.change_users(call, change).await.map(|header| encode(&HeaderOnly { header: Some(header) }))
+    }
+
+    async fn change_users(&self, call: Call<'_>, change: UserChange) -> Result<ResponseHeader, Failure> {
+        if change == UserChange::TurnOff {
+            // If no user is needed, there is nothing to change. No entry is written then, because older members could
+            // not read it.
+            let view = self.position(false).await?;
+            if view.users.is_none() {
+                return Ok(self.header(view.etcd_revision, view.term));
+            }
+        }
+        self.check_capable(ENTRY_VERSION_OF_USERS).await?;
+        self.request(call, &StoreRequest::ChangeUsers(change)).await.map(|(header, _)| header)
+    }
+
+    /// Gives a token for a password. If the password changes meanwhile, the token is invalid.
+    async fn authenticate(&self, request: PasswordRequest) -> Result<AuthenticateResponse, Failure> {
+        let PasswordRequest { name, password } = request;
+        let view = self.position(false).await?;
+        let users = view.users.as_ref().ok_or(Failure::NO_USERS)?;
+        let hash = users.users().get(&name).and_then(|user| user.password_hash.clone());
+        if !self.passwords.is_right(password, hash).await? {
+            return Err(Failure::WRONG_PASSWORD);
+        }
+        let header = Some(self.header(view.etcd_revision, view.term));
+        Ok(AuthenticateResponse { header, token: self.give_token(&name, view.at)? })
+    }
+
+    async fn show_users(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
+        let view = self.state(false).await?;
+        let header = Some(self.header(view.etcd_revision, view.term));
+        let none = Arc::default();
+        let auth = view.content.users().unwrap_or(&none);
+        if method == "AuthStatus" {
+            return Ok(encode(&AuthStatusResponse { header, enabled: auth.is_on(), revision: auth.revision() }));
+        }
+        let NameRequest { name } = decode(request)?;
+        if auth.is_on() {
+            let own = call.login.user(auth)?;
+            let is_own = match method {
+                "UserGet" => name == own,
+                "RoleGet" => auth.users().get(own).is_some_and(|user| user.roles.contains(&name)),
+                _ => false,
+            };
+            if !is_own {
+                auth.permit_all(own).map_err(Failure::of_users)?;
+            }
+        }
+        Ok(match method {
+            "UserGet" => {
+                let user = auth.users().get(&name).ok_or(Failure::of_users(UsersError::UserNotFound))?;
+                encode(&RolesResponse { header, roles: user.roles.iter().cloned().collect() })
+            }
+            "RoleGet" => {
+                let role = auth.roles().get(&name).ok_or(Failure::of_users(UsersError::RoleNotFound))?;
+                encode(&RoleGetResponse { header, permissions: users::permissions(&name, role) })
+            }
+            "UserList" => encode(&UsersResponse { header, users: auth.users().keys().cloned().collect() }),
+            _ => encode(&RolesResponse { header, roles: auth.roles().keys().cloned().collect() }),
+        })
+    }
+
+    /// Checks the caller of a method that concerns no keys.
+    ///
+    /// # Errors
+    /// A user is needed, and the caller has not logged in, or may not do this.
+    pub async fn check_user(&self, needed: NeededUser, login: &Login) -> Result<(), Failure> {
+        let view = self.position(true).await?;
+        let Some(users) = view.users else { return Ok(()) };
+        let user = login.user(&users)?;
+        if needed == NeededUser::Root { users.permit_all(user).map_err(Failure::of_users) } else { Ok(()) }
+    }
+
+    /// The name with which a program's write is marked; none while no user is needed.
+    ///
+    /// # Errors
+    /// A user is needed, and the caller has not logged in.
+    pub async fn user_of_write<'a>(&self, login: &'a Login) -> Result<Option<&'a str>, Failure> {
+        let view = self.position(true).await?;
+        self.note_needed_users(view.users.is_some());
+        view.users.map(|users| login.user(&users)).transpose()
+    }
+}
+
+/// Checks whether a program may see these keys in an answer that was made from the same state as `users`.
+///
+/// # Errors
+/// The keys are outside the prefixes of the caller. Or a user is needed, and the caller is none that may read them.
+pub fn permit_read(users: Option<&Arc<Users>>, login: &Login, keys: &KeyRange) -> Result<(), Failure> {
+    login.permit(|| vec![Need::Keys(Access::Read, keys.clone())], None)?;
+    let Some(users) = users else { return Ok(()) };
+    users.permit(login.user(users)?, Access::Read, keys).map_err(Failure::of_users)
+}
+
+/// Checks whether a program may see, or change, all keys of a lease.
+///
+/// # Errors
+/// As `permit_read`.
+pub fn permit_lease(state: &StateMachine, login: &Login, access: Access, id: LeaseId) -> Result<(), Failure> {
+    login.permit(|| vec![Need::Lease(access, id)], Some(state.map().leases()))?;
+    let Some(users) = state.needed_users() else { return Ok(()) };
+    state.permit_lease(users, login.user(users)?, access, id).map_err(Failure::of_users)
+}

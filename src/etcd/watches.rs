@@ -1,0 +1,388 @@
+//! Watches: one task follows the applied entries for all watches, and the task of each stream sends their messages.
+//!
+//! `watchers` decides which messages a watch gets, and when. The node also has watches of its own, for calls that wait
+//! for a key.
+
+use core::pin::pin;
+use core::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use raftctl_etcd_protocol::messages::{WatchRequest, WatchResponse};
+use raftctl_etcd_protocol::{Failure, watch as meaning};
+use raftctl_kv::api::Consistency;
+use raftctl_kv::state_machine::{KeyRange, Users};
+use raftctl_kv::watchers::{
+    EtcdChange, MessageContent, NewWatch, Next, Reached, Refusal, StreamId, StreamMessage, StreamRequest, WatchFrom,
+    WatchLimits, Watchers,
+};
+use raftctl_node::{Changes, StateHandle, StateQueryError, View};
+use raftctl_observe::EtcdLimit;
+use raftctl_raft::{Index, Rules, Term};
+use tokio::sync::{Notify, watch};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+
+use crate::grpc::encode;
+use crate::logins::Login;
+use crate::reads::OWN_WRITE_WAIT_MAX;
+use crate::requests::Requests;
+use crate::service::Service;
+use crate::streams::Messages;
+use crate::users::permit_read;
+
+/// Interval at which watches without events get their revision, if their clients have requested that.
+const PROGRESS_EVERY: Duration = Duration::from_secs(30);
+
+/// Interval between checks for a leader, for streams that end without one.
+const LEADER_CHECK_EVERY: Duration = Duration::from_millis(500);
+
+/// Interval at which copies of earlier states are freed.
+const FORGET_PAST_EVERY: Duration = Duration::from_millis(500);
+
+/// Pause after the event loop was too busy.
+const RETRY_AFTER: Duration = Duration::from_millis(20);
+
+/// Maximum number of messages that a stream sends before it reads its next request.
+const MESSAGES_IN_A_ROW_MAX: usize = 64;
+
+/// All watches of this node.
+pub struct Watches {
+    turn: StateHandle,
+    hub: Mutex<Hub>,
+    /// Notified when there may be a first watch.
+    first_watch: Notify,
+    /// Whether there has been no leader for some time. Its receivers are the streams that need a leader.
+    is_leaderless: watch::Sender<bool>,
+    /// Notified when such a stream may be the first one.
+    first_listener: Notify,
+}
+
+struct Hub {
+    watchers: Watchers,
+    /// Notified when there are messages for a stream.
+    streams: BTreeMap<StreamId, Arc<Notify>>,
+}
+
+impl Watches {
+    pub fn new(turn: StateHandle) -> Watches {
+        let watchers = Watchers::new(WatchLimits::default(), Rules::sound());
+        let hub = Hub { watchers, streams: BTreeMap::new() };
+        let (is_leaderless, _) = watch::channel(false);
+        Watches { turn, hub: Mutex::new(hub), first_watch: Notify::new(), is_leaderless, first_listener: Notify::new() }
+    }
+
+    /// Follows the applied entries while there are watches, until the node stops.
+    pub async fn follow(&self) {
+        let (mut send_progress, mut forget) = (interval(PROGRESS_EVERY), interval(FORGET_PAST_EVERY));
+        send_progress.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        forget.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            if self.hub().watchers.is_empty() {
+                self.first_watch.notified().await;
+            }
+            let after = Index(self.hub().watchers.position());
+            let mut changes = pin!(self.turn.changes(after, after.next()));
+            let changes = loop {
+                tokio::select! {
+                    changes = changes.as_mut() => break changes,
+                    _ = send_progress.tick() => self.send_progress(),
+                    _ = forget.tick() => self.hub().watchers.forget_past(),
+                }
+            };
+            match changes {
+                Ok(view) => self.hub().take(view),
+                Err(StateQueryError::Stopping) => return,
+                // Nothing was applied for a long time, or the event loop is busy.
+                Err(_) => sleep(RETRY_AFTER).await,
+            }
+        }
+    }
+
+    fn send_progress(&self) {
+        let mut hub = self.hub();
+        let woken = hub.watchers.remind();
+        hub.wake(&woken);
+    }
+
+    /// Checks for a leader while a stream needs one, even without watches, until the node stops.
+    pub async fn follow_leader(&self) {
+        let mut check = interval(LEADER_CHECK_EVERY);
+        check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            if self.is_leaderless.receiver_count() == 0 {
+                self.first_listener.notified().await;
+            }
+            check.tick().await;
+            match self.turn.position(Consistency::Stale, Index(0)).await {
+                Ok(view) => self.note_leader(view.is_leaderless),
+                Err(StateQueryError::Stopping) => return,
+                // The next check comes soon.
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Follows the applied entries up to `at_least`. Returns the users, if programs need one.
+    async fn follow_to(&self, at_least: Index) -> Result<Option<Arc<Users>>, StateQueryError> {
+        if self.hub().watchers.is_empty() {
+            // Requests no changes, only the index of the oldest: a watch that begins before it must be refused.
+            let now = self.turn.changes(Index(u64::MAX), at_least).await?;
+            // Without a watch, no message is lost by skipping entries. The lock keeps other threads from adding one.
+            let mut hub = self.hub();
+            if hub.watchers.is_empty() {
+                hub.watchers.skip_to(now.at.0, now.etcd_revision);
+                let users = now.users.clone();
+                hub.take(now);
+                return Ok(users);
+            }
+        }
+        loop {
+            let after = Index(self.hub().watchers.position());
+            let view = self.turn.changes(after, at_least).await?;
+            let (at, users) = (view.at, view.users.clone());
+            self.hub().take(view);
+            if at >= at_least {
+                return Ok(users);
+            }
+        }
+    }
+
+    /// Notes whether there is a leader. Streams that need one end when there has been none for some time.
+    pub fn note_leader(&self, is_leaderless: bool) {
+        self.is_leaderless.send_if_modified(|known| core::mem::replace(known, is_leaderless) != is_leaderless);
+    }
+
+    /// Completes when this node has known no leader for some time.
+    pub async fn until_leaderless(&self) {
+        let mut leaderless = self.is_leaderless.subscribe();
+        self.first_listener.notify_one();
+        // The sender lives as long as the service.
+        let _ = leaderless.wait_for(|is_leaderless| *is_leaderless).await;
+    }
+
+    fn hub(&self) -> MutexGuard<'_, Hub> {
+        self.hub.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Hub {
+    fn take(&mut self, view: View<Changes>) {
+        let Changes { list, dropped_to, forgotten_to, etcd_revisions, .. } = view.content;
+        let reached = Reached {
+            index: view.at.0,
+            etcd_revision: view.etcd_revision,
+            etcd_revisions,
+            dropped_to: dropped_to.0,
+            forgotten_to: forgotten_to.0,
+        };
+        let woken = self.watchers.take(list, reached);
+        self.wake(&woken);
+    }
+
+    fn wake(&self, streams: &BTreeSet<StreamId>) {
+        streams.iter().filter_map(|id| self.streams.get(id)).for_each(|stream| stream.notify_one());
+    }
+}
+
+/// The first result of a watch.
+pub enum FirstResult {
+    /// The first wanted changes are no longer kept.
+    Compacted {
+        oldest: u64,
+    },
+    Message(StreamMessage),
+    /// Nothing has changed since this index.
+    Waiting {
+        at: u64,
+    },
+}
+
+/// A stream of watches, which ends when this is dropped.
+pub struct OpenStream<'a> {
+    service: &'a Service,
+    id: StreamId,
+    woken: Arc<Notify>,
+}
+
+impl<'a> OpenStream<'a> {
+    pub fn new(service: &'a Service) -> OpenStream<'a> {
+        let woken = Arc::new(Notify::new());
+        let mut hub = service.watches.hub();
+        let id = hub.watchers.open();
+        hub.streams.insert(id, Arc::clone(&woken));
+        drop(hub);
+        OpenStream { service, id, woken }
+    }
+
+    /// Serves a client's requests and its watches, until the client is gone.
+    pub async fn run(&self, mut requests: Requests, login: &Login, messages: &Messages) -> Result<(), Failure> {
+        let mut has_requests = true;
+        loop {
+            let has_more = self.send(messages).await?;
+            tokio::select! {
+                biased;
+                // A client may go on watching after its last request.
+                request = requests.next::<WatchRequest>(), if has_requests => match request? {
+                    Some(request) => {
+                        if let Some(ask) = meaning::ask(request)
+                            && let Err(failure) = self.ask(login, ask).await
+                        {
+                            self.refuse(&failure, messages).await;
+                        }
+                    }
+                    None => has_requests = false,
+                },
+                () = core::future::ready(()), if has_more => {}
+                () = self.woken.notified() => {}
+            }
+        }
+    }
+
+    /// Reports that a watch was not created. Clients expect such answers in the order of their requests.
+    async fn refuse(&self, failure: &Failure, messages: &Messages) {
+        while matches!(self.send(messages).await, Ok(true)) {}
+        let revision = self.service.watches.hub().watchers.etcd_revision();
+        let header = Some(self.service.header(revision, Term(0)));
+        let refusal = WatchResponse { header, ..meaning::refusal(failure) };
+        // The stream ends when the client has gone.
+        let _ = messages.send(Ok(encode(&refusal))).await;
+    }
+
+    /// # Errors
+    /// The program may not watch these keys. As with etcd, a watch goes on if its user loses that right later.
+    async fn ask(&self, login: &Login, ask: StreamRequest) -> Result<(), Failure> {
+        let watches = &self.service.watches;
+        let needed = match &ask {
+            // Writes that this node has acknowledged before are not reported to a new watch.
+            StreamRequest::Create(_) => Some(self.service.written()),
+            StreamRequest::Progress => {
+                let now = watches.turn.position(Consistency::Linearizable, Index(0));
+                timeout(OWN_WRITE_WAIT_MAX, now).await.ok().and_then(Result::ok).map(|view| view.at)
+            }
+            StreamRequest::Cancel(_) => None,
+        };
+        if let Some(needed) = needed {
+            // If that takes too long, the watch begins at the state of this node.
+            let mut reached = timeout(OWN_WRITE_WAIT_MAX, watches.follow_to(needed)).await;
+            while !matches!(reached, Ok(Ok(_) | Err(StateQueryError::Stopping))) {
+                sleep(RETRY_AFTER).await;
+                reached = Ok(watches.follow_to(Index(0)).await);
+            }
+            if let StreamRequest::Create(NewWatch { keys, .. }) = &ask {
+                let Ok(Ok(users)) = reached else { return Err(Failure::STOPPED) };
+                permit_read(users.as_ref(), login, keys)?;
+            }
+        }
+        let mut hub = watches.hub();
+        hub.watchers.ask(self.id, ask);
+        self.service.meter.set_watches(hub.watchers.len());
+        drop(hub);
+        watches.first_watch.notify_one();
+        Ok(())
+    }
+
+    /// Sends waiting messages, up to a bound. Returns whether there are more.
+    async fn send(&self, messages: &Messages) -> Result<bool, Failure> {
+        for _ in 0..MESSAGES_IN_A_ROW_MAX {
+            match self.next().await? {
+                Next::Message(message) => {
+                    let header = Some(self.service.header(message.etcd_revision, Term(0)));
+                    let response = WatchResponse { header, ..meaning::message(message) };
+                    if messages.send(Ok(encode(&response))).await.is_err() {
+                        return Ok(false);
+                    }
+                }
+                Next::Behind => {}
+                Next::Nothing => return Ok(false),
+            }
+        }
+        Ok(true)
+    }
+
+    /// The next message. After `Next::Behind`, the stream has caught up, and the caller may call this again at once.
+    async fn next(&self) -> Result<Next<StreamMessage>, Failure> {
+        let watches = &self.service.watches;
+        let next = watches.hub().watchers.next(self.id);
+        if let Next::Message(StreamMessage { news: MessageContent::Refused(Refusal::TooMany), .. }) = &next {
+            self.service.limits.note(EtcdLimit::Watches);
+        }
+        if next == Next::Behind {
+            let position = Index(watches.hub().watchers.position());
+            match watches.turn.state(Consistency::Stale, position).await {
+                Ok(view) => watches.hub().watchers.catch_up(self.id, view.content.map()),
+                Err(StateQueryError::Stopping) => return Err(Failure::STOPPED),
+                Err(_) => sleep(RETRY_AFTER).await,
+            }
+        }
+        Ok(next)
+    }
+
+    /// Watches for the node itself: changes of these keys from an index on, or from now on if there is none.
+    pub async fn watch(&self, keys: KeyRange, without_puts: bool, from: Option<u64>) {
+        let (from, wants_progress) = (from.map_or(WatchFrom::Now, WatchFrom::Index), true);
+        let new = NewWatch { keys, from, without_puts, wants_progress, ..NewWatch::default() };
+        // The caller has checked the program.
+        let _ = self.ask(&Login::of_node(), StreamRequest::Create(new)).await;
+    }
+
+    /// The first result of the node's own watch.
+    ///
+    /// # Errors
+    /// As `message`.
+    pub async fn first_message(&self) -> Result<FirstResult, Failure> {
+        let mut at = 0;
+        loop {
+            match self.next().await? {
+                Next::Message(message) => match message.news {
+                    MessageContent::Refused(_) => return Err(Failure::TOO_MANY),
+                    MessageContent::Compacted { oldest, .. } => return Ok(FirstResult::Compacted { oldest }),
+                    MessageContent::Created => at = message.revision,
+                    _ => return Ok(FirstResult::Message(message)),
+                },
+                Next::Behind => {}
+                Next::Nothing => return Ok(FirstResult::Waiting { at }),
+            }
+        }
+    }
+
+    /// Waits for the next message of the node's own watches.
+    ///
+    /// # Errors
+    /// There are too many watches, or the node stops.
+    pub async fn message(&self) -> Result<StreamMessage, Failure> {
+        loop {
+            match self.next().await? {
+                Next::Message(message) => match message.news {
+                    MessageContent::Refused(_) => return Err(Failure::TOO_MANY),
+                    MessageContent::Created => {}
+                    _ => return Ok(message),
+                },
+                Next::Behind => {}
+                Next::Nothing => self.woken.notified().await,
+            }
+        }
+    }
+
+    /// Waits for the next changes; none when some are no longer kept.
+    ///
+    /// # Errors
+    /// As `message`.
+    pub async fn changes(&self) -> Result<Option<Vec<EtcdChange>>, Failure> {
+        loop {
+            match self.message().await?.news {
+                MessageContent::Changes { changes, .. } => return Ok(Some(changes)),
+                MessageContent::Progress => {}
+                _ => return Ok(None),
+            }
+        }
+    }
+}
+
+impl Drop for OpenStream<'_> {
+    fn drop(&mut self) {
+        let mut hub = self.service.watches.hub();
+        hub.watchers.close(self.id);
+        self.service.meter.set_watches(hub.watchers.len());
+        hub.streams.remove(&self.id);
+    }
+}

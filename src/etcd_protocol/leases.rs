@@ -1,0 +1,88 @@
+//! Leases. Their times are whole seconds in this API.
+
+use raftctl_kv::state_machine::{LeaseId, StateMachine};
+
+use crate::messages::{LeaseLeasesResponse, LeaseStatus, LeaseTimeToLiveResponse};
+use crate::{Failure, signed};
+
+/// Longest time to live, in seconds.
+const TTL_MAX: i64 = 9_000_000_000;
+
+/// Time to live in seconds for a requested lease: longer than an election, during which it cannot be renewed.
+///
+/// # Errors
+/// The requested time is too long.
+pub fn granted_ttl(requested: i64, election_timeout_ms: u64) -> Result<i64, Failure> {
+    if requested > TTL_MAX {
+        return Err(Failure::TTL_TOO_LARGE);
+    }
+    let least = (3 * election_timeout_ms).div_ceil(2 * 1_000).max(1);
+    Ok(requested.max(signed(least)))
+}
+
+/// The remaining time of a lease by the log time of `machine`, without a header. An unknown lease is no error.
+pub fn time_to_live(machine: &StateMachine, id: i64, wants_keys: bool) -> LeaseTimeToLiveResponse {
+    let leases = machine.map().leases();
+    let Some(lease) = leases.lease(LeaseId(id)) else {
+        return LeaseTimeToLiveResponse { id, ttl: -1, ..LeaseTimeToLiveResponse::default() };
+    };
+    // Some time has passed since the grant, even if log time has not moved on.
+    let left_ms = lease.ends_ms.saturating_sub(machine.log_time_ms() + 1);
+    LeaseTimeToLiveResponse {
+        header: None,
+        id,
+        ttl: signed(left_ms / 1_000),
+        granted_ttl: seconds(lease.ttl_ms),
+        keys: if wants_keys { leases.keys_of(LeaseId(id)).collect() } else { Vec::new() },
+    }
+}
+
+/// All leases in the order of their ends, without a header.
+pub fn all(machine: &StateMachine) -> LeaseLeasesResponse {
+    let mut leases: Vec<_> = machine.map().leases().with_their_ids().collect();
+    leases.sort_by_key(|(_, lease)| lease.ends_ms);
+    let leases = leases.into_iter().map(|(id, _)| LeaseStatus { id: id.0 });
+    LeaseLeasesResponse { header: None, leases: leases.collect() }
+}
+
+/// A time to live in whole seconds, rounded up: raftctl's own leases may have fractions.
+pub fn seconds(ttl_ms: u64) -> i64 {
+    signed(ttl_ms.div_ceil(1_000))
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_kv::state_machine::{Put, StoreRequest, Txn, TxnStep};
+
+    use super::super::testing::Store;
+    use super::*;
+
+    #[test]
+    fn a_lease_outlives_an_election_and_has_a_bound() {
+        assert_eq!(granted_ttl(60, 500), Ok(60));
+        assert_eq!([granted_ttl(0, 500), granted_ttl(-5, 500), granted_ttl(1, 667)], [Ok(1), Ok(1), Ok(2)]);
+        assert_eq!([granted_ttl(1, 1_000), granted_ttl(1, 5_000)], [Ok(2), Ok(8)]);
+        assert_eq!([granted_ttl(TTL_MAX, 1), granted_ttl(TTL_MAX + 1, 1)], [Ok(TTL_MAX), Err(Failure::TTL_TOO_LARGE)]);
+    }
+
+    #[test]
+    fn the_remaining_time_of_a_lease_is_rounded_down_and_the_granted_time_up() {
+        let mut store = Store::new();
+        store.request(&StoreRequest::GrantLease { id: LeaseId(-7), ttl_ms: 5_500 });
+        let mut put = Put::new("k", "v");
+        put.lease = Some(LeaseId(-7));
+        store.request(&StoreRequest::Txn(Txn::new(Vec::new(), vec![TxnStep::Put(put)], Vec::new())));
+        store.0.skip(store.0.applied() + 1, 1_600);
+        let answer = time_to_live(&store.0, -7, true);
+        assert_eq!((answer.ttl, answer.granted_ttl, answer.keys), (3, 6, vec![b"k".to_vec()]));
+        assert!(time_to_live(&store.0, -7, false).keys.is_empty());
+        for (id, ttl_ms) in [(1, 9_000), (2, 7_000)] {
+            store.request(&StoreRequest::GrantLease { id: LeaseId(id), ttl_ms });
+        }
+        assert_eq!(all(&store.0).leases, [-7, 2, 1].map(|id| LeaseStatus { id }), "the next one to end is the first");
+        let new = time_to_live(&store.0, 2, false);
+        assert_eq!((new.ttl, new.granted_ttl), (6, 7), "as in etcd, right after the grant");
+        let none = time_to_live(&store.0, 8, true);
+        assert_eq!((none.id, none.ttl, none.granted_ttl), (8, -1, 0));
+    }
+}

@@ -1,0 +1,615 @@
+//! The ordered map: keys with their values, the revisions that made them, and a digest of it all.
+//!
+//! `apply` depends on the map and the command alone, so every replica that applies the same log holds the same map and
+//! gives the same outcomes (I5). A clone is a snapshot and costs the same whatever the map holds: both share the tree,
+//! and copy the parts that they change. An entry is one allocation that holds metadata, key and value, never a slice of
+//! a larger buffer; the tree holds a second copy of long keys. The map does not know where commands come from, or which
+//! client waits for them.
+
+use core::ops::Bound;
+
+use imbl::OrdMap;
+use rapidhash::v3::rapidhash_v3;
+use triomphe::Arc;
+
+use super::command::{Current, Outcome, Rejection, UpdateRef};
+use super::etcd_revisions::EtcdRevisions;
+use super::history::{Change, History, HistoryLimits};
+use super::key::Key;
+use super::leases::Leases;
+use super::requests::LeaseId;
+
+mod engine;
+mod importing;
+mod leasing;
+mod range;
+mod requests;
+#[cfg(test)]
+mod requests_tests;
+#[cfg(test)]
+mod tests;
+
+pub use importing::{ImportError, Importing};
+
+/// Interval in log indexes at which the digest is published, so that replicas with different applied indexes can still
+/// be compared.
+pub const DIGEST_INTERVAL: u64 = 1_000;
+
+/// Maximum number of overdue keys that one entry removes before entry version 5, so that no entry takes long.
+pub const VANISHED_PER_ENTRY_MAX: usize = 256;
+
+/// Number of deleted keys after which a tick ends no further lease, from entry version 5 on. A tick deletes all keys of
+/// a lease together, and ends at least one lease.
+pub const EXPIRED_KEYS_PER_TICK_MAX: usize = 1_024;
+
+/// The map as of one log index.
+#[derive(Clone, Debug)]
+pub struct KeyValueMap {
+    entries: OrdMap<Key, Slot>,
+    applied: u64,
+    value_bytes_max: u64,
+    /// Sum of the hashes of all entries. It does not depend on the order of changes, and each change updates it from
+    /// the changed entry alone.
+    sum: u64,
+    /// Bytes of all keys and values, and of the lease ids in their entries.
+    bytes: u64,
+    published: Option<(u64, u64)>,
+    history: History,
+    etcd_revisions: EtcdRevisions,
+    leases: Leases,
+    /// Buffer in which entries and values are built before they are copied into an allocation of their size.
+    scratch: Vec<u8>,
+}
+
+/// One key with its value and history, in one shared allocation; cloning it is cheap.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry(Arc<[u8]>);
+
+/// An entry in the tree, with copies of the fields that the next write of the key needs. By then the entry itself is
+/// usually no longer in the processor's caches, and reading it would take as long as the rest of the write.
+#[derive(Clone, Debug)]
+struct Slot {
+    entry: Entry,
+    created: u64,
+    version: u64,
+    hash: u64,
+}
+
+/// Which part of the map to list.
+#[derive(Clone, Copy, Debug)]
+pub struct Scan<'a> {
+    pub prefix: &'a [u8],
+    /// Only keys after this one.
+    pub after: Option<&'a [u8]>,
+    pub items_max: usize,
+    /// Limit on the bytes of keys, and of values unless `keys_only`. The first entry is listed whatever its size.
+    pub bytes_max: usize,
+    pub keys_only: bool,
+}
+
+/// Entries in key order.
+#[derive(Clone, Debug)]
+pub struct Page {
+    pub entries: Vec<Entry>,
+    /// Whether more entries with the prefix follow the last one listed.
+    pub more: bool,
+}
+
+/// Facts about a map that a snapshot stores besides the entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MapFacts {
+    /// Index of the last entry that was applied.
+    pub applied: u64,
+    /// Number of keys.
+    pub entries: u64,
+    /// The digest of all entries, as of `applied`.
+    pub sum: u64,
+    /// The newest published digest, with the index it belongs to.
+    pub published: Option<(u64, u64)>,
+}
+
+/// A map that is being restored from a snapshot, entry by entry.
+#[derive(Debug)]
+pub struct Restoring {
+    map: KeyValueMap,
+    facts: MapFacts,
+    last: Option<Key>,
+}
+
+/// Why restored entries do not make the map that the snapshot describes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RestoreError {
+    #[error("key number {number} is not in order")]
+    Order { number: u64 },
+    #[error("key number {number} has impossible revisions")]
+    History { number: u64 },
+    #[error("there are {found} keys where {stated} should be")]
+    Count { stated: u64, found: u64 },
+    #[error("the keys have digest {found:016x}, not {stated:016x}")]
+    Digest { stated: u64, found: u64 },
+    #[error("the published digest is of index {index}, which is not a published one")]
+    Published { index: u64 },
+}
+
+impl KeyValueMap {
+    /// The empty map, as of before the first entry of a log.
+    pub fn new(value_bytes_max: u64) -> KeyValueMap {
+        KeyValueMap {
+            entries: OrdMap::new(),
+            applied: 0,
+            value_bytes_max,
+            sum: 0,
+            bytes: 0,
+            published: None,
+            history: History::new(HistoryLimits::default(), 0),
+            etcd_revisions: EtcdRevisions::default(),
+            leases: Leases::default(),
+            scratch: Vec::new(),
+        }
+    }
+
+    /// The same map with other limits on its history, which must still be empty.
+    #[must_use]
+    pub fn with_history(mut self, limits: HistoryLimits) -> KeyValueMap {
+        assert!(self.history.is_empty(), "the limits of a history are set before its first change");
+        self.history = History::new(limits, self.history.forgotten_to());
+        self
+    }
+
+    /// Moves the map to a later revision, after which another log begins (`StateMachine::moved_to`).
+    pub(super) fn move_to(&mut self, revision: u64) {
+        assert!(revision > self.applied, "revisions never go back");
+        self.history.begin_at(revision, self.applied);
+        self.etcd_revisions.skip_to(revision);
+        self.applied = revision;
+    }
+
+    /// Keeps deletions on record from now on, and lets settings limit the size of the history.
+    pub(super) fn keep_deletions(&mut self) {
+        self.history.keep_deletions();
+    }
+
+    /// From the next entry on, clients see the revision of the newest change, or that of the next entry until there is
+    /// a change.
+    pub(super) fn track_newest_change(&mut self) {
+        self.history.track_newest_change(self.applied + 1);
+    }
+
+    /// From the next entry on, clients written for etcd see revisions of their own.
+    pub(super) fn count_changes(&mut self) {
+        self.etcd_revisions.begin(self.newest_change());
+    }
+
+    pub(super) fn set_history_limits(&mut self, limits: HistoryLimits) {
+        self.history.set_limits(limits);
+    }
+
+    /// The same map with the history and the leases of the same snapshot.
+    #[must_use]
+    pub fn with_restored(self, mut history: History, leases: Leases) -> KeyValueMap {
+        if leases.have_ids() {
+            history.keep_newest();
+        }
+        KeyValueMap { history, leases, ..self }
+    }
+
+    /// Applies the entry at `revision`, which must be the one after the last applied (R50). `now_ms` is the log time
+    /// including the entry's own time stamp. Before entry version 5, keys that are overdue at that time are deleted
+    /// after the write, except those that it has changed: no entry changes a key twice.
+    pub fn apply(&mut self, revision: u64, now_ms: u64, update: &UpdateRef<'_>) -> Outcome {
+        let outcome = match update {
+            UpdateRef::Command(command) => self.execute(revision, now_ms, *command),
+            UpdateRef::Transaction(transaction) => self.transact(revision, now_ms, transaction),
+        };
+        self.advance(revision, now_ms, false);
+        outcome
+    }
+
+    /// Applies a put, as `apply` does.
+    #[inline]
+    pub(super) fn put(&mut self, revision: u64, now_ms: u64, key: &[u8], value: &[u8]) -> Outcome {
+        let outcome = self.write(revision, key, value);
+        self.advance(revision, now_ms, false);
+        outcome.unwrap_or_else(|because| Outcome::Rejected { because })
+    }
+
+    /// Counts an entry without a write as applied, so that the digest belongs to the right index. Before entry version
+    /// 5, this deletes overdue keys.
+    pub fn skip(&mut self, revision: u64, now_ms: u64) {
+        self.advance(revision, now_ms, false);
+    }
+
+    /// Changes the size of the longest accepted value, from the next command on. It comes from a configuration entry,
+    /// so it is the same on every replica.
+    pub fn set_value_bytes_max(&mut self, bytes: u64) {
+        self.value_bytes_max = bytes;
+    }
+
+    pub fn get(&self, key: &[u8]) -> Option<&Entry> {
+        self.entries.get(&Key::new(key)).map(|slot| &slot.entry)
+    }
+
+    pub fn scan(&self, scan: Scan<'_>) -> Page {
+        let start = match scan.after {
+            Some(after) if after >= scan.prefix => Bound::Excluded(Key::new(after)),
+            _ => Bound::Included(Key::new(scan.prefix)),
+        };
+        let mut page = Page { entries: Vec::new(), more: false };
+        let mut bytes = 0_usize;
+        for (_, Slot { entry, .. }) in self.entries.range((start, Bound::Unbounded)) {
+            if !entry.key().starts_with(scan.prefix) {
+                break;
+            }
+            bytes += entry.key().len() + if scan.keys_only { 0 } else { entry.value().len() };
+            let is_first = page.entries.is_empty();
+            if page.entries.len() >= scan.items_max || (bytes > scan.bytes_max && !is_first) {
+                page.more = true;
+                break;
+            }
+            page.entries.push(entry.clone());
+        }
+        page
+    }
+
+    pub fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Bytes of all keys and values, and of the lease ids in their entries.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Index of the last entry that was applied.
+    pub fn applied(&self) -> u64 {
+        self.applied
+    }
+
+    /// Index of the newest change, or of the newest entry before entry version 7. Nothing has changed between the two.
+    pub fn newest_change(&self) -> u64 {
+        self.history.newest_change().unwrap_or(self.applied)
+    }
+
+    /// The revision of this state for clients written for etcd.
+    pub fn etcd_revision(&self) -> u64 {
+        if self.etcd_revisions.count_changes() { self.etcd_revisions.newest() } else { self.newest_change() }
+    }
+
+    /// Revisions as clients written for etcd see them.
+    pub fn etcd_revisions(&self) -> &EtcdRevisions {
+        &self.etcd_revisions
+    }
+
+    /// The same map with the revisions from the same snapshot.
+    #[must_use]
+    pub fn with_etcd_revisions(self, etcd_revisions: EtcdRevisions) -> KeyValueMap {
+        KeyValueMap { etcd_revisions, ..self }
+    }
+
+    /// The etcd revisions that this state names.
+    pub(super) fn named_etcd_revisions(&self) -> EtcdRevisions {
+        // A restored cluster begins with a revision that has changed no key, but clients know it.
+        let first = self.history.compaction_numbers().map(|[least, ..]| least);
+        let of_entry = |entry: &Entry| [entry.created(), entry.revision()];
+        let of_change = |change: &Change| {
+            let [created, before] = change.previous.as_ref().map_or([change.revision; 2], of_entry);
+            [created, before, change.revision]
+        };
+        let deletions = self.history.deletions().into_iter().flat_map(|deletions| deletions.iter());
+        let indexes = self.entries().flat_map(of_entry).chain(self.history.iter().flat_map(of_change));
+        self.etcd_revisions.only_with(indexes.chain(deletions.map(|deletion| deletion.revision)).chain(first))
+    }
+
+    /// Drops the etcd revisions that an earlier copy of this map no longer named.
+    pub(super) fn drop_unnamed_etcd_revisions(&mut self, named: EtcdRevisions) {
+        self.etcd_revisions.replace_older(named);
+    }
+
+    /// The newest published digest and the index it belongs to. Equal maps have equal digests; keys, values,
+    /// revisions and versions all count.
+    pub fn digest(&self) -> Option<(u64, u64)> {
+        self.published
+    }
+
+    /// The facts that a snapshot of this map stores besides the entries.
+    pub fn facts(&self) -> MapFacts {
+        MapFacts { applied: self.applied, entries: self.len() as u64, sum: self.sum, published: self.published }
+    }
+
+    /// All entries, in key order.
+    pub fn entries(&self) -> impl Iterator<Item = &Entry> {
+        self.entries.values().map(|slot| &slot.entry)
+    }
+
+    /// The newest changes.
+    pub fn history(&self) -> &History {
+        &self.history
+    }
+
+    pub fn leases(&self) -> &Leases {
+        &self.leases
+    }
+
+    /// The digest of the map as it is now.
+    pub fn sum(&self) -> u64 {
+        self.sum
+    }
+
+    /// `gets_next_revision` is for clients written for etcd, as in `EtcdRevisions::note_change`.
+    #[inline]
+    fn advance(&mut self, revision: u64, now_ms: u64, gets_next_revision: bool) {
+        assert_eq!(revision, self.applied + 1, "entries are applied in order, each once");
+        self.applied = revision;
+        if !self.leases.is_empty() {
+            self.remove_overdue(revision, now_ms);
+        }
+        self.finish(gets_next_revision);
+    }
+
+    /// Ends an entry of the log, after all its changes.
+    #[inline]
+    fn finish(&mut self, gets_next_revision: bool) {
+        if self.history.newest().is_some_and(|newest| newest.revision == self.applied) {
+            self.etcd_revisions.note_change(self.applied, gets_next_revision);
+        }
+        self.history.trim();
+        if self.applied.is_multiple_of(DIGEST_INTERVAL) {
+            self.published = Some((self.applied, self.sum));
+        }
+    }
+
+    /// Sets a key and ends its lease.
+    #[inline]
+    fn write(&mut self, revision: u64, key: &[u8], value: &[u8]) -> Result<Outcome, Rejection> {
+        self.set(revision, key, value)?;
+        if !self.leases.is_empty() {
+            self.end_lease(key);
+        }
+        Ok(Outcome::Written)
+    }
+
+    #[inline]
+    fn set(&mut self, revision: u64, key: &[u8], value: &[u8]) -> Result<(), Rejection> {
+        let size_bytes = value.len() as u64;
+        if size_bytes > self.value_bytes_max {
+            return Err(Rejection::ValueTooLarge { size_bytes, limit_bytes: self.value_bytes_max });
+        }
+        let place = Key::new(key);
+        let scratch = &mut self.scratch;
+        let change = if let Some(slot) = self.entries.get_mut(&place) {
+            let new = Slot::build(scratch, [slot.created, revision, slot.version + 1], key, value);
+            self.sum = self.sum.wrapping_sub(slot.hash).wrapping_add(new.hash);
+            self.bytes = self.bytes - slot.entry.content_bytes() + new.entry.content_bytes();
+            let current = Some(new.entry.clone());
+            Change { revision, current, previous: Some(core::mem::replace(slot, new).entry) }
+        } else {
+            let new = Slot::build(scratch, [revision, revision, 1], key, value);
+            self.sum = self.sum.wrapping_add(new.hash);
+            self.bytes += new.entry.content_bytes();
+            let current = Some(new.entry.clone());
+            self.entries.insert(place, new);
+            Change { revision, current, previous: None }
+        };
+        self.history.push(change);
+        Ok(())
+    }
+}
+
+impl Restoring {
+    /// Begins with an empty map. The finished one must match `facts`.
+    pub fn new(value_bytes_max: u64, facts: MapFacts) -> Restoring {
+        Restoring { map: KeyValueMap::new(value_bytes_max), facts, last: None }
+    }
+
+    /// Adds the next key in key order. `history` is the revision that created it, the one that last changed it, and its
+    /// version.
+    ///
+    /// # Errors
+    /// Keys out of order, and histories that no log can give.
+    pub fn push(&mut self, history: [u64; 3], key: &[u8], value: &[u8]) -> Result<(), RestoreError> {
+        self.push_leased(history, key, value, LeaseId::NONE)
+    }
+
+    /// As `push`, for a key with a lease. The caller restores the lease itself separately.
+    ///
+    /// # Errors
+    /// As `push`.
+    pub fn push_leased(
+        &mut self,
+        history: [u64; 3],
+        key: &[u8],
+        value: &[u8],
+        lease: LeaseId,
+    ) -> Result<(), RestoreError> {
+        let number = self.map.len() as u64 + 1;
+        let place = Key::new(key);
+        if self.last.as_ref().is_some_and(|last| *last >= place) {
+            return Err(RestoreError::Order { number });
+        }
+        let [created, revision, version] = history;
+        if created < 1 || created > revision || revision > self.facts.applied || version < 1 {
+            return Err(RestoreError::History { number });
+        }
+        let slot = Slot::from(Entry::restored(&mut self.map.scratch, history, key, value, lease));
+        self.map.sum = self.map.sum.wrapping_add(slot.hash);
+        self.map.bytes += slot.entry.content_bytes();
+        self.last = Some(place.clone());
+        self.map.entries.insert(place, slot);
+        Ok(())
+    }
+
+    /// The map, if it matches the facts. It has no leases yet, and its history is empty.
+    ///
+    /// # Errors
+    /// Keys are missing, surplus or changed, or the published digest has an impossible index.
+    pub fn finish(mut self) -> Result<KeyValueMap, RestoreError> {
+        let MapFacts { applied, entries: stated, sum, published } = self.facts;
+        let found = self.map.len() as u64;
+        if found != stated {
+            return Err(RestoreError::Count { stated, found });
+        }
+        if self.map.sum != sum {
+            return Err(RestoreError::Digest { stated: sum, found: self.map.sum });
+        }
+        if let Some((index, _)) = published
+            && (index == 0 || index > applied || !index.is_multiple_of(DIGEST_INTERVAL))
+        {
+            return Err(RestoreError::Published { index });
+        }
+        self.map.applied = applied;
+        self.map.published = published;
+        self.map.history = History::new(HistoryLimits::default(), applied);
+        Ok(self.map)
+    }
+}
+
+impl Slot {
+    #[inline]
+    fn build(scratch: &mut Vec<u8>, history: [u64; 3], key: &[u8], value: &[u8]) -> Slot {
+        Slot::from(Entry::build(scratch, history, key, value))
+    }
+}
+
+impl From<Entry> for Slot {
+    #[inline]
+    fn from(entry: Entry) -> Slot {
+        Slot { created: entry.created(), version: entry.version(), hash: entry.hash(), entry }
+    }
+}
+
+/// Layout of an entry: created, revision, version, hash, key length; then key, then value. If the highest bit of the
+/// key length is set, the id of a lease follows.
+const REVISION_AT: usize = 8;
+const VERSION_AT: usize = 16;
+const HASH_AT: usize = 24;
+const KEY_LENGTH_AT: usize = 32;
+const KEY_AT: usize = 36;
+const IS_LEASED: u32 = 1 << 31;
+const LEASE_BYTES: usize = 8;
+
+impl Entry {
+    pub fn key(&self) -> &[u8] {
+        &self.0[KEY_AT..self.value_at()]
+    }
+
+    pub fn value(&self) -> &[u8] {
+        &self.0[self.value_at()..self.value_end()]
+    }
+
+    /// The lease of the key; none before entry version 5, when leases have no ids.
+    pub fn lease(&self) -> LeaseId {
+        match self.0[self.value_end()..].first_chunk() {
+            Some(id) => LeaseId(i64::from_le_bytes(*id)),
+            None => LeaseId::NONE,
+        }
+    }
+
+    /// Index of the entry that created the key.
+    pub fn created(&self) -> u64 {
+        self.number(0)
+    }
+
+    /// Index of the entry that last changed the key.
+    pub fn revision(&self) -> u64 {
+        self.number(REVISION_AT)
+    }
+
+    /// Number of writes of the key since it was created, including the first one.
+    pub fn version(&self) -> u64 {
+        self.number(VERSION_AT)
+    }
+
+    #[doc(hidden)]
+    pub fn build(scratch: &mut Vec<u8>, history: [u64; 3], key: &[u8], value: &[u8]) -> Entry {
+        let key_length = u32::try_from(key.len()).expect("keys are far below 4 GiB");
+        let mut head = [0; KEY_AT];
+        for (at, number) in history.iter().enumerate() {
+            head[at * 8..at * 8 + 8].copy_from_slice(&number.to_le_bytes());
+        }
+        head[KEY_LENGTH_AT..].copy_from_slice(&key_length.to_le_bytes());
+        scratch.clear();
+        scratch.reserve(KEY_AT + key.len() + value.len());
+        scratch.extend_from_slice(&head);
+        scratch.extend_from_slice(key);
+        scratch.extend_from_slice(value);
+        let hash = rapidhash_v3(scratch);
+        scratch[HASH_AT..KEY_LENGTH_AT].copy_from_slice(&hash.to_le_bytes());
+        Entry(Arc::from(scratch.as_slice()))
+    }
+
+    /// A copy of the entry with this lease in place of its own.
+    pub(crate) fn with_lease(&self, scratch: &mut Vec<u8>, lease: LeaseId) -> Entry {
+        let history = [self.created(), self.revision(), self.version()];
+        if lease.is_none() {
+            return Entry::build(scratch, history, self.key(), self.value());
+        }
+        let key_length = self.key().len() as u32 | IS_LEASED;
+        scratch.clear();
+        history.iter().for_each(|number| scratch.extend_from_slice(&number.to_le_bytes()));
+        scratch.extend_from_slice(&[0; KEY_LENGTH_AT - HASH_AT]);
+        scratch.extend_from_slice(&key_length.to_le_bytes());
+        scratch.extend_from_slice(&self.0[KEY_AT..self.value_end()]);
+        scratch.extend_from_slice(&lease.0.to_le_bytes());
+        let hash = rapidhash_v3(scratch);
+        scratch[HASH_AT..KEY_LENGTH_AT].copy_from_slice(&hash.to_le_bytes());
+        Entry(Arc::from(scratch.as_slice()))
+    }
+
+    /// A copy without the value, for clients that ask for keys only.
+    fn without_value(&self, scratch: &mut Vec<u8>) -> Entry {
+        let history = [self.created(), self.revision(), self.version()];
+        Entry::restored(scratch, history, self.key(), &[], self.lease())
+    }
+
+    /// Builds an entry again from its stored parts.
+    pub(crate) fn restored(
+        scratch: &mut Vec<u8>,
+        history: [u64; 3],
+        key: &[u8],
+        value: &[u8],
+        lease: LeaseId,
+    ) -> Entry {
+        let plain = Entry::build(scratch, history, key, value);
+        if lease.is_none() { plain } else { plain.with_lease(scratch, lease) }
+    }
+
+    fn to_current(&self) -> Current {
+        Current { value: self.value().to_vec(), revision: self.revision(), version: self.version() }
+    }
+
+    fn value_at(&self) -> usize {
+        KEY_AT + (self.marked_key_length() & !IS_LEASED) as usize
+    }
+
+    fn value_end(&self) -> usize {
+        self.0.len() - if self.marked_key_length() & IS_LEASED == 0 { 0 } else { LEASE_BYTES }
+    }
+
+    fn marked_key_length(&self) -> u32 {
+        u32::from_le_bytes(self.0[KEY_LENGTH_AT..KEY_AT].try_into().expect("four bytes are four bytes"))
+    }
+
+    fn number(&self, at: usize) -> u64 {
+        u64::from_le_bytes(self.0[at..at + 8].try_into().expect("eight bytes are eight bytes"))
+    }
+
+    /// Bytes of key and value, and of the lease id if there is one. This needs only the length of the allocation, and
+    /// does not read the entry, which may have left the processor's caches.
+    pub(super) fn content_bytes(&self) -> u64 {
+        (self.0.len() - KEY_AT) as u64
+    }
+
+    /// Reads one byte from each of the first eight cache lines of the entry, so that the processor fetches them.
+    pub(super) fn prefetch(&self) -> u8 {
+        self.0.iter().step_by(64).take(8).fold(0, |all, byte| all | byte)
+    }
+
+    /// Hash of everything else in the entry.
+    pub fn hash(&self) -> u64 {
+        self.number(HASH_AT)
+    }
+}

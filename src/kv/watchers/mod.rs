@@ -1,0 +1,761 @@
+//! Watches for programs that were written for etcd: decides which changes each watch gets, and in which order.
+//!
+//! A watch is a position in the history of changes, not a queue. So a client that does not read costs nothing, and
+//! continues from the history later, as long as that reaches back far enough. The newest changes are kept here for all
+//! watches together; a watch that is further behind has to read the state.
+//!
+//! Two revisions say how far back the history reaches. The changes up to `dropped_to` are gone. Those up to
+//! `forgotten_to` are closed to new watches. It is the higher one after a client has compacted the history: watches
+//! from before that still get the changes between the two. A watch that would need missing changes is ended, unless its
+//! keys have certainly not changed there.
+//!
+//! Each watch has the guarantees of etcd, which have these names there: its revisions never fall (ordered), it gets no
+//! change twice (unique) and misses none (reliable), a revision is never divided (atomic), the client can continue at
+//! another node after the last revision (resumable), and a message about progress comes after all changes up to its
+//! revision (bookmarkable).
+//!
+//! Inside, a revision is the index of an entry. Clients see etcd's revisions instead: `EtcdRevisions` translates them when
+//! a watch begins, and when its changes arrive here.
+//!
+//! This module does not know how requests and messages travel.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use raftctl_raft::{Rule, Rules};
+
+use crate::state_machine::{Change, ChangeRevisions, Entry, EtcdRevisions, KeyRange, KeyValueMap};
+
+mod keys;
+mod past;
+#[cfg(test)]
+mod tests;
+
+pub use keys::{Watched, WatchedKeys};
+pub use past::Past;
+
+/// Limits on watches, on the changes that are kept for them, and on messages.
+#[derive(Clone, Copy, Debug)]
+pub struct WatchLimits {
+    /// Maximum number of watches of a node.
+    pub watches_max: usize,
+    /// Maximum number of changes that are kept for all watches together.
+    pub recent_max: usize,
+    /// Maximum size of these changes, in bytes. Larger than the default history of the key-value map, to which a watch
+    /// turns when it is behind these changes. A watch that is behind both is ended.
+    pub recent_bytes_max: u64,
+    /// Maximum number of events in one message; those of its last revision may exceed this.
+    pub events_max: usize,
+    /// Maximum size of the keys and values in one message, in bytes; those of its last revision may exceed this.
+    pub event_bytes_max: usize,
+    /// Maximum number of watches that each search the whole history themselves; if more are behind, it is sorted by
+    /// keys for them.
+    pub scans_max: usize,
+}
+
+impl Default for WatchLimits {
+    fn default() -> WatchLimits {
+        WatchLimits {
+            watches_max: 32 * 1024,
+            recent_max: 8 * 1024,
+            recent_bytes_max: 64 << 20,
+            events_max: 1_000,
+            event_bytes_max: 1 << 20,
+            scans_max: 8,
+        }
+    }
+}
+
+impl WatchLimits {
+    /// Limits so small that a test reaches each of them with a few writes.
+    pub fn tiny() -> WatchLimits {
+        let (recent_max, recent_bytes_max) = (4, 1 << 20);
+        WatchLimits { watches_max: 8, recent_max, recent_bytes_max, events_max: 2, event_bytes_max: 4, scans_max: 1 }
+    }
+}
+
+/// One stream of requests and messages, with any number of watches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StreamId(pub u64);
+
+/// A client's request to a stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StreamRequest {
+    Create(NewWatch),
+    Cancel(i64),
+    /// Asks for one message with a revision up to which all watches of the stream have got their changes.
+    Progress,
+}
+
+/// A watch that a client asks for.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NewWatch {
+    /// The wanted id; zero for any free one.
+    pub id: i64,
+    pub keys: KeyRange,
+    pub from: WatchFrom,
+    /// Whether each change comes with the state before it.
+    pub with_previous: bool,
+    pub without_puts: bool,
+    pub without_deletions: bool,
+    /// Whether the changes of a long revision may come in several messages.
+    pub may_divide: bool,
+    /// Whether the client wants to know the position of the watch if there were no changes for some time.
+    pub wants_progress: bool,
+}
+
+/// The first change that a client wants.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum WatchFrom {
+    /// The first one after the watch was created.
+    #[default]
+    Now,
+    /// That of the entry with this index.
+    Index(u64),
+    /// That with this revision of etcd. A negative one never existed.
+    EtcdRevision(i64),
+}
+
+/// A change, with the revisions that clients see in it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EtcdChange {
+    pub change: Change,
+    pub revisions: ChangeRevisions,
+}
+
+/// How far the caller has read the history, and how far back it reaches.
+#[derive(Clone, Debug)]
+pub struct Reached {
+    /// The index up to which the caller passes all changes.
+    pub index: u64,
+    /// The revision that clients see for the state at that index.
+    pub etcd_revision: u64,
+    pub etcd_revisions: EtcdRevisions,
+    /// The history has no changes up to here.
+    pub dropped_to: u64,
+    /// New watches get no changes up to here.
+    pub forgotten_to: u64,
+}
+
+impl Reached {
+    /// Everything that this state has applied.
+    pub fn of(map: &KeyValueMap) -> Reached {
+        Reached {
+            index: map.applied(),
+            etcd_revision: map.etcd_revision(),
+            etcd_revisions: map.etcd_revisions().clone(),
+            dropped_to: map.history().dropped_to(),
+            forgotten_to: map.history().forgotten_to(),
+        }
+    }
+}
+
+/// A message of a stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StreamMessage {
+    /// The watch that the message is about; none for a refused watch, and for the stream as a whole.
+    pub watch: Option<i64>,
+    /// The revision up to which the client has got all changes.
+    pub revision: u64,
+    /// The revision that clients see for the state there.
+    pub etcd_revision: u64,
+    pub news: MessageContent,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MessageContent {
+    Created,
+    Refused(Refusal),
+    Canceled,
+    /// The watch ends, because it wants changes from before this revision. `etcd_revision` is what clients see for it.
+    Compacted {
+        oldest: u64,
+        etcd_revision: u64,
+    },
+    Changes {
+        /// All changes of each revision, unless this `is_part`: then the next message may continue the last revision.
+        changes: Vec<EtcdChange>,
+        with_previous: bool,
+        is_part: bool,
+    },
+    /// Only the position of the watch or of the stream.
+    Progress,
+}
+
+/// Why a watch was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    DuplicateId,
+    EmptyRange,
+    TooMany,
+}
+
+/// What the caller must do next for a stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Next<M = StreamMessage> {
+    Message(M),
+    /// Get a copy of the state that is at least at `position`, and call `catch_up` with it.
+    Behind,
+    /// Wait.
+    Nothing,
+}
+
+/// All streams of a node.
+#[derive(Debug)]
+pub struct Watchers {
+    limits: WatchLimits,
+    rules: Rules,
+    /// Revision up to which changes have come.
+    position: u64,
+    /// Revision that clients see for the state at that position.
+    etcd_revision: u64,
+    /// As of the position or later.
+    etcd_revisions: EtcdRevisions,
+    /// The newest changes, oldest first. Those up to `recent_after` are dropped; all changes of a revision are dropped
+    /// together.
+    recent: VecDeque<EtcdChange>,
+    recent_bytes: u64,
+    recent_after: u64,
+    /// A watch that begins at this revision or earlier may want changes that are forgotten.
+    forgotten_to: u64,
+    streams: BTreeMap<StreamId, Stream>,
+    /// Streams whose clients have asked for the position of the stream.
+    asking: BTreeSet<StreamId>,
+    /// Watches that begin at a revision that this node has not reached yet. Their clients may know it from another node.
+    early: Vec<WatchKey>,
+    keys: WatchedKeys<WatchKey>,
+    next_stream: u64,
+    /// A copy of the state in which many watches that are behind look for their changes.
+    past: Option<Past>,
+}
+
+/// One watch of a stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct WatchKey {
+    stream: StreamId,
+    watch: i64,
+}
+
+#[derive(Debug, Default)]
+struct Stream {
+    watches: BTreeMap<i64, Watch>,
+    next_id: i64,
+    /// Messages that the stream sends next.
+    ready: VecDeque<StreamMessage>,
+    /// Watches that have changes to send, in the order in which their turns come.
+    due: VecDeque<i64>,
+}
+
+#[derive(Debug)]
+struct Watch {
+    options: NewWatch,
+    /// The first revision whose changes the watch may still need. If the watch is not due, it needs none up to the
+    /// position.
+    next: u64,
+    /// The first revision of etcd that the client wants. Until the store has reached it, `next` is only the lowest index
+    /// that its change can have.
+    first_etcd_revision: u64,
+    is_due: bool,
+    /// Whether the watch began at a revision that was already forgotten. It may continue only if it has certainly
+    /// missed no change.
+    is_late: bool,
+    /// Puts at this revision come without the state before them, which was compacted when the watch began.
+    without_previous_at: u64,
+    /// Whether the watch has had a message since the last call of `remind`.
+    had_message: bool,
+}
+
+/// Changes of one watch.
+struct Page {
+    changes: Vec<EtcdChange>,
+    /// The revision that clients see for the state at the end of the page.
+    etcd_revision: u64,
+    bytes: usize,
+    /// Revision at which the watch continues.
+    next: u64,
+    is_last: bool,
+}
+
+impl Watchers {
+    /// A node keeps all `rules`; only simulations break some.
+    pub fn new(limits: WatchLimits, rules: Rules) -> Watchers {
+        Watchers {
+            limits,
+            rules,
+            position: 0,
+            etcd_revision: 0,
+            etcd_revisions: EtcdRevisions::default(),
+            recent: VecDeque::new(),
+            recent_bytes: 0,
+            recent_after: 0,
+            forgotten_to: 0,
+            streams: BTreeMap::new(),
+            asking: BTreeSet::new(),
+            early: Vec::new(),
+            keys: WatchedKeys::default(),
+            next_stream: 0,
+            past: None,
+        }
+    }
+
+    /// Revision up to which changes have come.
+    pub fn position(&self) -> u64 {
+        self.position
+    }
+
+    /// The revision that clients see for the state at the position.
+    pub fn etcd_revision(&self) -> u64 {
+        self.etcd_revision
+    }
+
+    /// Revision up to which the past is compacted.
+    pub fn forgotten_to(&self) -> u64 {
+        self.forgotten_to
+    }
+
+    /// Whether there are no watches.
+    pub fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    /// Number of watches of all streams.
+    pub fn len(&self) -> usize {
+        self.keys.len()
+    }
+
+    pub fn open(&mut self) -> StreamId {
+        let id = StreamId(self.next_stream);
+        self.next_stream += 1;
+        self.streams.insert(id, Stream::default());
+        id
+    }
+
+    pub fn close(&mut self, id: StreamId) {
+        let stream = self.streams.remove(&id).expect("a stream is closed once");
+        self.asking.remove(&id);
+        for (watch, Watch { options, .. }) in &stream.watches {
+            self.keys.remove((&options.keys).into(), WatchKey { stream: id, watch: *watch });
+        }
+        self.free_unwatched();
+    }
+
+    /// Frees the changes and the state that are kept for watches, if there are none.
+    fn free_unwatched(&mut self) {
+        if self.keys.is_empty() {
+            self.drop_recent(self.position);
+            self.past = None;
+        }
+    }
+
+    /// Drops all kept changes. Watches find those up to `up_to` in a copy of the state.
+    fn drop_recent(&mut self, up_to: u64) {
+        (self.recent, self.recent_bytes, self.recent_after) = (VecDeque::new(), 0, up_to);
+    }
+
+    /// Takes a request; `next` gives the answer.
+    pub fn ask(&mut self, id: StreamId, ask: StreamRequest) {
+        match ask {
+            StreamRequest::Create(options) => {
+                let answer = match self.create(id, options) {
+                    Ok(watch) => self.message(Some(watch), MessageContent::Created),
+                    Err(because) => self.message(None, MessageContent::Refused(because)),
+                };
+                self.stream(id).ready.push_back(answer);
+            }
+            StreamRequest::Cancel(watch) => {
+                if self.end(id, watch) {
+                    let canceled = self.message(Some(watch), MessageContent::Canceled);
+                    self.stream(id).ready.push_back(canceled);
+                }
+            }
+            StreamRequest::Progress if self.rules.breaks(Rule::WatchBookmarkable) => {
+                let progress = self.message(None, MessageContent::Progress);
+                self.stream(id).ready.push_back(progress);
+            }
+            StreamRequest::Progress => {
+                self.asking.insert(id);
+            }
+        }
+    }
+
+    /// Creates a watch, and returns its id.
+    fn create(&mut self, id: StreamId, options: NewWatch) -> Result<i64, Refusal> {
+        if options.keys.bounds().is_none() {
+            return Err(Refusal::EmptyRange);
+        }
+        if self.keys.len() >= self.limits.watches_max {
+            return Err(Refusal::TooMany);
+        }
+        let (position, forgotten_to, etcd_revision) = (self.position, self.forgotten_to, self.etcd_revision);
+        let (next, first_etcd_revision) = match options.from {
+            WatchFrom::Now => (position + 1, 0),
+            WatchFrom::Index(index) => (index, 0),
+            // A watch from a negative revision begins at zero, before everything that is known, and so ends with
+            // `MessageContent::Compacted`.
+            WatchFrom::EtcdRevision(revision) => {
+                let revision = revision.max(0).cast_unsigned();
+                (self.etcd_revisions.first_index(revision), revision)
+            }
+        };
+        let stream = self.stream(id);
+        let watch = if options.id == 0 { stream.free_id() } else { options.id };
+        if watch < 0 || stream.watches.contains_key(&watch) {
+            return Err(Refusal::DuplicateId);
+        }
+        let is_late = next <= forgotten_to;
+        let without_previous_at = if options.from == WatchFrom::Now { 0 } else { forgotten_to + 1 };
+        let is_due = is_late || next <= position;
+        if is_due {
+            stream.due.push_back(watch);
+        }
+        let keys = options.keys.clone();
+        let had_message = true;
+        let new = Watch { options, next, first_etcd_revision, is_due, is_late, without_previous_at, had_message };
+        stream.watches.insert(watch, new);
+        self.keys.insert((&keys).into(), WatchKey { stream: id, watch });
+        if first_etcd_revision > etcd_revision + 1 {
+            self.early.push(WatchKey { stream: id, watch });
+        }
+        Ok(watch)
+    }
+
+    /// Ends a watch; false if there was none.
+    fn end(&mut self, stream: StreamId, watch: i64) -> bool {
+        let Some(Watch { options, .. }) = self.stream(stream).remove(watch) else { return false };
+        self.keys.remove((&options.keys).into(), WatchKey { stream, watch });
+        self.free_unwatched();
+        true
+    }
+
+    /// Takes the changes after `position` that the caller has read from the history, in their order. Returns the streams
+    /// that have something to do now.
+    pub fn take(&mut self, changes: impl IntoIterator<Item = Change>, reached: Reached) -> BTreeSet<StreamId> {
+        let Reached { index, etcd_revision, etcd_revisions, dropped_to, forgotten_to } = reached;
+        let mut woken = BTreeSet::new();
+        self.etcd_revisions = etcd_revisions;
+        self.place_early_watches(etcd_revision);
+        if self.position < dropped_to {
+            // A snapshot has taken the place of entries that were never applied here, or much was written at once.
+            woken = self.skip_to(dropped_to, self.etcd_revision);
+        }
+        woken.extend(self.feed(changes, index));
+        self.etcd_revision = self.etcd_revision.max(etcd_revision);
+        // Existing watches still get forgotten changes, as long as those are kept here.
+        self.forgotten_to = self.forgotten_to.max(forgotten_to);
+        woken
+    }
+
+    /// Finds out at which index the early watches begin, now that the store has reached this revision.
+    fn place_early_watches(&mut self, etcd_revision: u64) {
+        let Watchers { early, streams, etcd_revisions, .. } = self;
+        early.retain(|WatchKey { stream, watch }| {
+            let watch = streams.get_mut(stream).and_then(|stream| stream.watches.get_mut(watch));
+            let Some(watch) = watch else { return false };
+            watch.next = watch.next.max(etcd_revisions.first_index(watch.first_etcd_revision));
+            watch.first_etcd_revision > etcd_revision + 1
+        });
+    }
+
+    fn feed(&mut self, changes: impl IntoIterator<Item = Change>, up_to: u64) -> BTreeSet<StreamId> {
+        let mut woken = BTreeSet::new();
+        for change in changes {
+            // An earlier call may have brought this change already. The empty key cannot be watched.
+            if change.revision <= self.position || change.key().is_empty() {
+                continue;
+            }
+            let change = EtcdChange { revisions: self.etcd_revisions.of_change(&change), change };
+            let watching: Vec<WatchKey> = self.keys.watching(change.change.key()).collect();
+            for WatchKey { stream: id, watch } in watching {
+                if self.stream(id).make_due(watch, &change) {
+                    woken.insert(id);
+                }
+            }
+            self.recent_bytes += change.change.bytes();
+            self.recent.push_back(change);
+        }
+        self.position = self.position.max(up_to);
+        while self.recent.len() > self.limits.recent_max || self.recent_bytes > self.limits.recent_bytes_max {
+            let Some(oldest) = self.recent.front().map(|recent| recent.change.revision) else { break };
+            self.recent_after = oldest;
+            while let Some(recent) = self.recent.front().filter(|recent| recent.change.revision == oldest) {
+                self.recent_bytes -= recent.change.bytes();
+                self.recent.pop_front();
+            }
+        }
+        self.free_unwatched();
+        woken.extend(&self.asking);
+        woken
+    }
+
+    /// Continues after `up_to`, although the changes until then are unknown: every watch has to look at the state for
+    /// itself. Clients see that state as `revision`.
+    pub fn skip_to(&mut self, up_to: u64, revision: u64) -> BTreeSet<StreamId> {
+        let mut woken = BTreeSet::new();
+        if up_to <= self.position {
+            return woken;
+        }
+        for (id, stream) in &mut self.streams {
+            let waiting = stream.watches.iter_mut().filter(|(_, watch)| !watch.is_due && watch.next <= up_to);
+            for (watch_id, watch) in waiting {
+                watch.next = watch.next.max(self.position + 1);
+                watch.is_due = true;
+                stream.due.push_back(*watch_id);
+                woken.insert(*id);
+            }
+        }
+        self.drop_recent(up_to);
+        self.position = up_to;
+        self.etcd_revision = self.etcd_revision.max(revision);
+        woken
+    }
+
+    pub fn next(&mut self, id: StreamId) -> Next {
+        loop {
+            let (reached, recent_after) = ((self.position, self.etcd_revision), self.recent_after);
+            let stream = self.stream(id);
+            if let Some(message) = stream.ready.pop_front() {
+                return Next::Message(message);
+            }
+            let Some((watch_id, watch)) = stream.first_due() else { break };
+            let (is_late, next, first) = (watch.is_late, watch.next, watch.first_needed());
+            if is_late || next <= recent_after && !self.rules.breaks(Rule::WatchReliable) {
+                let since = if is_late { recent_after.max(self.forgotten_to) } else { recent_after };
+                let is_usable = |past: &mut Past| past.applied() >= since && past.first() <= first;
+                let Some(mut past) = self.past.take_if(is_usable) else { return Next::Behind };
+                self.look_back(id, &mut past);
+                self.past = (past.is_wanted() && !self.is_empty()).then_some(past);
+                continue;
+            }
+            let first = self.recent.partition_point(|recent| recent.change.revision < next);
+            let stream = self.streams.get_mut(&id).expect("callers use only open streams");
+            let watch = &stream.watches[&watch_id];
+            let changes = self.recent.range(first..).map(|recent| (&recent.change, recent.revisions));
+            let page = watch.page(changes, reached, &self.limits, self.rules);
+            stream.queue_page(watch_id, page, &self.limits, self.rules);
+        }
+        let (reached, is_asking) = ((self.position, self.etcd_revision), self.asking.contains(&id));
+        if is_asking && self.stream(id).watches.values().all(|watch| watch.has_all_up_to(reached)) {
+            self.asking.remove(&id);
+            return Next::Message(self.message(None, MessageContent::Progress));
+        }
+        Next::Nothing
+    }
+
+    /// For the first watch of a stream that is behind, finds the next changes in a state as of `position` or later, or
+    /// finds that they are forgotten. `next` then returns the message.
+    pub fn catch_up(&mut self, id: StreamId, map: &KeyValueMap) {
+        let is_behind = |watch: &&Watch| watch.is_due && (watch.is_late || watch.next <= self.recent_after);
+        let (mut behind, mut first) = (0, u64::MAX);
+        for watch in self.streams.values().flat_map(|stream| stream.watches.values()).filter(is_behind) {
+            (behind, first) = (behind + 1, first.min(watch.first_needed()));
+        }
+        let mut past = Past::new(map, behind, (behind > self.limits.scans_max).then_some(first));
+        self.look_back(id, &mut past);
+        // A copy of the state makes writes more expensive, so it is kept for many watches only.
+        let is_wanted = behind > self.limits.scans_max && past.is_wanted() && !self.is_empty();
+        self.past = is_wanted.then_some(past);
+    }
+
+    /// Drops the copy of a state that many watches look at, even if some have not looked yet. Called from time to time.
+    pub fn forget_past(&mut self) {
+        self.past = None;
+    }
+
+    /// Whether there is such a copy.
+    pub fn has_past(&self) -> bool {
+        self.past.is_some()
+    }
+
+    fn look_back(&mut self, id: StreamId, past: &mut Past) {
+        past.note_look();
+        let (position, limits, rules, forgotten_to) = (self.position, self.limits, self.rules, self.forgotten_to);
+        let Some((watch_id, watch)) = self.stream(id).first_due() else { return };
+        let missing_to = if watch.is_late { forgotten_to.max(past.forgotten_to()) } else { past.dropped_to() };
+        // This state may have reached the first revision of the watch when the position had not.
+        let next = watch.next.max(past.etcd_revisions().first_index(watch.first_etcd_revision));
+        if past.may_lack(&watch.options.keys, next, missing_to) && !rules.breaks(Rule::WatchResumable) {
+            self.end(id, watch_id);
+            let oldest = missing_to + 1;
+            let etcd_revision = past.etcd_revisions().first_from(oldest);
+            let compacted = self.message(Some(watch_id), MessageContent::Compacted { oldest, etcd_revision });
+            return self.stream(id).ready.push_back(compacted);
+        }
+        let changes = past.changes(&watch.options.keys, watch.next);
+        let changes = changes.map(|change| (change, past.etcd_revisions().of_change(change)));
+        let mut page = watch.page(changes, past.reached(), &limits, rules);
+        // Later changes are in `recent`.
+        page.is_last &= past.applied() >= position;
+        self.stream(id).queue_page(watch_id, page, &limits, rules);
+    }
+
+    /// Called at intervals. Sends the position of each watch whose client wants it, unless the watch has had a message
+    /// since the last call. A client that has not read its last messages gets no more of these. Returns the streams
+    /// that have something to do now.
+    pub fn remind(&mut self) -> BTreeSet<StreamId> {
+        let mut woken = BTreeSet::new();
+        let (progress, reached) = (self.message(None, MessageContent::Progress), (self.position, self.etcd_revision));
+        for (id, stream) in self.streams.iter_mut().filter(|(_, stream)| stream.ready.is_empty()) {
+            for (watch_id, watch) in stream.watches.iter_mut().filter(|(_, watch)| watch.options.wants_progress) {
+                let had_message = core::mem::replace(&mut watch.had_message, false);
+                if !had_message && !watch.is_due && watch.has_all_up_to(reached) {
+                    stream.ready.push_back(StreamMessage { watch: Some(*watch_id), ..progress.clone() });
+                    woken.insert(*id);
+                }
+            }
+        }
+        woken
+    }
+
+    /// Makes a message as of the present position.
+    fn message(&self, watch: Option<i64>, news: MessageContent) -> StreamMessage {
+        StreamMessage { watch, revision: self.position, etcd_revision: self.etcd_revision, news }
+    }
+
+    fn stream(&mut self, id: StreamId) -> &mut Stream {
+        self.streams.get_mut(&id).expect("callers use only open streams")
+    }
+}
+
+impl Stream {
+    /// Returns a free id. Like etcd, it does not soon return the same id again.
+    fn free_id(&mut self) -> i64 {
+        while self.watches.contains_key(&self.next_id) {
+            self.next_id += 1;
+        }
+        self.next_id += 1;
+        self.next_id - 1
+    }
+
+    fn remove(&mut self, watch_id: i64) -> Option<Watch> {
+        self.due.retain(|due| *due != watch_id);
+        self.watches.remove(&watch_id)
+    }
+
+    /// Makes a watch due if it wants this change and has no earlier ones to send. Returns whether it became due.
+    fn make_due(&mut self, watch_id: i64, EtcdChange { change, revisions }: &EtcdChange) -> bool {
+        let watch = self.watches.get_mut(&watch_id).expect("a watch that is found by its keys exists");
+        if watch.is_due || change.revision < watch.next || !watch.wants(change, revisions) {
+            return false;
+        }
+        (watch.next, watch.is_due) = (change.revision, true);
+        self.due.push_back(watch_id);
+        true
+    }
+
+    fn first_due(&self) -> Option<(i64, &Watch)> {
+        let watch_id = *self.due.front()?;
+        Some((watch_id, self.watches.get(&watch_id).expect("a watch that is due exists")))
+    }
+
+    /// Queues the messages with a page of changes for the first watch that is due. If that watch has more changes, the
+    /// other watches come first.
+    fn queue_page(&mut self, watch_id: i64, page: Page, limits: &WatchLimits, rules: Rules) {
+        self.due.pop_front();
+        let watch = self.watches.get_mut(&watch_id).expect("a watch that is due exists");
+        (watch.next, watch.is_due, watch.is_late) = (watch.next.max(page.next), !page.is_last, false);
+        if watch.is_due {
+            self.due.push_back(watch_id);
+        }
+        if page.changes.is_empty() {
+            return;
+        }
+        watch.had_message = true;
+        let (up_to, with_previous) = (watch.next - 1, watch.options.with_previous);
+        let may_divide = watch.options.may_divide || rules.breaks(Rule::WatchAtomic);
+        let parts = match may_divide && page.bytes > limits.event_bytes_max {
+            true => divide(page.changes, with_previous, limits.event_bytes_max),
+            false => vec![page.changes],
+        };
+        let count = parts.len();
+        for (number, changes) in (1..).zip(parts) {
+            let is_part = number < count;
+            // The last revision of a part may continue in the next one.
+            let (revision, etcd_revision) = match changes.last() {
+                Some(last) if is_part => (last.change.revision - 1, last.revisions.current.modified - 1),
+                _ => (up_to, page.etcd_revision),
+            };
+            let news = MessageContent::Changes { changes, with_previous, is_part };
+            self.ready.push_back(StreamMessage { watch: Some(watch_id), revision, etcd_revision, news });
+        }
+    }
+}
+
+impl Watch {
+    /// For a watch that is behind: where in the history it must begin to look. A late watch looks through all of it.
+    fn first_needed(&self) -> u64 {
+        if self.is_late { 0 } else { self.next }
+    }
+
+    fn wants(&self, change: &Change, revisions: &ChangeRevisions) -> bool {
+        let is_filtered =
+            if change.current.is_some() { self.options.without_puts } else { self.options.without_deletions };
+        let is_early = revisions.current.modified < self.first_etcd_revision;
+        !is_filtered && !is_early && self.options.keys.contains(change.key())
+    }
+
+    /// Whether the client has got all changes up to this index, if the watch is not due. A watch from a future revision
+    /// has not: its client must not hear of an earlier one.
+    fn has_all_up_to(&self, (index, etcd_revision): (u64, u64)) -> bool {
+        self.next <= index + 1 && self.first_etcd_revision <= etcd_revision + 1
+    }
+
+    /// The next page of this watch, with all changes of each revision. `changes` begin at or before `self.next` and end
+    /// at `up_to`. Clients see the state after them as `etcd_revision`.
+    fn page<'a>(
+        &self,
+        changes: impl IntoIterator<Item = (&'a Change, ChangeRevisions)>,
+        (up_to, etcd_revision): (u64, u64),
+        limits: &WatchLimits,
+        rules: Rules,
+    ) -> Page {
+        let mut page = Page { changes: Vec::new(), etcd_revision, bytes: 0, next: up_to + 1, is_last: true };
+        let mut revision = 0;
+        let is_wanted = |(change, revisions): &(&Change, ChangeRevisions)| {
+            change.revision >= self.next && self.wants(change, revisions)
+        };
+        for (change, revisions) in changes.into_iter().filter(is_wanted) {
+            let is_full = page.changes.len() >= limits.events_max || page.bytes >= limits.event_bytes_max;
+            if is_full && change.revision != revision {
+                let next = if rules.breaks(Rule::WatchUnique) { revision } else { change.revision };
+                (page.next, page.is_last) = (next, false);
+                page.etcd_revision = page.changes.last().map_or(0, |last| last.revisions.current.modified);
+                break;
+            }
+            revision = change.revision;
+            let mut change = change.clone();
+            // A deletion keeps its previous entry, because only that has the key.
+            if revision == self.without_previous_at && change.current.is_some() {
+                change.previous = None;
+            }
+            page.bytes += bytes_of(&change, self.options.with_previous);
+            page.changes.push(EtcdChange { change, revisions });
+        }
+        if rules.breaks(Rule::WatchOrdered) {
+            page.changes.reverse();
+        }
+        page
+    }
+}
+
+/// Bytes of the keys and values that a message has for this change.
+fn bytes_of(change: &Change, with_previous: bool) -> usize {
+    let of_one = |entry: &Entry| entry.key().len() + entry.value().len();
+    let previous = change.previous.as_ref().filter(|_| with_previous).map_or(0, of_one);
+    change.current.as_ref().map_or(change.key().len(), of_one) + previous
+}
+
+/// Divides changes into parts that are at most as long as a message should be, but have at least one change.
+fn divide(changes: Vec<EtcdChange>, with_previous: bool, bytes_max: usize) -> Vec<Vec<EtcdChange>> {
+    let (mut parts, mut bytes) = (vec![Vec::new()], 0);
+    for change in changes {
+        let own_bytes = bytes_of(&change.change, with_previous);
+        let part = parts.last_mut().expect("there is always one");
+        if !part.is_empty() && bytes + own_bytes > bytes_max {
+            bytes = own_bytes;
+            parts.push(vec![change]);
+        } else {
+            bytes += own_bytes;
+            part.push(change);
+        }
+    }
+    parts
+}

@@ -1,0 +1,160 @@
+//! Starts the archiver of the continuous backup, which the caller of the node provides, and reports its state.
+//!
+//! The archiver may hang in a call to its store, so the event loop decides whether it is late.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
+
+use raftctl_kv::api::ArchiveFacts;
+use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED, BACKUP_UNDELETED, Problem, Severity};
+use raftctl_observe::{Level, Log};
+use raftctl_storage::layout::{BackupConfig, NodeFile};
+use tokio::sync::watch;
+
+use crate::start::{NodeError, NodeOptions};
+use crate::state_queries::StateHandle;
+
+/// Time for which the archive may be behind before that is a problem.
+const DELAY_MAX: Duration = Duration::from_secs(30);
+
+/// Time for which the leader's last look at the archive supports what it reports.
+const SEEN_AGE_MAX: Duration = Duration::from_secs(60);
+
+const FINISH_TIME_MAX: Duration = Duration::from_secs(3);
+
+const STORE_FIX: &str = "check the store, and the network to it";
+
+/// Starts the archiver on a thread of its own.
+pub type StartArchiver = fn(ArchiverSetup) -> io::Result<()>;
+
+#[non_exhaustive]
+pub struct ArchiverSetup {
+    pub dir: PathBuf,
+    pub file: NodeFile,
+    pub config: BackupConfig,
+    pub turn: StateHandle,
+    pub log: Arc<Log>,
+    pub report: watch::Sender<ArchiverReport>,
+    /// It closes when the node has stopped. A leader first sends its last entry, and the digest of its keys.
+    pub stopped: mpsc::Receiver<(u64, u64)>,
+}
+
+#[derive(Clone, Debug)]
+pub struct ArchiverLink {
+    pub reports: watch::Receiver<ArchiverReport>,
+    stopped: mpsc::SyncSender<(u64, u64)>,
+    /// Whether the node was the leader when it began to stop.
+    pub was_leader: bool,
+}
+
+impl ArchiverLink {
+    /// Waits briefly for the last upload. If the whole cluster stops, no other node makes it.
+    pub(crate) async fn finish(mut self, state: (u64, u64), log: &Log) {
+        let ended = async { while self.reports.changed().await.is_ok() {} };
+        if self.stopped.try_send(state).is_ok() && tokio::time::timeout(FINISH_TIME_MAX, ended).await.is_err() {
+            log.problem(Level::Warn, BACKUP_STALLED, "the last upload has not finished in time");
+        }
+    }
+}
+
+#[non_exhaustive]
+#[derive(Clone, Debug)]
+pub struct ArchiverReport {
+    /// What the archiver has found. Others get it from `recent_facts`.
+    pub facts: ArchiveFacts,
+    /// When the leader last saw that the store has what `facts` says.
+    pub seen_at: Option<Instant>,
+    /// The last time at which this node had nothing left to upload.
+    pub current_at: Instant,
+    /// Why the last attempt failed, and the next step.
+    pub error: Option<(String, String)>,
+    /// What the last verification found.
+    pub damage: Option<String>,
+    /// Why the last deletion failed.
+    pub undeleted: Option<String>,
+}
+
+/// None if the node has no continuous backup.
+pub(crate) fn start(
+    options: &NodeOptions,
+    file: &NodeFile,
+    turn: &StateHandle,
+    log: &Arc<Log>,
+) -> Result<Option<ArchiverLink>, NodeError> {
+    let config = BackupConfig::read(&options.dir).map_err(NodeError::Settings)?;
+    let Some(address) = &config.to else { return Ok(None) };
+    let (report, reports) = watch::channel(ArchiverReport::new(address));
+    let (dir, file, turn, log) = (options.dir.clone(), file.clone(), turn.clone(), Arc::clone(log));
+    let (sender, stopped) = mpsc::sync_channel(1);
+    (options.start_archiver)(ArchiverSetup { dir, file, config, turn, log, report, stopped })
+        .map_err(|source| NodeError::System { what: "cannot start the continuous backup", source })?;
+    Ok(Some(ArchiverLink { reports, stopped: sender, was_leader: false }))
+}
+
+/// The name, the meaning and the value of each metric.
+pub(crate) fn gauges(facts: Option<&ArchiveFacts>) -> Vec<(&'static str, &'static str, u64)> {
+    let mut gauges = vec![("raftctl_backup_enabled", "1 if the node has a continuous backup.", facts.is_some().into())];
+    let help = "Time until which the archive is complete. Only the leader reports it.";
+    let until_ms = facts.and_then(|facts| facts.until_ms);
+    gauges.extend(until_ms.map(|until_ms| ("raftctl_backup_complete_timestamp_seconds", help, until_ms / 1_000)));
+    gauges
+}
+
+impl ArchiverReport {
+    /// The report of a node that has nothing to do.
+    pub fn new(address: &str) -> ArchiverReport {
+        let mut facts = ArchiveFacts::default();
+        address.clone_into(&mut facts.address);
+        ArchiverReport { facts, seen_at: None, current_at: Instant::now(), error: None, damage: None, undeleted: None }
+    }
+
+    /// The times are unknown once the leader has not seen the archive for a minute.
+    pub(crate) fn recent_facts(&self) -> ArchiveFacts {
+        let is_recent = self.seen_at.is_some_and(|seen_at| seen_at.elapsed() <= SEEN_AGE_MAX);
+        if is_recent { self.facts.clone() } else { ArchiverReport::new(&self.facts.address).facts }
+    }
+
+    /// None is an error, because the cluster works and must remain changeable.
+    pub(crate) fn problems(&self, node: Option<&str>) -> impl Iterator<Item = Problem> + use<> {
+        let delay = self.current_at.elapsed();
+        let late = (delay > DELAY_MAX).then(|| (format!("it is {} s behind", delay.as_secs()), STORE_FIX.to_owned()));
+        let unseen =
+            self.seen_at.map(|seen_at| seen_at.elapsed()).filter(|age| *age > SEEN_AGE_MAX).map(|age| {
+                (format!("the leader has not seen the archive for {} s", age.as_secs()), STORE_FIX.to_owned())
+            });
+        let stalled = self.error.clone().or(late).or(unseen).map(|(cause, fix)| {
+            Problem::new(BACKUP_STALLED, Severity::Warning, node, format!("the backup is stalled: {cause}"), fix)
+        });
+        let damaged = self.damage.as_ref().map(|cause| {
+            let fix = "find out what changes objects in the store; the backup continues from a new snapshot, and this \
+                       warning ends with the first verification after `backup.verify_every`";
+            Problem::new(BACKUP_DAMAGED, Severity::Warning, node, format!("the archive is damaged: {cause}"), fix)
+        });
+        let undeleted = self.undeleted.as_ref().map(|cause| {
+            let fix = "allow deletions, unless the store forbids them on purpose";
+            Problem::new(BACKUP_UNDELETED, Severity::Info, node, format!("the archive keeps growing: {cause}"), fix)
+        });
+        [stalled, damaged, undeleted].into_iter().flatten()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_report_of_an_archiver_that_hangs_becomes_unknown() {
+        for (age, is_known) in [(Duration::ZERO, true), (SEEN_AGE_MAX + Duration::from_secs(1), false)] {
+            let mut report = ArchiverReport::new("/store");
+            report.facts.until_ms = Some(5_000);
+            report.seen_at = Instant::now().checked_sub(age);
+            let facts = report.recent_facts();
+            assert_eq!(facts.address, "/store");
+            assert_eq!(facts.until_ms.is_some(), is_known);
+            assert_eq!(gauges(Some(&facts)).len(), 1 + usize::from(is_known));
+            assert_eq!(report.problems(None).any(|problem| problem.code == BACKUP_STALLED), !is_known);
+        }
+    }
+}

@@ -1,0 +1,788 @@
+//! The event loop. In each turn it takes everything that has arrived, calls the replica once, and carries out the
+//! outputs.
+//!
+//! ```text
+//! inputs ─► replica.step … ─► replica.take_outputs ─► one write, one message per ready peer, answers, reads
+//! ```
+//!
+//! Batching and group commit follow from that: everything that arrived during the last turn shares one write, one
+//! message per peer and one flush per client. The loop sleeps when there is nothing to do.
+
+use core::time::Duration;
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
+use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse, command_bytes};
+use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
+use raftctl_observe::{Level, Log, describe, severity};
+use raftctl_raft::{Event, Fault, NodeId, Time};
+use raftctl_replica::{Input, Outputs, Replica};
+use raftctl_storage::kept_logs::SharedOldestState;
+use raftctl_storage::{SyncLatency, begin_recovery, layout};
+use raftctl_story::NodeEvent;
+use raftctl_system::threads::Threads;
+use raftctl_transport::identity::{CertificateFacts, Subject};
+use raftctl_transport::{Transport, TransportEvent};
+use tokio::sync::mpsc;
+
+use crate::batching::{Batching, WritePath};
+use crate::clock::{Clock, wall_ms};
+use crate::copies::Copies;
+use crate::cuts::Cuts;
+use crate::disk_monitor::DiskMonitor;
+use crate::faults::Faults;
+use crate::former_nodes::OldNodeSearch;
+use crate::http::PageRequest;
+use crate::journal_thread::{JournalProgress, JournalThread};
+use crate::members::MembershipSync;
+use crate::memory_monitor::MemoryMonitor;
+use crate::native_clients::NativeClients;
+use crate::new_witness::NewWitness;
+use crate::noted_version::NotedVersion;
+use crate::noted_witness::NotedWitness;
+use crate::pacing::Pacing;
+use crate::program::Program;
+use crate::recorder::StoryRecorder;
+use crate::report::{Counts, Readiness};
+use crate::services::Services;
+use crate::shutdown::{Shutdown, Stopping};
+use crate::witness::WitnessLink;
+use crate::worker::Worker;
+
+/// Maximum number of transport events that one turn takes; the rest wait for the next turn, so that results of the disk
+/// never wait long.
+const EVENTS_PER_TURN_MAX: usize = 1_024;
+
+/// Bytes of proposals after which a turn takes no more events, because everything that it takes becomes one write.
+const BYTES_PER_TURN_MAX: usize = 4 << 20;
+
+/// Number of times that a late turn lets the network tasks run before it checks its timers. After a pause of the
+/// process, heartbeats of a live leader are already in the socket, and must be read first.
+const LATE_YIELDS: usize = 16;
+
+/// The network tasks run for at most the election timeout divided by this, between two turns that have left work.
+const READING_TIME_DIVISOR: u32 = 16;
+
+/// Delay from which on a turn counts as late.
+const LATE_MIN: Duration = Duration::from_millis(10);
+
+/// Facts about this process that are part of a status, and that the replica does not know.
+pub struct ProcessInfo {
+    pub cluster: String,
+    pub log_file: String,
+    pub data_dir: String,
+    pub started: String,
+    pub unsafe_sync: bool,
+    pub election_timeout: Duration,
+    /// Address of health checks and metrics.
+    pub http: Option<String>,
+    /// Whether such an address is configured, but cannot be used.
+    pub is_http_unusable: bool,
+    /// As the two fields above, for the etcd API.
+    pub etcd: Option<String>,
+    pub is_etcd_unusable: bool,
+    pub backup: Option<super::backup::ArchiverLink>,
+    pub secret: Option<super::SecretFingerprint>,
+}
+
+/// Everything that a running node owns.
+pub struct EventLoop {
+    pub clock: Clock,
+    pub replica: Replica,
+    pub journal: JournalThread,
+    pub worker: Worker,
+    pub transport: Transport,
+    /// Membership of the cluster, and certificates.
+    pub membership: MembershipSync,
+    pub events: mpsc::Receiver<TransportEvent>,
+    /// Links that are cut on purpose.
+    pub cuts: Cuts,
+    /// Links and disk that are slow or lossy on purpose.
+    pub faults: Faults,
+    pub log: Arc<Log>,
+    pub facts: ProcessInfo,
+    pub sync_latency: Arc<SyncLatency>,
+    pub disk: DiskMonitor,
+    /// The earliest state to which the logs of this node lead back.
+    pub oldest_state: SharedOldestState,
+    pub memory: MemoryMonitor,
+    pub services: Services,
+    pub readiness: Readiness,
+    pub counts: Counts,
+    pub native_clients: NativeClients,
+    pub pacing: Pacing,
+    /// Whether a file in the data directory says that this node is recovering (R64).
+    pub is_recovering: bool,
+    /// Peers that have reported that this node was removed, and have not accepted it as a member since.
+    pub removed_by: BTreeSet<NodeId>,
+    /// Copies of data directories: those that this node has refused, and whether its own directory is an outdated one.
+    pub copies: Copies,
+    pub(crate) old_nodes: OldNodeSearch,
+    /// Recent events at this node, for clients that ask.
+    pub story: StoryRecorder,
+    /// The user's program, if this node runs one.
+    pub program: Option<Program>,
+    pub noted_version: NotedVersion,
+    pub witness: WitnessLink,
+    pub noted_witness: NotedWitness,
+    pub new_witness: NewWitness,
+}
+
+/// Why the loop ended.
+pub enum Ended {
+    /// After a signal: leadership was handed over and all requests were answered, or the time for that has passed.
+    Stopped,
+    /// At once, after a second signal.
+    Interrupted,
+    /// This node is no longer a member.
+    Removed,
+    /// Another copy of the data directory has replaced this one. The text says how this node knows.
+    Outdated(String),
+    Fault(Fault),
+}
+
+impl EventLoop {
+    /// Runs turns until the node has stopped after a signal, must not continue, or has a fault.
+    pub async fn run(&mut self, shutdown: &mut Shutdown) -> Ended {
+        let mut arrived = Vec::with_capacity(EVENTS_PER_TURN_MAX);
+        let (mut outputs, mut batching) = (Outputs::default(), Batching::default());
+        let mut stopping: Option<Stopping> = None;
+        loop {
+            let (mut done, mut renewed, mut page_request, mut state_query, mut answered) =
+                (None, None, None, None, None);
+            let deadline = self.deadline(stopping.as_ref(), &outputs, &batching);
+            let can_take = !self.journal.is_full();
+            tokio::select! {
+                biased;
+                signal = shutdown.signal() => match stopping {
+                    None => stopping = Some(self.begin_stopping(signal)),
+                    Some(_) => return Ended::Interrupted,
+                },
+                () = self.journal.changed() => {}
+                one = self.worker.done() => done = one,
+                one = answer_of(&mut self.program), if self.replica.is_leader() => done = one,
+                news = self.witness.news() => self.take_witness_news(news),
+                result = self.noted_witness.written() => self.take_noted_witness(result),
+                one = self.new_witness.worked() => self.take_new_witness(one),
+                Some(one) = self.membership.renewal_results.recv() => renewed = Some(one),
+                Some(event) = self.events.recv(), if can_take => arrived.push(event),
+                () = sleep_until(&self.transport, &self.clock, deadline) => {}
+                Some(one) = self.services.page_requests.recv() => page_request = Some(one),
+                Some(one) = self.services.state_queries.arriving.recv() => state_query = Some(one),
+                Some(one) = self.services.queries.answered.recv() => answered = Some(one),
+            }
+            // After a pause of the process, a message may be there before the timer is looked at.
+            self.note_lateness(deadline).await;
+            self.take_inputs(&mut arrived, &mut batching, done);
+            self.take_contacts();
+            if let Some(renewed) = renewed {
+                self.take_renewal(renewed);
+            }
+            self.take_page_requests(page_request);
+            self.take_state_queries(state_query);
+            self.answer_queries(answered);
+            self.note_disk_space();
+            self.note_memory();
+            self.note_history();
+            self.note_round_trips();
+
+            if let Some(fault) = self.note_recovery().or_else(|| self.carry_out(&mut outputs)) {
+                return Ended::Fault(fault);
+            }
+            self.follow_members();
+            if self.is_removed() {
+                return Ended::Removed;
+            }
+            if let Some(because) = self.find_outdated() {
+                return Ended::Outdated(because);
+            }
+            if let Some(stopping) = &stopping
+                && (stopping.has_timed_out(self.clock.now()) || self.replica.may_stop() && self.journal.is_idle())
+            {
+                return Ended::Stopped;
+            }
+            if outputs.more {
+                // The next turn would begin without waiting, and no message would leave or arrive.
+                self.transport.read_waiting_packets(self.facts.election_timeout / READING_TIME_DIVISOR).await;
+            }
+        }
+    }
+
+    /// Answers the waiting health checks in every turn, so that a busy node answers them, too.
+    fn take_page_requests(&mut self, first: Option<PageRequest>) {
+        let mut next = first.or_else(|| self.services.page_requests.try_recv().ok());
+        while let Some(request) = next {
+            self.take_page_request(self.clock.now(), request);
+            next = self.services.page_requests.try_recv().ok();
+        }
+    }
+
+    /// Reports to the replica when there is too little disk space, and when there is enough again. Lets the replica
+    /// take a snapshot while it still fits: afterwards the log before that snapshot can be deleted, which may be
+    /// several times as large.
+    fn note_disk_space(&mut self) {
+        match self.disk.next_change(self.clock.now()) {
+            Ok(None) => {
+                if self.replica.early_snapshot_bytes().is_some_and(|bytes| self.disk.is_tight_for(bytes)) {
+                    self.replica.step(self.clock.now(), wall_ms(), Input::TakeSnapshot);
+                }
+            }
+            Ok(Some(change)) => {
+                self.transport.report_room(!self.disk.is_low());
+                self.replica.step(self.clock.now(), wall_ms(), change);
+            }
+            Err(error) => self.log.line(Level::Warn, &format!("cannot get the free disk space: {error}")),
+        }
+    }
+
+    /// Writes to disk that this node has lost acknowledged entries, before any other node hears of it (R120), and later
+    /// that it has them again. This happens so seldom that the event loop may wait for the disk.
+    fn note_recovery(&mut self) -> Option<Fault> {
+        let core = self.replica.core();
+        if core.is_recovering() == self.is_recovering {
+            return None;
+        }
+        self.is_recovering = core.is_recovering();
+        let data_dir = Path::new(&self.facts.data_dir);
+        if self.is_recovering {
+            let because = match self.copies.is_in_doubt() {
+                true => "another copy of this directory was running, and may have acknowledged more".to_owned(),
+                false => {
+                    format!("according to its leader, acknowledged entries after {} are lost", core.last())
+                }
+            };
+            let saved = begin_recovery(data_dir, &because);
+            return saved
+                .err()
+                .map(|error| Fault::Disk { what: format!("cannot record that entries were lost: {error}") });
+        }
+        if let Err(error) = layout::end_recovery(data_dir) {
+            self.log
+                .line(Level::Warn, &format!("cannot record that the repair is done, so it will be repeated: {error}"));
+        }
+        None
+    }
+
+    /// Whether this node was removed for good. A leader first transfers its leadership.
+    fn is_removed(&self) -> bool {
+        (self.replica.core().removed_at().is_some() || self.is_reported_removed()) && !self.replica.is_leader()
+    }
+
+    /// Whether more than half of the other voters say that this node was removed. A single peer may be wrong, or know
+    /// of a removal that is never committed.
+    pub(crate) fn is_reported_removed(&self) -> bool {
+        if self.removed_by.is_empty() {
+            return false;
+        }
+        let core = self.replica.core();
+        let others = core.config().voters.iter().filter(|id| **id != core.id());
+        let (reporting, all) = others
+            .fold((0, 0), |(reporting, all), id| (reporting + usize::from(self.removed_by.contains(id)), all + 1));
+        reporting * 2 > all
+    }
+
+    /// Returns the parts that the caller closes when the node stops.
+    pub fn into_parts(self) -> (Services, Transport, JournalThread, Worker, Option<Program>) {
+        (self.services, self.transport, self.journal, self.worker, self.program)
+    }
+
+    fn begin_stopping(&mut self, signal: &'static str) -> Stopping {
+        self.log.line(Level::Info, &format!("stopping: {signal} received"));
+        self.note_here(NodeEvent::Stopping { because: format!("{signal} received") });
+        self.services.state_queries.report_stopping();
+        self.facts.backup.iter_mut().for_each(|backup| backup.was_leader = self.replica.is_leader());
+        self.replica.step(self.clock.now(), wall_ms(), Input::HandOver);
+        Stopping::begin(self.clock.now(), self.facts.election_timeout)
+    }
+
+    fn deadline(&self, stopping: Option<&Stopping>, outputs: &Outputs, batching: &Batching) -> Option<Time> {
+        if outputs.more {
+            return Some(self.clock.now());
+        }
+        let stop = stopping.map(Stopping::deadline);
+        let story = self.story.deadline();
+        let faults = [self.cuts.next_end(), self.faults.end()].into_iter().flatten().min();
+        let writes = self.pacing.next_check(|| self.clock.now());
+        // A busy journal wakes the loop by itself.
+        let held = batching.deadline().filter(|_| self.journal.is_idle());
+        [self.replica.next_deadline(), stop, faults, writes, held, story, self.witness.next_check()]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// Lets a late turn read the network first, and logs a delay of more than half an election timeout.
+    async fn note_lateness(&mut self, deadline: Option<Time>) {
+        let late = deadline.map_or(Duration::ZERO, |due| self.clock.now().since(due));
+        if late < LATE_MIN {
+            return;
+        }
+        if late * 2 > self.facts.election_timeout {
+            let late_ms = u64::try_from(late.as_millis()).unwrap_or(u64::MAX);
+            self.log.line(
+                Level::Warn,
+                &format!("stalled: this process woke up {late_ms} ms late; if that happens repeatedly, increase raft.election_timeout"),
+            );
+            self.note_here(NodeEvent::Stalled { late_ms });
+        }
+        for _ in 0..LATE_YIELDS {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn take_inputs(&mut self, arrived: &mut Vec<TransportEvent>, batching: &mut Batching, done: Option<Input>) {
+        self.take_results(done);
+        // A timer or another request may have begun this turn, while network events have to wait for the journal.
+        let can_take = !self.journal.is_full();
+        let (now, wall) = (gather(arrived, can_take, &mut self.events, bytes_of, || self.clock.now()), wall_ms());
+        if self.cuts.expire(now) {
+            self.note_cuts();
+        }
+        if self.faults.expire(now) {
+            self.apply_faults();
+        }
+        for (client, request) in self.pacing.release(now, self.replica.machine().map()) {
+            self.replica.step(now, wall, Input::Client { client, request });
+        }
+        if can_take {
+            let path = match (self.replica.is_leader(), self.journal.is_idle()) {
+                (false, _) => WritePath::Closed,
+                (true, false) => WritePath::JournalBusy,
+                (true, true) => WritePath::JournalIdle,
+            };
+            batching.count_writers(now, || self.services.etcd_meter.as_ref().map_or(0, |meter| meter.take_writers()));
+            batching.arrange(arrived, now, path);
+        }
+        for event in arrived.drain(..) {
+            self.take_event(now, wall, event);
+        }
+        self.replica.step(now, wall, Input::Tick);
+    }
+
+    /// Takes the results of the journal and of the worker threads.
+    fn take_results(&mut self, done: Option<Input>) {
+        let (now, wall) = (self.clock.now(), wall_ms());
+        match self.journal.take_progress() {
+            JournalProgress::None => {}
+            JournalProgress::Durable(seq) => self.replica.step(now, wall, Input::Persisted(seq)),
+            JournalProgress::Failed(what) => self.replica.step(now, wall, Input::PersistFailed(what)),
+        }
+        let mut next = done.or_else(|| self.program.as_mut()?.try_answered());
+        while let Some(input) = next {
+            self.replica.step(now, wall, input);
+            next = self.worker.try_done().or_else(|| self.program.as_mut()?.try_answered());
+        }
+    }
+
+    fn take_event(&mut self, now: Time, wall: u64, event: TransportEvent) {
+        match event {
+            TransportEvent::Peer(message) => {
+                let is_cut = self.cuts.drops_from(message.envelope.from);
+                if self.story.is_detailed() {
+                    self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
+                }
+                if !is_cut {
+                    self.replica.step(now, wall, Input::Peer(message));
+                }
+            }
+            TransportEvent::ClientRequests { client, requests } => self.take_requests(now, wall, client, requests),
+            TransportEvent::ClientClosed { client } => {
+                self.story.forget(client);
+                self.pacing.forget(client);
+                self.services.queries.long_reads.forget(client);
+                self.native_clients.remove(client);
+                self.membership.access.remove_client(client);
+                self.replica.step(now, wall, Input::ClientGone(client));
+            }
+            TransportEvent::PeerOverflow { peer } => self.replica.step(now, wall, Input::PeerOverflow(peer)),
+            TransportEvent::PeerDown { peer, because, distrust } => {
+                self.note_distrust(peer, distrust, &because);
+                self.report_unreachable(peer, because);
+                self.replica.step(now, wall, Input::PeerDown(peer));
+            }
+            TransportEvent::PeerGone { peer } if self.cuts.drops_from(peer) => {}
+            TransportEvent::PeerGone { peer } => self.replica.step(now, wall, Input::PeerGone(peer)),
+            TransportEvent::MachineSilent { peer } => {
+                self.report_unreachable(peer, "its machine does not answer".to_owned());
+                self.replica.step(now, wall, Input::MachineSilent(peer));
+            }
+            TransportEvent::MachineAnswers { peer, address } => self.report_connected(peer, address),
+            TransportEvent::PeerUp { peer, address, advertised, speaks, lineage, client_url, own_start } => {
+                self.report_connected(peer, address);
+                self.removed_by.remove(&peer);
+                self.membership.distrusted.remove(&peer);
+                self.update_fault_addresses();
+                self.note_connected(peer, address);
+                self.learn_own_start(own_start);
+                self.replica.step(now, wall, Input::Started { node: peer, lineage });
+                self.replica.step(now, wall, Input::Serves { node: peer, url: client_url });
+                self.replica.step(now, wall, Input::Introduced { node: peer, address: advertised, speaks });
+            }
+            TransportEvent::PeerRefused { peer, address, because } => self.log_refusal(peer, address, &because),
+            TransportEvent::CopyRefused { peer, address, is_outdated } => self.refuse_copy(peer, address, is_outdated),
+            TransportEvent::RefusedAsCopy { by, is_outdated, because } => {
+                self.note_own_copy(now, by, is_outdated, &because)
+            }
+            TransportEvent::RefusedAsRemoved { by } => {
+                let name = self.name_of(by);
+                self.log.line(Level::Warn, &format!("{name} says that this node was removed from the cluster"));
+                self.removed_by.insert(by);
+            }
+            TransportEvent::JoinRequest { joiner, address, request } => {
+                self.log.line(Level::Info, &format!("{address} is asking to join"));
+                self.take_join_request(joiner, &request);
+            }
+            TransportEvent::ClientOpened { client, subject, speaks, certificate } => {
+                self.take_client(client, subject, speaks, certificate);
+            }
+        }
+    }
+
+    fn take_requests(&mut self, now: Time, wall: u64, client: ClientId, mut requests: Vec<WireRequest>) {
+        let has_authors = self.replica.core().config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
+        for refusal in self.native_clients.admit(now, client, &mut requests, has_authors) {
+            self.answer(client, refusal);
+        }
+        requests.into_iter().for_each(|request| self.take_wire_request(now, wall, client, request));
+    }
+
+    fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, WireRequest { id, ask }: WireRequest) {
+        match ask {
+            WireAsk::Plain(ask) => self.take_request(now, wall, client, Request { id, ask }),
+            WireAsk::Query(query) => self.take_query(client, id, &query),
+            WireAsk::ChangeSettings(change) => self.take_settings_change(now, client, id, *change),
+            WireAsk::SetWitness(address) => self.take_witness_request(now, client, id, &address),
+            WireAsk::ProbeWitness { address, marker } => self.take_witness_probe(client, id, &address, marker),
+            WireAsk::CheckWitness => {
+                self.witness.check_soon(now);
+                self.take_request(now, wall, client, Request { id, ask: RequestBody::Status });
+            }
+            WireAsk::Story(request) => self.take_story_request(now, client, id, request),
+            WireAsk::InjectFaults(request) => self.take_fault_request(now, client, id, *request),
+            WireAsk::ReadFile(part) => self.take_file_request(client, id, part),
+            WireAsk::ListClients => self.list_clients(client, id),
+            WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),
+        }
+    }
+
+    fn report_connected(&mut self, peer: NodeId, address: SocketAddr) {
+        let name = self.name_of(peer);
+        self.log.line(Level::Info, &format!("peer {name} is connected, at {address}"));
+        self.note_here(NodeEvent::PeerConnected { peer: name });
+        self.update_client_list();
+    }
+
+    fn report_unreachable(&mut self, peer: NodeId, because: String) {
+        let name = self.name_of(peer);
+        self.log.problem(Level::Warn, "E0702", &format!("cannot reach peer {name}: {because}"));
+        self.note_here(NodeEvent::PeerLost { peer: name, because });
+        self.update_client_list();
+    }
+
+    fn take_client(
+        &mut self,
+        client: ClientId,
+        subject: Subject,
+        speaks: u16,
+        certificate: Option<Box<CertificateFacts>>,
+    ) {
+        let who = match &subject {
+            Subject::Node(id) => self.name_of(*id),
+            subject => subject.to_string(),
+        };
+        self.log.line(Level::Debug, &format!("{client} connected as {who}"));
+        let principal = self.services.principals.connect(Some(&subject), certificate.as_deref());
+        self.native_clients.add(client, principal, matches!(subject, Subject::Node(_)));
+        self.membership.access.add_client(client, subject, speaks, certificate);
+    }
+
+    fn log_refusal(&self, peer: Option<NodeId>, address: SocketAddr, because: &str) {
+        let who = peer.map_or_else(|| "an unknown client".to_owned(), |id| self.name_of(id));
+        let what = format!("rejected {who} at {address}: {because}");
+        let config = self.replica.core().config();
+        let was_removed = |id: NodeId| id < config.next_id && !config.is_member(id);
+        match peer {
+            // A removed node may try to connect until it has heard of its removal.
+            Some(id) if was_removed(id) => self.log.line(Level::Info, &what),
+            Some(_) => self.log.problem(Level::Warn, "E0710", &what),
+            None => self.log.problem(Level::Warn, "E0303", &what),
+        }
+    }
+
+    /// Handles requests that concern the process; the replica gets all others.
+    fn take_request(&mut self, now: Time, wall: u64, client: ClientId, request: Request) {
+        self.counts.requests.add(request.ask.kind(), 1);
+        if let Err(because) = self.membership.access.judge(client, &request.ask, self.replica.core().config()) {
+            return self.answer(client, Response { id: request.id, answer: Answer::Refused(because) });
+        }
+        let Some(request) = self.take_certificate_request(client, request) else { return };
+        let answer = match request.ask {
+            RequestBody::Snapshot { .. } if !self.membership.access.reads_backups(client, &self.replica) => {
+                let because = "the requesting raftctl is too old to read a backup of this cluster: upgrade it there";
+                Err(Refused::Invalid { because: because.to_owned() })
+            }
+            RequestBody::Metrics => Ok(Answer::Metrics(self.metrics(now))),
+            RequestBody::Cut { links, lasts } => {
+                let end = lasts.map(|span| now + span);
+                let core = self.replica.core();
+                let cut = self.cuts.cut(&links, end, core.id(), core.config());
+                cut.inspect(|_| self.note_cuts()).map(Answer::Links)
+            }
+            RequestBody::Heal { peers } => {
+                if self.faults.heal(&peers) {
+                    self.apply_faults();
+                }
+                let links = self.cuts.heal(&peers);
+                self.note_cuts();
+                Ok(Answer::Links(links))
+            }
+            _ => {
+                if let Some(request) =
+                    self.pacing.admit(now, client, request, self.replica.machine().map(), &self.transport)
+                {
+                    self.replica.step(now, wall, Input::Client { client, request });
+                }
+                return;
+            }
+        };
+        let answer = answer.unwrap_or_else(Answer::Refused);
+        self.answer(client, Response { id: request.id, answer });
+    }
+
+    /// Answers a client, and counts the answer.
+    pub(crate) fn answer(&mut self, client: ClientId, response: impl Into<WireResponse>) {
+        self.answer_at(self.clock.now(), client, response.into());
+    }
+
+    /// `answer` for the many answers of one turn, which share one reading of the clock.
+    fn answer_at(&mut self, now: Time, client: ClientId, mut response: WireResponse) {
+        self.native_clients.note_answered(now, client, &response);
+        let outcome = match &response.answer {
+            WireAnswer::Plain(answer) => answer.outcome(),
+            WireAnswer::Found { .. } | WireAnswer::Story(_) => "ok",
+        };
+        self.counts.answers.add(outcome, 1);
+        self.pacing.note_answered(client, response.id);
+        response.facts = self.facts_for(&response.answer);
+        self.transport.answer(client, response);
+    }
+
+    fn note_cuts(&mut self) {
+        self.story.note_cuts(self.clock.now(), self.replica.core(), &self.cuts.links());
+        match self.cuts.links().is_empty() {
+            true => self.log.line(Level::Info, "all network links are restored"),
+            false => self.log.problem(Level::Warn, "E0712", &self.cuts.describe(|id| self.name_of(id))),
+        }
+    }
+
+    /// Carries out everything that the replica requests. Returns a fault when it cannot go on.
+    fn carry_out(&mut self, outputs: &mut Outputs) -> Option<Fault> {
+        let now = self.clock.now();
+        self.replica.take_outputs(now, wall_ms(), outputs);
+        let installing = outputs.snapshots.iter().find_map(|job| self.noted_version.cover_snapshot(job));
+        if let Some(fault) = self.noted_version.cover(self.replica.core().config()).or(installing) {
+            return Some(fault);
+        }
+        if let Some(write) = outputs.write.take() {
+            self.journal.submit(write);
+        }
+        self.ask_witness(now, outputs.witness.take());
+        self.journal.note_commit(self.replica.core().commit());
+        self.update_names();
+        self.counts.note_leader(self.replica.core().leader());
+        if let Some(slowness) = outputs.slowness.take() {
+            self.note_slowness(slowness);
+        }
+        self.note_turn(now, &outputs.events);
+        let (cuts, transport, core) = (&self.cuts, &mut self.transport, self.replica.core());
+        let mut story = Some(&mut self.story).filter(|story| story.is_detailed());
+        outputs.send.drain_to(|message| {
+            let is_cut = cuts.drops_to(message.envelope.to);
+            if let Some(story) = &mut story {
+                story.note_sent(now, core, &message.envelope, is_cut);
+            }
+            match is_cut {
+                true => transport.count_unsent(message.envelope.to),
+                false => transport.send(message),
+            }
+        });
+        // The program gets the calls before a client gets an answer, so that the client's next read sees their effect.
+        if let Some(program) = self.program.as_ref().filter(|_| !outputs.calls.is_empty()) {
+            program.submit(core::mem::take(&mut outputs.calls), self.replica.is_leader());
+        }
+        self.follow_program(outputs);
+        let answered = self.clock.now();
+        for (client, mut response) in outputs.answers.drain(..) {
+            if let Answer::Status(status) = &mut response.answer {
+                self.complete_status(status);
+            }
+            if !self.take_own_answer(client, &response) {
+                self.answer_at(answered, client, response.into());
+            }
+        }
+        for (ticket, outcome) in core::mem::take(&mut outputs.changes) {
+            self.take_outcome(ticket, outcome);
+        }
+        self.answer_story_requests(now);
+        self.transport.flush();
+        self.hand_to_workers(outputs);
+        for event in outputs.events.drain(..) {
+            self.counts.snapshots_taken += u64::from(matches!(event, Event::SnapshotTaken { .. }));
+            // Most events are not logged, and building a sentence takes time.
+            if self.log.is_enabled(severity(&event)) {
+                let (level, line) = describe(event, |id| self.name_of(id));
+                self.log.line(level, &line);
+            }
+        }
+        outputs.fatal.take()
+    }
+
+    /// Passes work that takes long to other threads.
+    fn hand_to_workers(&mut self, outputs: &mut Outputs) {
+        let (fetches, jobs) = (outputs.fetch.drain(..), outputs.snapshots.drain(..));
+        let (worker, memory) = (&self.worker, &self.memory);
+        let jobs = jobs.filter_map(|job| match memory.lacks_room_for(&job) {
+            true => Some(job.failed("there is not enough memory for it".to_owned())),
+            false => worker.submit(job),
+        });
+        for answer in fetches.filter_map(|fetch| worker.fetch(fetch)).chain(jobs) {
+            self.replica.step(self.clock.now(), wall_ms(), answer);
+        }
+        outputs.long_jobs.drain(..).for_each(|job| worker.begin(job));
+        if !outputs.garbage.is_empty() {
+            // A large entry leaves a few values, and takes longer than freeing them.
+            static DROPPERS: Threads = Threads::new("dropper", 4);
+            let garbage = core::mem::take(&mut outputs.garbage);
+            DROPPERS.compute(move || drop(garbage));
+        }
+    }
+
+    /// Reports the state of this node's copy of the program to the other nodes. Fetches the data of another copy if the
+    /// replica asks for it.
+    fn follow_program(&mut self, outputs: &mut Outputs) {
+        if let Some(report) = outputs.program_report.take() {
+            self.transport.report_program(report);
+        }
+        if let (Some(wanted), Some(program)) = (outputs.program_fetch.take(), &self.program) {
+            let identity = self.membership.access.identity().clone();
+            if let Err(because) = program.fetch(wanted, self.replica.core().config(), identity) {
+                self.replica.step(self.clock.now(), wall_ms(), Input::ProgramStateFetched(Err(because)));
+            }
+        }
+    }
+
+    /// A node's name, as far as this node knows it.
+    pub(crate) fn name_of(&self, id: NodeId) -> String {
+        self.story.names().name_of(id)
+    }
+
+    /// Writes the names of the members to the log when they have changed.
+    fn update_names(&mut self) {
+        if self.story.update_names(self.replica.core()) {
+            self.log.line(Level::Info, &self.story.names().line());
+        }
+    }
+}
+
+/// Adds the events that have arrived in the meantime, if the turn `can_take` any, and reads the clock last. From the
+/// time of its turn on, a follower that answers a heartbeat does not vote for another leader for a while. The lease of
+/// the leader relies on that period not beginning before the heartbeat was sent (R121).
+fn gather<T>(
+    arrived: &mut Vec<T>,
+    can_take: bool,
+    events: &mut mpsc::Receiver<T>,
+    bytes_of: impl Fn(&T) -> usize,
+    clock: impl FnOnce() -> Time,
+) -> Time {
+    let mut bytes: usize = arrived.iter().map(&bytes_of).sum();
+    while can_take
+        && arrived.len() < EVENTS_PER_TURN_MAX
+        && bytes < BYTES_PER_TURN_MAX
+        && let Ok(event) = events.try_recv()
+    {
+        bytes += bytes_of(&event);
+        arrived.push(event);
+    }
+    clock()
+}
+
+/// Bytes that the event adds to the log. Entries from a leader have a bound of their own.
+fn bytes_of(event: &TransportEvent) -> usize {
+    match event {
+        TransportEvent::ClientRequests { requests, .. } => requests.iter().map(command_bytes).sum(),
+        _ => 0,
+    }
+}
+
+/// Waits for the next answer of the program, or for ever if there is no program. Only a leader calls this: no client
+/// waits for the answers at a follower, which takes them in its next turn.
+async fn answer_of(program: &mut Option<Program>) -> Option<Input> {
+    match program {
+        Some(program) => program.answered().await,
+        None => core::future::pending().await,
+    }
+}
+
+async fn sleep_until(transport: &Transport, clock: &Clock, deadline: Option<Time>) {
+    match deadline {
+        Some(time) => transport.sleep_until(clock.instant_of(time)).await,
+        None => core::future::pending().await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_clock_is_read_after_the_last_gathered_event() {
+        let (sender, mut events) = mpsc::channel(8);
+        let send = |event| sender.try_send(event).expect("there is room");
+        send(1);
+        send(2);
+        let mut arrived = vec![0];
+        let now = gather(
+            &mut arrived,
+            true,
+            &mut events,
+            |_| 0,
+            || {
+                send(3);
+                Time::from_millis(7)
+            },
+        );
+        assert_eq!((now, arrived), (Time::from_millis(7), vec![0, 1, 2]), "the third one came after that time");
+    }
+
+    #[test]
+    fn the_bytes_that_a_turn_takes_are_bounded() {
+        let (sender, mut events) = mpsc::channel(8);
+        let large = BYTES_PER_TURN_MAX / 2;
+        for bytes in [1, large, large, large] {
+            sender.try_send(bytes).expect("there is room");
+        }
+        let mut take = || {
+            let mut arrived = vec![0];
+            gather(&mut arrived, true, &mut events, |bytes| *bytes, || Time::from_millis(7));
+            arrived
+        };
+        assert_eq!(take(), [0, 1, large, large]);
+        assert_eq!(take(), [0, large], "the next turn takes the rest");
+    }
+
+    #[test]
+    fn a_turn_that_a_timer_begins_leaves_events_alone_while_the_journal_is_full() {
+        let (sender, mut events) = mpsc::channel(8);
+        sender.try_send(1).expect("there is room");
+        let mut take = |can_take| {
+            let mut arrived = Vec::new();
+            gather(&mut arrived, can_take, &mut events, |_| 0, || Time::from_millis(7));
+            arrived
+        };
+        assert_eq!(take(false), [0; 0]);
+        assert_eq!(take(true), [1], "the event has waited");
+    }
+}

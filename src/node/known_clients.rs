@@ -1,0 +1,316 @@
+//! Keeps this node's list of client certificates in a file, sends it to the other members, and reports from it.
+//! `api::clients` has the rules of the list.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+
+use raftctl_client::{Client, ClientOptions, Endpoint};
+use raftctl_kv::api::clients::{CLIENTS_MAX, ClientReport, KnownClient, KnownClients, REFRESH_S};
+use raftctl_kv::api::problems::{CLIENT_EXPIRES, Problem, ROTATION_OPEN, Severity};
+use raftctl_kv::api::{Answer, ClientId, Refused, Right};
+use raftctl_kv::codec::client::{WireAnswer, WireResponse};
+use raftctl_observe::{Level, Log};
+use raftctl_raft::{Index, Member};
+use raftctl_storage::disk::{self, RealDisk};
+use raftctl_system::threads::Threads;
+use raftctl_transport::LocalNode;
+use raftctl_transport::identity::{
+    CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Revocations, Subject, authority_hash,
+    authority_text,
+};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::event_loop::EventLoop;
+
+/// The file in the node's identity directory.
+const FILE: &str = "clients.json";
+
+/// The admins that raftctl creates by itself, which the list leaves out. Each voter may have its own `cli`, and a node in
+/// a container issues a new `node-secret` for each of its duties, every second.
+const OWN_ADMINS: [&str; 2] = [LOCAL_ADMIN, NODE_ADMIN];
+
+/// Shortest interval between two saves of the list, and between two rounds of sending it.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+/// Time for a member to take the list, and the pause after one has not.
+const SEND_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// Age up to which the time of an open connection is not updated.
+const RECENT_MS: u64 = 60_000;
+
+pub struct ClientList(Arc<watch::Sender<State>>);
+
+struct State {
+    known: KnownClients,
+    /// The certificates of connections by serial. A connection holds its certificate while it is open.
+    open: BTreeMap<String, Weak<KnownClient>>,
+    /// The node's own identity, and the name of the CA that signs.
+    identity: Identity,
+    signing: String,
+    /// The other members that are connected.
+    peers: Vec<Endpoint>,
+}
+
+impl ClientList {
+    /// Reads the list in `directory`, and starts the tasks that save and send it. They end when the list is dropped.
+    pub fn open(directory: &Path, identity: Identity, local: LocalNode, log: &Arc<Log>) -> ClientList {
+        let path = directory.join(FILE);
+        let known = match std::fs::read(&path).and_then(|json| Ok(serde_json::from_slice(&json)?)) {
+            Ok(known) => known,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => KnownClients::default(),
+            Err(error) => {
+                log.line(Level::Warn, &format!("cannot read {}, so the list begins anew: {error}", path.display()));
+                KnownClients::default()
+            }
+        };
+        let (list, state) = watch::channel(State {
+            known,
+            open: BTreeMap::new(),
+            signing: signing_name(&identity),
+            identity,
+            peers: Vec::new(),
+        });
+        tokio::spawn(keep_saved(state.clone(), path, Arc::clone(log)));
+        tokio::spawn(keep_shared(state, local));
+        let list = Arc::new(list);
+        tokio::spawn(keep_fresh(Arc::downgrade(&list)));
+        ClientList(list)
+    }
+
+    pub fn note_issued(&self, certificate: &CertificateFacts) {
+        if let Some(client) = entry_of(certificate) {
+            self.add(client);
+        }
+    }
+
+    /// Notes a new connection. Its certificate counts as in use until the result is dropped.
+    pub fn note_connected(&self, certificate: &CertificateFacts) -> Option<Arc<KnownClient>> {
+        let mut client = entry_of(certificate)?;
+        client.connected_ms = Some(super::wall_ms());
+        let mut held = Arc::new(client.clone());
+        self.0.send_if_modified(|state| {
+            let open = state.open.entry(client.serial.clone()).or_default();
+            match open.upgrade() {
+                Some(shared) => held = shared,
+                None => *open = Arc::downgrade(&held),
+            }
+            state.known.add(client, &state.signing, now_s())
+        });
+        Some(held)
+    }
+
+    fn add(&self, client: KnownClient) {
+        self.0.send_if_modified(|state| state.known.add(client, &state.signing, now_s()));
+    }
+
+    /// Takes the list of another member.
+    fn merge(&self, mut other: KnownClients) {
+        other.certificates.truncate(CLIENTS_MAX);
+        // Both lists are nearly the same, and each addition goes through the whole list.
+        let own: BTreeMap<_, _> = self
+            .0
+            .borrow()
+            .known
+            .certificates
+            .iter()
+            .map(|client| (client.serial.clone(), client.connected_ms))
+            .collect();
+        let is_news = |client: &KnownClient| own.get(&client.serial) < Some(&client.connected_ms);
+        other.certificates.into_iter().filter(is_news).for_each(|client| self.add(client));
+    }
+}
+
+impl EventLoop {
+    /// Called when the connected members or the node's identity have changed. A member that was away gets the list.
+    pub(crate) fn update_client_list(&self) {
+        let connected = self.transport.connected_peers();
+        let members = self.replica.core().config().members.iter().filter(|member| connected.contains(&member.id));
+        let endpoint =
+            |member: &Member| Endpoint { id: member.id, name: member.name.clone(), address: member.address.clone() };
+        self.services.principals.list.0.send_if_modified(|state| {
+            state.identity = self.membership.access.identity().clone();
+            state.signing = signing_name(&state.identity);
+            state.peers = members.map(endpoint).collect();
+            !state.known.certificates.is_empty()
+        });
+    }
+
+    pub(crate) fn list_clients(&mut self, client: ClientId, id: u64) {
+        let allowed = self.membership.access.judge_right(client, Right::Read, self.replica.core().config());
+        let json = allowed.map(|()| {
+            let (principals, mut report) = (&self.services.principals, ClientReport::default());
+            principals.list.0.send_if_modified(State::note_open_connections);
+            report.certificates = self.known_clients();
+            report.is_full = principals.list.0.borrow().known.certificates.len() >= CLIENTS_MAX;
+            report.loads = principals.meter.loads();
+            serde_json::to_vec(&report).expect("a report is plain data")
+        });
+        self.answer_about_clients(client, id, json);
+    }
+
+    pub(crate) fn take_shared_clients(&mut self, client: ClientId, id: u64, json: &[u8]) {
+        let members = &self.replica.core().config().members;
+        let list = match members.iter().any(|member| self.membership.access.is_node(client, member.id)) {
+            true => serde_json::from_slice(json).map_err(|error| Refused::Invalid { because: error.to_string() }),
+            false => Err(Refused::Denied { because: "only members share their lists of clients".to_owned() }),
+        };
+        let merged = list.map(|list| self.services.principals.list.merge(list));
+        self.answer_about_clients(client, id, merged.map(|()| Vec::new()));
+    }
+
+    fn answer_about_clients(&mut self, client: ClientId, id: u64, result: Result<Vec<u8>, Refused>) {
+        self.counts.requests.add("status", 1);
+        let answer = match result {
+            Ok(result) => WireAnswer::Found { result, at: Index(0) },
+            Err(because) => WireAnswer::Plain(Answer::Refused(because)),
+        };
+        self.answer(client, WireResponse { id, answer, facts: None });
+    }
+
+    /// The certificates that the cluster has not locked out, in the order of their expiry.
+    pub(crate) fn known_clients(&self) -> Vec<KnownClient> {
+        self.clients_that(|_| true)
+    }
+
+    fn clients_that(&self, is_wanted: impl Fn(&KnownClient) -> bool) -> Vec<KnownClient> {
+        let state = self.services.principals.list.0.borrow();
+        let mut clients: Vec<_> = state.known.current(now_s()).filter(|client| is_wanted(client)).cloned().collect();
+        // Each request for the status comes here, and mostly finds none.
+        if !clients.is_empty() {
+            let authorities = self.membership.access.identity().authorities();
+            let hashes = authorities.iter().filter_map(|der| authority_hash(der).ok());
+            let trusted: Vec<String> = hashes.map(|hash| authority_text(&hash)).collect();
+            let revoked = Revocations::of(self.replica.core().config());
+            clients.retain(|client| {
+                trusted.contains(&client.issuer)
+                    && !revoked.cover_name(&client.name, client.issued_s, client.renewable_since_s)
+            });
+        }
+        clients
+    }
+
+    /// An open rotation, and certificates that expire soon. They concern the whole cluster, so the leader reports them.
+    pub(crate) fn client_problems(&self) -> Vec<Problem> {
+        let (mut problems, now_s) = (Vec::new(), now_s());
+        if !self.replica.is_leader() {
+            return problems;
+        }
+        if self.replica.core().config().trust.authorities.len() > 1 {
+            let message = "a CA rotation is open, so the old CA is still trusted";
+            let fix = "when `cert show` lists no client of the old CA, run `cert rotate --ca --finish`";
+            problems.push(Problem::new(ROTATION_OPEN, Severity::Info, None, message, fix));
+        }
+        if let [first, others @ ..] = &self.clients_that(|client| client.expires_soon(now_s))[..] {
+            let verb = if first.expires_s < now_s { "expired" } else { "expires" };
+            let time = jiff::Timestamp::from_second(first.expires_s).unwrap_or_default();
+            let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
+            let message = format!("the certificate of {} {} {verb} {time}{more}", first.role, first.name);
+            let fix = "renew or replace it, or revoke it if it is no longer used; `cert show` lists all clients";
+            problems.push(Problem::new(CLIENT_EXPIRES, Severity::Warning, None, message, fix));
+        }
+        problems
+    }
+}
+
+/// The entry for a certificate; none if the list leaves it out.
+fn entry_of(certificate: &CertificateFacts) -> Option<KnownClient> {
+    let Subject::Client { role, name } = &certificate.name.subject else { return None };
+    if *role == ClientRole::Admin && OWN_ADMINS.contains(&name.as_str()) {
+        return None;
+    }
+    let mut client = KnownClient::default();
+    (client.name, client.role) = (name.clone(), role.to_string());
+    client.prefixes = certificate.prefix_list();
+    client.backups = certificate.may_back_up;
+    (client.serial, client.issuer) = (certificate.serial.clone(), authority_text(&certificate.issuer));
+    (client.issued_s, client.expires_s) = (certificate.issued_s(), certificate.not_after.as_second());
+    client.renewable_since_s = certificate.renewable_since_s;
+    Some(client)
+}
+
+/// Passes on the times of connections, which are too frequent to be saved and sent one by one.
+async fn keep_fresh(list: Weak<watch::Sender<State>>) {
+    let mut before = KnownClients::default();
+    loop {
+        sleep(Duration::from_secs(REFRESH_S)).await;
+        let Some(list) = list.upgrade() else { return };
+        list.send_if_modified(|state| {
+            let is_news = state.note_open_connections();
+            state.known.remove_replaced(&state.signing, now_s());
+            core::mem::replace(&mut before, state.known.clone()) != state.known || is_news
+        });
+    }
+}
+
+async fn keep_saved(mut state: watch::Receiver<State>, path: PathBuf, log: Arc<Log>) {
+    static WRITER: Threads = Threads::new("client-list", 1);
+    let mut saved = Vec::new();
+    while state.changed().await.is_ok() {
+        let json = state.borrow_and_update().json();
+        if json == saved {
+            continue;
+        }
+        let target = path.clone();
+        match WRITER.compute(move || disk::replace(&RealDisk, &target, &json).map(|()| json)).await {
+            Some(Ok(json)) => saved = json,
+            Some(Err(error)) => log.line(Level::Warn, &format!("cannot write {}: {error}", path.display())),
+            None => return,
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+async fn keep_shared(mut state: watch::Receiver<State>, local: LocalNode) {
+    while state.changed().await.is_ok() {
+        let (json, endpoints, identity) = {
+            let state = state.borrow_and_update();
+            (state.json(), state.peers.clone(), state.identity.clone())
+        };
+        let peers: Vec<_> = endpoints.iter().map(|peer| peer.id).collect();
+        if peers.is_empty() {
+            continue;
+        }
+        let options = ClientOptions { cluster: identity.cluster(), endpoints, identity, pinned: None };
+        // The transport uses the same identity, and reports it if it is unusable.
+        let Ok(mut client) = Client::start_in(local.clone(), options) else { continue };
+        let is_done = client.share_clients(&peers, json.into(), SEND_TIME_MAX).await;
+        client.close().await;
+        if !is_done {
+            state.mark_changed();
+        }
+        sleep(if is_done { INTERVAL } else { SEND_TIME_MAX }).await;
+    }
+}
+
+impl State {
+    /// Returns whether other nodes need to hear of it. `top` asks every second, so a recent time is left as it is.
+    fn note_open_connections(&mut self) -> bool {
+        self.open.retain(|_, client| client.strong_count() > 0);
+        let (now_ms, mut open) = (super::wall_ms(), self.open.clone());
+        for known in self.known.certificates.iter().filter(|known| known.connected_ms > now_ms.checked_sub(RECENT_MS)) {
+            open.remove(&known.serial);
+        }
+        let mut is_news = false;
+        for mut client in open.values().filter_map(Weak::upgrade).map(Arc::unwrap_or_clone) {
+            client.connected_ms = Some(now_ms);
+            is_news |= self.known.add(client, &self.signing, now_s());
+        }
+        is_news
+    }
+
+    fn json(&self) -> Vec<u8> {
+        serde_json::to_vec(&self.known).expect("the list is plain data")
+    }
+}
+
+fn signing_name(identity: &Identity) -> String {
+    identity.signing_authority().map(|hash| authority_text(&hash)).unwrap_or_default()
+}
+
+fn now_s() -> i64 {
+    jiff::Timestamp::now().as_second()
+}

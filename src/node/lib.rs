@@ -1,0 +1,69 @@
+//! One node process: threads, sockets, files and clocks around one `Replica`. The replica makes the decisions.
+//!
+//! A node has five threads. One has a runtime with the network and the event loop, one writes and syncs the journal,
+//! and three work on files: one reads them, one takes snapshots, one stores and installs received snapshots. A program
+//! of the user and the service for programs written for etcd have further threads; that service sends its requests to
+//! the event loop through `StateHandle`.
+//!
+//! `run` starts these threads and runs until a signal. Then it hands leadership over, and closes what it has opened.
+
+#![forbid(unsafe_code)]
+
+mod access_control;
+mod backup;
+mod batching;
+mod cert_renewal;
+mod clock;
+mod contacts;
+mod copies;
+mod cuts;
+mod disk_monitor;
+mod event_loop;
+mod faults;
+pub mod former_nodes;
+mod hangup;
+mod http;
+mod journal_thread;
+mod known_clients;
+mod log_files;
+mod long_reads;
+mod lost_directory;
+mod members;
+mod memory_monitor;
+mod native_clients;
+mod new_witness;
+mod noted_version;
+mod noted_witness;
+mod pacing;
+mod pending_signatures;
+mod principal;
+pub mod program;
+mod queries;
+mod recorder;
+mod report;
+mod resources;
+mod round_trips;
+/// Programs of users in Rust: `raftctl::program`.
+pub mod rust_program;
+mod services;
+mod shutdown;
+mod start;
+mod state_queries;
+#[cfg(test)]
+mod testing;
+mod witness;
+mod worker;
+
+pub use backup::{ArchiverReport, ArchiverSetup, StartArchiver};
+pub use clock::wall_ms;
+pub use http::{Page, Reply};
+pub use long_reads::LowPriorityThreads;
+pub use members::{IdentityWatch, MemberAddress};
+pub use principal::{Principal, Principals};
+pub use program::MakeProcess;
+pub use resources::{LIMIT_REACHED, bytes_below};
+pub use services::{EtcdSetup, Running, ServeEtcd};
+pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_until, run_with_etcd};
+pub use state_queries::{Changes, StateHandle, StateQueryError, View};
+
+pub use raftctl_transport::open_files::{limit_for_children, raise_limit};

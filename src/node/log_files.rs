@@ -1,0 +1,38 @@
+//! Gives clients the files of the node's log, from which they find earlier states by themselves. Another thread reads
+//! the files, so that a cold disk never delays the event loop.
+
+use std::path::Path;
+
+use raftctl_kv::api::{Answer, ClientId, FilePart, Refused, RequestBody, Response};
+use raftctl_raft::Index;
+use raftctl_storage::disk::RealDisk;
+use raftctl_storage::log_files::read_part;
+use raftctl_system::threads::Threads;
+
+use crate::event_loop::EventLoop;
+
+/// Threads that read the files. `place_for_answer` limits the reads that wait.
+static READERS: Threads = Threads::new("log-files", 8).reused();
+
+impl EventLoop {
+    /// Begins to read a part of a file, or refuses it. The files have all keys, so the client needs the same right as for
+    /// a backup.
+    pub(crate) fn take_file_request(&mut self, client: ClientId, id: u64, part: FilePart) {
+        self.counts.requests.add("snapshot", 1);
+        let as_backup = RequestBody::Snapshot { at_least: Index(0) };
+        let allowed = self.membership.access.judge(client, &as_backup, self.replica.core().config());
+        let place = match allowed.and_then(|()| self.place_for_answer()) {
+            Ok(place) => place,
+            Err(because) => return self.answer(client, Response { id, answer: Answer::Refused(because) }),
+        };
+        let data_dir = Path::new(&self.facts.data_dir).to_path_buf();
+        tokio::spawn(async move {
+            let read =
+                READERS.compute(move || read_part(&RealDisk, &data_dir, &part).map_err(|error| error.to_string()));
+            let read = read.await.unwrap_or_else(|| Err("the node is stopping".to_owned()));
+            let refused = |because| Answer::Refused(Refused::Unavailable { because });
+            let answer = read.map_or_else(refused, |bytes| Answer::SnapshotPart(bytes.into()));
+            place.send((client, Response { id, answer }.into()));
+        });
+    }
+}

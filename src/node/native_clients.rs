@@ -1,0 +1,259 @@
+//! The first step of every request over the native protocol. It checks the prefixes of a limited identity, adds the
+//! author to a write, counts the load, and starts the clock. `access_control` then checks the role.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use bytes::{Bytes, BytesMut};
+use raftctl_kv::api::{Answer, ClientId, Refused, RequestBody, Response};
+use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
+use raftctl_kv::codec::entry::{has_author, prefixes_of};
+use raftctl_kv::state_machine::{Need, Prefixes, Verdict};
+use raftctl_observe::client_meter::Durations;
+use raftctl_raft::Time;
+
+use crate::principal::Principal;
+
+/// Size of the buffer that many small writes share while they get their author.
+const BUFFER_BYTES: usize = 64 << 10;
+
+/// Room for the longest author with its protobuf key and length.
+const AUTHOR_BYTES_MAX: usize = 48;
+
+#[derive(Default)]
+pub struct NativeClients {
+    connections: BTreeMap<ClientId, Connection>,
+    buffer: BytesMut,
+    pub durations: Durations,
+}
+
+struct Connection {
+    principal: Principal,
+    /// A node passes on the writes of its etcd clients, which it has already checked, named and counted.
+    is_node: bool,
+    /// The ids and start times of open requests. The transport bounds their number. Most are answered in order.
+    reads: VecDeque<(u64, Time)>,
+    writes: VecDeque<(u64, Time)>,
+}
+
+impl NativeClients {
+    pub fn add(&mut self, client: ClientId, principal: Principal, is_node: bool) {
+        let (reads, writes) = Default::default();
+        self.connections.insert(client, Connection { principal, is_node, reads, writes });
+    }
+
+    pub fn remove(&mut self, client: ClientId) {
+        self.connections.remove(&client);
+    }
+
+    pub fn prefixes(&self, client: ClientId) -> Option<Prefixes> {
+        self.connections.get(&client)?.principal.prefixes.clone()
+    }
+
+    /// Prepares the requests that may go on. Removes the others, and returns their refusals.
+    pub fn admit(
+        &mut self,
+        now: Time,
+        client: ClientId,
+        requests: &mut Vec<WireRequest>,
+        has_authors: bool,
+    ) -> Vec<Response> {
+        let mut refusals = Vec::new();
+        let Some(connection) = self.connections.get_mut(&client) else {
+            // The connection has ended, so there is no client to answer.
+            requests.clear();
+            return refusals;
+        };
+        if !connection.is_node {
+            connection.count(now, requests);
+        }
+        let (mut writes, mut bytes) = (0, 0);
+        requests.retain_mut(|request| {
+            let (count, length) = match &request.ask {
+                WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => (1, command.len()),
+                _ => (0, 0),
+            };
+            if let Err(because) = connection.prepare(&mut request.ask, has_authors, &mut self.buffer) {
+                refusals.push(Response { id: request.id, answer: Answer::Refused(because) });
+                return false;
+            }
+            (writes, bytes) = (writes + count, bytes + length);
+            true
+        });
+        if !connection.is_node {
+            connection.principal.load.count_writes(writes, bytes);
+        }
+        refusals
+    }
+
+    pub fn note_answered(&mut self, now: Time, client: ClientId, response: &WireResponse) {
+        let Some(Connection { reads, writes, .. }) = self.connections.get_mut(&client) else { return };
+        let take = |open: &mut VecDeque<(u64, Time)>| match open.front() {
+            Some((first, _)) if *first == response.id => open.pop_front(),
+            _ => open.remove(open.iter().rposition(|(id, _)| *id == response.id)?),
+        };
+        let (is_write, request) = match &response.answer {
+            WireAnswer::Plain(Answer::Written { .. } | Answer::Traced { .. }) => (true, take(writes)),
+            WireAnswer::Plain(Answer::Value { .. } | Answer::Items { .. }) | WireAnswer::Found { .. } => {
+                (false, take(reads))
+            }
+            WireAnswer::Plain(Answer::Refused(_)) => match take(writes) {
+                None => (false, take(reads)),
+                write => (true, write),
+            },
+            _ => return,
+        };
+        // These quick answers would make an overloaded node look faster.
+        let is_retried =
+            matches!(response.answer, WireAnswer::Plain(Answer::Refused(Refused::NotLeader { .. } | Refused::Busy)));
+        if let Some((_, began)) = request.filter(|_| !is_retried) {
+            self.durations.note(is_write, now.since(began));
+        }
+    }
+}
+
+impl Connection {
+    /// Counts only requests about data, so that monitoring does not appear as load.
+    fn count(&mut self, now: Time, requests: &[WireRequest]) {
+        let mut count = 0;
+        for WireRequest { id, ask } in requests {
+            match ask {
+                WireAsk::Plain(RequestBody::Write(_) | RequestBody::Traced(_)) => self.writes.push_back((*id, now)),
+                WireAsk::Plain(RequestBody::Read { .. }) | WireAsk::Query(_) => self.reads.push_back((*id, now)),
+                WireAsk::Plain(RequestBody::Watch { .. } | RequestBody::SnapshotPart { .. }) | WireAsk::ReadFile(_) => {
+                }
+                _ => continue,
+            }
+            count += 1;
+        }
+        self.principal.load.count_requests(count);
+    }
+
+    fn prepare(&self, ask: &mut WireAsk, has_authors: bool, buffer: &mut BytesMut) -> Result<(), Refused> {
+        // A request that cannot be decoded could mean anything.
+        let verdict = self.principal.permit(|| ask.needs().unwrap_or_else(|_| vec![Need::Cluster]), None)?;
+        let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask else { return Ok(()) };
+        match has_author(command).map_err(|error| Refused::Invalid { because: error.to_string() })? {
+            true if !self.is_node => {
+                return Err(Refused::Invalid { because: "only a node names the author of a write".to_owned() });
+            }
+            // The other node may have a configuration that this one has replaced. No replica would check the prefixes.
+            true if has_authors || prefixes_of(command).is_none() => {}
+            false if has_authors => *command = self.with_author(command, verdict, buffer),
+            false if verdict == Verdict::Allowed => {}
+            _ => {
+                let because = "a limited identity cannot use leases until the upgrade is finished".to_owned();
+                return Err(Refused::Unavailable { because });
+            }
+        }
+        Ok(())
+    }
+
+    fn with_author(&self, command: &[u8], verdict: Verdict, buffer: &mut BytesMut) -> Bytes {
+        let needed = command.len() + AUTHOR_BYTES_MAX;
+        if buffer.capacity() < needed {
+            buffer.reserve(needed.max(BUFFER_BYTES));
+        }
+        buffer.extend_from_slice(command);
+        self.principal.append_to(buffer, verdict);
+        buffer.split().freeze()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_client::{encode, encode_request};
+    use raftctl_kv::api::{Administration, CutLinks, FilePart, MemberChange, SettingsChange};
+    use raftctl_kv::codec::entry::{append_author, author_of};
+    use raftctl_kv::state_machine::{Command, LeaseId, Operation, StoreRequest, Update, UserChange};
+    use raftctl_observe::client_meter::ClientMeter;
+    use raftctl_raft::{Index, NodeId, Settings};
+
+    use super::*;
+
+    fn prepared(mut ask: WireAsk, prefix: Option<&str>, has_authors: bool) -> Result<Bytes, &'static str> {
+        let prefixes = prefix.map(|prefix| Prefixes::new([prefix]).unwrap());
+        let principal = Principal { name: "shop".to_owned(), prefixes, load: Default::default(), _in_use: None };
+        let connection = Connection { principal, is_node: false, reads: VecDeque::new(), writes: VecDeque::new() };
+        connection.prepare(&mut ask, has_authors, &mut BytesMut::new()).map_err(|refused| refused.code())?;
+        Ok(if let WireAsk::Plain(RequestBody::Write(command)) = ask { command } else { Bytes::new() })
+    }
+
+    fn write(command: impl Into<Bytes>) -> WireAsk {
+        WireAsk::Plain(RequestBody::Write(command.into()))
+    }
+
+    fn deletion() -> Bytes {
+        encode(&Update::Command(Command { key: b"billing/rate".into(), operation: Operation::Delete }))
+    }
+
+    #[test]
+    fn a_client_can_neither_choose_nor_hide_its_author() {
+        assert_eq!(author_of(&prepared(write(deletion()), None, true).unwrap()), Some("shop"));
+        let mut forged = BytesMut::from(deletion());
+        append_author("billing", &mut forged);
+        assert_eq!(prepared(write(forged), None, true), Err("E0506"));
+        // The value of this command would end exactly after the appended author.
+        let unfinished = [&deletion()[..], &[0x1a, 7]].concat();
+        assert_eq!(prepared(write(unfinished), None, true), Err("E0506"));
+    }
+
+    #[test]
+    fn a_denied_write_is_not_counted_as_written_and_a_retried_one_is_not_timed() {
+        let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
+        let (client, now, prefixes) = (ClientId(1), Time::default(), Prefixes::new(["shop/"]).ok());
+        clients.add(
+            client,
+            Principal { name: "shop".to_owned(), prefixes, load: meter.counter("shop"), _in_use: None },
+            false,
+        );
+        clients.admit(now, client, &mut vec![WireRequest { id: 1, ask: write(deletion()) }], true);
+        assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
+        clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
+        assert_eq!(meter.render("", &clients.durations, None), meter.render("", &Durations::default(), None));
+    }
+
+    #[test]
+    fn nothing_is_appended_before_all_members_understand_it() {
+        assert_eq!(prepared(write(deletion()), Some("billing/"), false), Ok(deletion()));
+        let revocation = || write(encode_request(&StoreRequest::RevokeLease { id: LeaseId(7) }));
+        assert_eq!(prepared(revocation(), Some("shop/"), false), Err("E0502"));
+        assert!(prefixes_of(&prepared(revocation(), Some("shop/"), true).unwrap()).is_some());
+    }
+
+    #[test]
+    fn a_limited_identity_is_denied_all_that_concerns_the_whole_cluster() {
+        let administration = [
+            Administration::Change(MemberChange::Remove(NodeId(1))),
+            Administration::AuthorityKey,
+            Administration::Renew,
+            Administration::Sign(Vec::new()),
+            Administration::Succeed,
+        ];
+        let bodies = [
+            RequestBody::Traced(deletion()),
+            RequestBody::Metrics,
+            RequestBody::Snapshot { at_least: Index(0) },
+            RequestBody::Transfer { to: None },
+            RequestBody::Cut { links: CutLinks::default(), lasts: None },
+            RequestBody::Heal { peers: Vec::new() },
+        ];
+        let others = [
+            write(encode_request(&StoreRequest::Compact { revision: 1 })),
+            write(encode_request(&StoreRequest::Call { call: b"{}".into() })),
+            write(encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff))),
+            WireAsk::Query(Bytes::new()),
+            WireAsk::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None))),
+            WireAsk::SetWitness(String::new()),
+            WireAsk::ProbeWitness { address: String::new(), marker: 0 },
+            WireAsk::Story(Default::default()),
+            WireAsk::InjectFaults(Box::default()),
+            WireAsk::ReadFile(FilePart::default()),
+            WireAsk::ListClients,
+            WireAsk::ShareClients(Bytes::new()),
+        ];
+        let plain = administration.map(RequestBody::Administer).into_iter().chain(bodies).map(WireAsk::Plain);
+        for ask in plain.chain(others) {
+            assert_eq!(prepared(ask.clone(), Some("shop/"), true), Err("E0304"), "{ask:?}");
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Holds back writes whose answers contain large values, until their client has read earlier answers.
+//!
+//! A session keeps only some megabytes of answers, and a connection with too many unread answers is closed. Without
+//! pacing, a client that sends many such writes at once would never learn their outcome. The writes of a client keep
+//! their order.
+
+use core::time::Duration;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use raftctl_kv::api::{ClientId, Request, RequestBody};
+use raftctl_kv::codec::entry::{LoggedWrite, decode_command, plain_put};
+use raftctl_kv::state_machine::{KeyRange, KeyValueMap, OperationRef, Step, StoreRequest, Txn, TxnStep, UpdateRef};
+use raftctl_raft::Time;
+use raftctl_transport::{ClientFlow, Transport};
+
+/// Size below which a write or its answer is not counted, in bytes. A connection has 4,096 open requests, and a session
+/// keeps that many answers of this size.
+const SMALL_BYTES: usize = 2 * 1024;
+
+/// Size of the answers that the open writes of one client may be expected to have, in bytes.
+const EXPECTED_BYTES_MAX: usize = 4 << 20;
+
+/// Size of the unread answers from which large ones wait, in bytes.
+const UNREAD_BYTES_MAX: usize = 2 << 20;
+
+/// Longest wait for a client that keeps reading, but always has unread answers because of its other requests.
+const UNREAD_WAIT_MAX: Duration = Duration::from_millis(100);
+
+/// Size of the waiting writes from which the node stops reading from their client, in bytes.
+const WAITING_BYTES_MAX: usize = 1 << 20;
+
+/// Interval between checks whether a client has read its answers.
+const CHECK_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Maximum number of keys of a range that are looked at for an estimate.
+const RANGE_KEYS_MAX: usize = 256;
+
+/// The clients that have large writes or answers under way.
+#[derive(Default)]
+pub struct Pacing(BTreeMap<ClientId, Pace>);
+
+struct Pace {
+    flow: ClientFlow,
+    waiting: VecDeque<Request>,
+    waiting_bytes: usize,
+    /// Sizes of the command and of the expected answer of each open write, unless both are small.
+    open: BTreeMap<u64, (usize, usize)>,
+    /// The same commands by size. The state does not have their values yet, but later writes may read them.
+    commands: BTreeSet<(usize, u64)>,
+    expected_bytes: usize,
+    /// When the last write with a large answer began.
+    began: Time,
+}
+
+impl Pacing {
+    /// Returns the request, unless it has to wait for `release`.
+    pub fn admit(
+        &mut self,
+        now: Time,
+        client: ClientId,
+        request: Request,
+        map: &KeyValueMap,
+        transport: &Transport,
+    ) -> Option<Request> {
+        let Some(command) = command_of(&request) else { return Some(request) };
+        let pace = match self.0.entry(client) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(_) if command.len() < SMALL_BYTES && plain_put(command).is_some() => return Some(request),
+            Entry::Vacant(place) => {
+                let is_large = |_: &ClientFlow| command.len().max(answer_bytes(command, map, 0)) >= SMALL_BYTES;
+                // A client in this process has no flow: its answers need no room.
+                let Some(flow) = transport.client_flow(client).filter(is_large) else { return Some(request) };
+                let (waiting, open, commands) = Default::default();
+                place.insert(Pace { flow, waiting, waiting_bytes: 0, open, commands, expected_bytes: 0, began: now })
+            }
+        };
+        if pace.waiting.is_empty() && pace.try_begin(now, &request, map) {
+            return Some(request);
+        }
+        pace.waiting_bytes += command.len();
+        pace.waiting.push_back(request);
+        pace.flow.set_paused(pace.waiting_bytes >= WAITING_BYTES_MAX);
+        None
+    }
+
+    /// Takes the waiting writes for which there is room now.
+    pub fn release(&mut self, now: Time, map: &KeyValueMap) -> Vec<(ClientId, Request)> {
+        let mut released = Vec::new();
+        self.0.retain(|client, pace| {
+            while let Some(request) = pace.waiting.pop_front() {
+                if !pace.try_begin(now, &request, map) {
+                    pace.waiting.push_front(request);
+                    break;
+                }
+                pace.waiting_bytes -= command_of(&request).map_or(0, <[u8]>::len);
+                released.push((*client, request));
+            }
+            pace.flow.set_paused(pace.waiting_bytes >= WAITING_BYTES_MAX);
+            !pace.waiting.is_empty() || !pace.open.is_empty()
+        });
+        released
+    }
+
+    /// When `release` is due next.
+    pub fn next_check(&self, now: impl FnOnce() -> Time) -> Option<Time> {
+        self.0.values().any(|pace| !pace.waiting.is_empty()).then(|| now() + CHECK_INTERVAL)
+    }
+
+    pub fn note_answered(&mut self, client: ClientId, id: u64) {
+        if let Some(pace) = self.0.get_mut(&client) {
+            pace.end(id);
+        }
+    }
+
+    /// Drops the waiting writes of a client that has gone.
+    pub fn forget(&mut self, client: ClientId) {
+        self.0.remove(&client);
+    }
+}
+
+impl Pace {
+    /// Counts a write as open, if there is room for its answer.
+    fn try_begin(&mut self, now: Time, request: &Request, map: &KeyValueMap) -> bool {
+        let command = command_of(request).unwrap_or_default();
+        let expected = answer_bytes(command, map, self.commands.last().map_or(0, |(bytes, _)| *bytes));
+        if expected >= SMALL_BYTES {
+            let fits = self.expected_bytes == 0 || self.expected_bytes + expected <= EXPECTED_BYTES_MAX;
+            let has_read = self.flow.unread_bytes() < UNREAD_BYTES_MAX || now.since(self.began) >= UNREAD_WAIT_MAX;
+            if !fits || !has_read || self.flow.is_behind() {
+                return false;
+            }
+            self.began = now;
+        }
+        if command.len().max(expected) >= SMALL_BYTES {
+            // A client may use an id twice.
+            self.end(request.id);
+            self.open.insert(request.id, (command.len(), expected));
+            self.commands.insert((command.len(), request.id));
+            self.expected_bytes += expected;
+        }
+        true
+    }
+
+    fn end(&mut self, id: u64) {
+        if let Some((command_bytes, expected)) = self.open.remove(&id) {
+            self.commands.remove(&(command_bytes, id));
+            self.expected_bytes -= expected;
+        }
+    }
+}
+
+fn command_of(request: &Request) -> Option<&[u8]> {
+    match &request.ask {
+        RequestBody::Write(command) | RequestBody::Traced(command) => Some(command),
+        _ => None,
+    }
+}
+
+/// Estimates the size of the values in the answer to a write. One of them may grow to `written_bytes` before.
+fn answer_bytes(command: &[u8], map: &KeyValueMap, written_bytes: usize) -> usize {
+    let of_key = |key: &[u8]| map.get(key).map_or(0, |entry| entry.value().len());
+    let of_get = |step: &Step| if let Step::Get { key } = step { Some(of_key(key)) } else { None };
+    let read = match decode_command(command) {
+        Ok(LoggedWrite::Update(write)) => match write.update {
+            UpdateRef::Command(one) => matches!(one.operation, OperationRef::Cas { .. }).then(|| of_key(one.key)),
+            UpdateRef::Transaction(all) => {
+                all.then.iter().chain(&all.otherwise).filter_map(of_get).reduce(usize::saturating_add)
+            }
+        },
+        Ok(LoggedWrite::Request(write)) => match &write.request {
+            StoreRequest::Txn(txn) => read_bytes(txn, map),
+            _ => None,
+        },
+        // The replica refuses it.
+        Err(_) => None,
+    };
+    read.map_or(0, |bytes| bytes.max(written_bytes))
+}
+
+/// None if the transaction returns no values.
+fn read_bytes(txn: &Txn, map: &KeyValueMap) -> Option<usize> {
+    let of_range = |keys: &KeyRange| -> usize {
+        map.entries_in(keys).take(RANGE_KEYS_MAX).map(|entry| entry.key().len() + entry.value().len()).sum()
+    };
+    let of_step = |step: &TxnStep| match step {
+        TxnStep::Range(query) if !query.keys_only && !query.count_only => Some(of_range(&query.keys)),
+        TxnStep::Put(put) if put.wants_previous => Some(map.get(&put.key).map_or(0, |entry| entry.value().len())),
+        TxnStep::DeleteRange(delete) if delete.wants_previous => Some(of_range(&delete.keys)),
+        TxnStep::Txn(inner) => read_bytes(inner, map),
+        _ => None,
+    };
+    txn.then.iter().chain(&txn.otherwise).filter_map(of_step).reduce(usize::saturating_add)
+}

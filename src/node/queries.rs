@@ -1,0 +1,193 @@
+//! Queries of clients: ranges in any order, ranges of earlier revisions, and leases.
+//!
+//! Another thread answers them from a copy of the state, so that neither reading nor sorting many keys delays the event
+//! loop. Long queries have their own threads (`long_reads`), so that short ones never wait for them.
+
+use core::ops::ControlFlow;
+use core::time::Duration;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftctl_kv::api::{Answer, ClientId, Consistency, Refused, Response, Right};
+use raftctl_kv::codec::client::{Question, WireAnswer, WireResponse, decode_query, encode_found};
+use raftctl_kv::read_cost::ReadCost;
+use raftctl_kv::state_machine::{Prefixes, QueryResponse, StateMachine, StoreQuery};
+use raftctl_raft::Index;
+use raftctl_replica::NO_PROGRAM;
+use raftctl_system::threads::Threads;
+use tokio::sync::Semaphore;
+use tokio::sync::mpsc::{self, OwnedPermit};
+use tokio::time::timeout;
+
+use crate::event_loop::EventLoop;
+use crate::long_reads::{self, LongReads, LowPriorityThreads, Share};
+use crate::program::{Program, ProgramReader};
+use crate::state_queries::{StateHandle, StateQueryError, View};
+
+/// Maximum number of open queries at a node: each holds a copy of the state, and an answer of a few megabytes.
+const QUERIES_MAX: usize = 64;
+
+/// Threads for short queries. They have the priority of the event loop, so there are few of them.
+static SHORT_QUERIES: Threads = Threads::new("query", 2).reused();
+
+static LONG_QUERIES: LowPriorityThreads = LowPriorityThreads::new("query-long", long_reads::THREADS_MAX);
+
+/// Maximum number of open reads of the user's program. The rest of `QUERIES_MAX` is for other queries while the program
+/// hangs.
+const PROGRAM_READS_MAX: usize = 32;
+
+/// Longest wait for the program's answer to a read.
+const PROGRAM_READ_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// Refusal of a read that must see calls which the node's program has not got yet.
+const BEHIND: &str = "the program of this node is still replaying many earlier calls";
+
+/// What the event loop needs to answer queries.
+pub struct Queries {
+    state_handle: StateHandle,
+    pub answered: mpsc::Receiver<(ClientId, WireResponse)>,
+    /// Each query reserves the place for its answer when it begins.
+    answers: mpsc::Sender<(ClientId, WireResponse)>,
+    program_reads: Arc<Semaphore>,
+    pub long_reads: LongReads,
+}
+
+/// A query with the copy of the state that answers it.
+struct Search {
+    state: Arc<StateMachine>,
+    prefixes: Option<Prefixes>,
+    query: StoreQuery,
+    now_ms: Option<u64>,
+}
+
+impl Queries {
+    pub fn new(state_handle: StateHandle) -> Queries {
+        let (answers, answered) = mpsc::channel(QUERIES_MAX);
+        let program_reads = Arc::new(Semaphore::new(PROGRAM_READS_MAX));
+        Queries { state_handle, answered, answers, program_reads, long_reads: LongReads::new() }
+    }
+}
+
+impl EventLoop {
+    /// Begins to answer a query, or refuses it.
+    pub(crate) fn take_query(&mut self, client: ClientId, id: u64, query: &Bytes) {
+        self.counts.requests.add("read", 1);
+        let config = self.replica.core().config();
+        let begun = self.membership.access.judge_right(client, Right::Read, config).and_then(|()| {
+            let query = decode_query(query).map_err(|error| Refused::Invalid { because: error.to_string() })?;
+            let place = self.place_for_answer()?;
+            self.begin_query(client, id, query, place)
+        });
+        if let Err(because) = begun {
+            self.answer(client, Response { id, answer: Answer::Refused(because) });
+        }
+    }
+
+    /// Reserves the place for an answer that another thread will find.
+    pub(crate) fn place_for_answer(&self) -> Result<OwnedPermit<(ClientId, WireResponse)>, Refused> {
+        self.services.queries.answers.clone().try_reserve_owned().map_err(|_| Refused::Busy)
+    }
+
+    /// Sends the answers that are ready.
+    pub(crate) fn answer_queries(&mut self, first: Option<(ClientId, WireResponse)>) {
+        let mut next = first;
+        while let Some((client, response)) = next {
+            self.answer(client, response);
+            next = self.services.queries.answered.try_recv().ok();
+        }
+    }
+
+    fn begin_query(
+        &mut self,
+        client: ClientId,
+        id: u64,
+        query: Question,
+        place: OwnedPermit<(ClientId, WireResponse)>,
+    ) -> Result<(), Refused> {
+        let (state_handle, now_ms) =
+            (self.services.queries.state_handle.clone(), self.replica.log_time_now_ms(self.clock.now()));
+        if let StoreQuery::Program { read } = query.query {
+            self.replica.note_program_wanted();
+            if let Some(because) = self.replica.program_blocked() {
+                return Err(Refused::Unavailable { because: because.to_owned() });
+            }
+            let program = self.program.as_ref().map(Program::reader);
+            let permit =
+                Arc::clone(&self.services.queries.program_reads).try_acquire_owned().map_err(|_| Refused::Busy)?;
+            tokio::spawn(async move {
+                let _permit = permit;
+                let answer = read_program(program, &state_handle, read, (query.consistency, query.at_least)).await;
+                let answer = answer.unwrap_or_else(|because| WireAnswer::Plain(Answer::Refused(because)));
+                place.send((client, WireResponse { id, answer, facts: None }));
+            });
+            return Ok(());
+        }
+        let prefixes = self.native_clients.prefixes(client);
+        let share = self.services.queries.long_reads.share_of(client);
+        tokio::spawn(async move {
+            let answer = match state_handle.state(query.consistency, query.at_least).await {
+                Ok(View { content: state, at, .. }) => {
+                    let search = Search { state, prefixes, query: query.query, now_ms };
+                    search.run(&share).await.map(|result| WireAnswer::Found { result, at })
+                }
+                Err(error) => Err(refused(error)),
+            };
+            let answer = answer.unwrap_or_else(|because| WireAnswer::Plain(Answer::Refused(because)));
+            place.send((client, WireResponse { id, answer, facts: None }));
+        });
+        Ok(())
+    }
+}
+
+impl Search {
+    /// Finds the encoded result on other threads.
+    async fn run(self, share: &Share) -> Result<Vec<u8>, Refused> {
+        let stopping = || Refused::Unavailable { because: "the node is stopping".to_owned() };
+        let search = match SHORT_QUERIES.compute(move || self.find_if_short()).await.ok_or_else(stopping)? {
+            ControlFlow::Break(result) => return Ok(result),
+            ControlFlow::Continue(search) => search,
+        };
+        let Some(_turn) = share.turn().await else {
+            // Freeing an old copy of the state may take too long for the event loop.
+            SHORT_QUERIES.compute(move || drop(search)).await;
+            return Err(Refused::Busy);
+        };
+        LONG_QUERIES.compute(move || search.find()).await.ok_or_else(stopping)
+    }
+
+    fn find_if_short(self) -> ControlFlow<Vec<u8>, Search> {
+        let is_long = ReadCost::of_query(self.state.map(), &self.query, self.prefixes.is_some()).is_long();
+        if is_long { ControlFlow::Continue(self) } else { ControlFlow::Break(self.find()) }
+    }
+
+    fn find(self) -> Vec<u8> {
+        encode_found(self.state.find_within(self.prefixes.as_ref(), &self.query, self.now_ms))
+    }
+}
+
+/// Sends the read to the program once the program has got all calls that the read must see.
+async fn read_program(
+    program: Option<ProgramReader>,
+    state_handle: &StateHandle,
+    read: Vec<u8>,
+    (consistency, at_least): (Consistency, Index),
+) -> Result<WireAnswer, Refused> {
+    let program = program.ok_or_else(|| Refused::Unavailable { because: NO_PROGRAM.to_owned() })?;
+    let View { at, program_calls_given_up_to, .. } =
+        state_handle.position(consistency, at_least).await.map_err(refused)?;
+    let needed = if consistency == Consistency::Stale { at_least } else { at };
+    if program_calls_given_up_to < needed {
+        return Err(Refused::Unavailable { because: BEHIND.to_owned() });
+    }
+    let answer = timeout(PROGRAM_READ_TIME_MAX, program.read(read)).await;
+    let late = || Err(format!("the program did not answer for {} s", PROGRAM_READ_TIME_MAX.as_secs()));
+    let answer = answer.unwrap_or_else(|_| late()).map_err(|because| Refused::Unavailable { because })?;
+    Ok(WireAnswer::Found { result: encode_found(Ok(QueryResponse::Program(answer))), at })
+}
+
+fn refused(error: StateQueryError) -> Refused {
+    match error {
+        StateQueryError::Busy => Refused::Busy,
+        error => Refused::Unavailable { because: error.to_string() },
+    }
+}

@@ -1,0 +1,299 @@
+//! Reports of a node about itself: its status, its metrics, and whether it is ready to serve.
+
+use core::time::Duration;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+
+use raftctl_kv::api::judgement::Known;
+use raftctl_kv::api::problems::{self, Problem, Severity};
+use raftctl_kv::api::{
+    Answer, ClientId, Consistency, HEARD_TIMEOUTS, Judgement, MemberHealth, NodeFacts, NodeStatus, Query, Request,
+    RequestBody, Response,
+};
+use raftctl_kv::codec::client::WireAnswer;
+use raftctl_observe::EtcdMeter;
+use raftctl_observe::etcd_metrics::{self, EtcdFacts};
+use raftctl_observe::metrics::{self, Histogram, MetricsInput, Tally};
+use raftctl_raft::{Index, NodeId, Time};
+use raftctl_replica::Input;
+use raftctl_storage::{SYNC_CLASSES_MICROS, SyncCounts, layout};
+use raftctl_system::usage;
+use raftctl_transport::identity::host_of;
+
+use crate::clock::wall_ms;
+use crate::event_loop::EventLoop;
+use crate::http::{Page, PageRequest, Reply};
+use crate::resources::bytes_below;
+use crate::round_trips::Load;
+
+/// Client id of the node itself; the transport numbers the others from 1.
+pub const OWN: ClientId = ClientId(0);
+
+/// Code of the problem that the node's TCP port cannot be used.
+pub const TCP_UNUSABLE: &str = "E0311";
+
+/// Code of the problem that the address for health checks and metrics cannot be used.
+pub const HTTP_UNUSABLE: &str = "E0620";
+
+/// Code of the problem that the address for programs written for etcd cannot be used.
+pub const ETCD_UNUSABLE: &str = "E0621";
+
+/// Code of the problem that a node has received etcd requests that it cannot read, and the time for which the node
+/// reports this problem.
+pub const ETCD_UNREADABLE: &str = "E0622";
+const UNREADABLE_REPORTED_FOR: Duration = Duration::from_secs(600);
+
+/// Id of the read that proves readiness; reads for state queries have other ids.
+const READINESS: u64 = 0;
+
+/// Counters since the process began.
+#[derive(Debug, Default)]
+pub struct Counts {
+    pub requests: Tally,
+    pub answers: Tally,
+    pub snapshots_taken: u64,
+    pub load: Load,
+    leader: Option<NodeId>,
+    leader_changes: u64,
+}
+
+impl Counts {
+    pub fn note_leader(&mut self, leader: Option<NodeId>) {
+        self.leader_changes += u64::from(core::mem::replace(&mut self.leader, leader) != leader && leader.is_some());
+    }
+}
+
+/// Whether this node has applied everything that was committed when it started. A linearizable read proves this: it is
+/// answered once the node has applied everything that was committed when the read was sent (R93).
+#[derive(Debug, Default)]
+pub struct Readiness {
+    has_caught_up: bool,
+    /// Whether such a read is in progress.
+    is_reading: bool,
+    /// Requests that wait for the result of the read.
+    waiting: Vec<PageRequest>,
+}
+
+impl EventLoop {
+    /// Answers an HTTP request, at once or when the answer is known.
+    pub(crate) fn take_page_request(&mut self, now: Time, request: PageRequest) {
+        let reply = match request.page {
+            Page::Health => good("the node works"),
+            Page::Metrics => Reply { is_good: true, text: self.metrics(now) },
+            Page::Readiness if self.replica.core().recent_leader(now).is_none() => bad("no leader is known"),
+            Page::Readiness if self.readiness.has_caught_up => good("ready"),
+            Page::Readiness => {
+                self.readiness.waiting.retain(|waiting| !waiting.answer.is_closed());
+                self.readiness.waiting.push(request);
+                return self.begin_reading(now);
+            }
+        };
+        // The client may have gone already.
+        let _ = request.answer.send(reply);
+    }
+
+    fn begin_reading(&mut self, now: Time) {
+        if core::mem::replace(&mut self.readiness.is_reading, true) {
+            return;
+        }
+        let query = Query::Get { key: Vec::new() };
+        let ask = RequestBody::Read { query, consistency: Consistency::Linearizable, at_least: Index(0) };
+        self.replica.step(now, wall_ms(), Input::Client { client: OWN, request: Request { id: READINESS, ask } });
+    }
+
+    /// Takes a response if it answers one of the node's own reads.
+    pub(crate) fn take_own_answer(&mut self, client: ClientId, response: &Response) -> bool {
+        let Response { id, answer } = response;
+        if client != OWN {
+            return false;
+        }
+        if *id != READINESS {
+            self.end_state_queries(*id, answer);
+            return true;
+        }
+        self.readiness.is_reading = false;
+        self.readiness.has_caught_up = matches!(answer, Answer::Value { .. });
+        let reply = if self.readiness.has_caught_up { good("ready") } else { bad("the node has not caught up yet") };
+        for request in self.readiness.waiting.drain(..) {
+            let _ = request.answer.send(reply.clone());
+        }
+        true
+    }
+
+    /// Adds the facts that only the process knows to the replica's status.
+    pub(crate) fn complete_status(&self, status: &mut NodeStatus) {
+        status.cluster.clone_from(&self.facts.cluster);
+        status.pid = std::process::id();
+        env!("CARGO_PKG_VERSION").clone_into(&mut status.version);
+        status.started.clone_from(&self.facts.started);
+        status.data_dir.clone_from(&self.facts.data_dir);
+        status.log_file.clone_from(&self.facts.log_file);
+        status.http.clone_from(&self.facts.http);
+        self.membership.access.describe(status);
+        status.unsafe_sync = self.facts.unsafe_sync;
+        status.sync_p99_ms = self.sync_latency.p99_ms();
+        status.disk_free_bytes = layout::disk_free_bytes(Path::new(&self.facts.data_dir)).ok();
+        status.disk_low = self.disk.is_low();
+        status.refused_messages = self.transport.refused_messages();
+        status.cut = self.cuts.links();
+        let last = self.replica.core().snapshot().map(|snapshot| snapshot.last);
+        let written = last.and_then(|last| layout::snapshot_time(Path::new(&self.facts.data_dir), last));
+        status.snapshot_time =
+            written.and_then(|time| jiff::Timestamp::try_from(time).ok()).map(|time| time.to_string());
+    }
+
+    /// Facts that are sent together with a status, because the status has no fields for them.
+    pub(crate) fn facts_for(&self, answer: &WireAnswer) -> Option<Box<NodeFacts>> {
+        matches!(answer, WireAnswer::Plain(Answer::Status(_))).then(|| Box::new(self.node_facts(self.clock.now())))
+    }
+
+    fn node_facts(&self, now: Time) -> NodeFacts {
+        let mut facts = self.replica.facts(now);
+        facts.problems.extend(self.seen_problems());
+        facts.problems.extend(self.client_problems());
+        facts.disk_needed_bytes = Some(self.disk.needed_bytes());
+        facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
+        facts.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);
+        facts.backup = self.facts.backup.as_ref().map(|backup| backup.reports.borrow().recent_facts());
+        facts.clock_ms = Some(super::wall_ms());
+        facts.build = raftctl_system::build_id::own().map(str::to_owned);
+        facts.has_secret = Some(self.facts.secret.is_some());
+        facts.secret_fingerprint = self.facts.secret.as_ref().and_then(|fingerprint| fingerprint.borrow().clone());
+        facts.etcd.clone_from(&self.facts.etcd);
+        facts.faults = self.faults.present().clone();
+        if let Some(facts) = &mut facts.witness {
+            self.witness.complete(now, facts);
+        }
+        if let (Some(facts), Some(program)) = (&mut facts.program, &self.program) {
+            facts.is_starting = program.is_starting();
+        }
+        let connected = self.transport.connected_peers();
+        let core = self.replica.core();
+        let others = core.config().members.iter().map(|member| member.id).filter(|id| *id != core.id());
+        facts.apart_from = others.filter(|id| !connected.contains(id)).collect();
+        facts
+    }
+
+    /// Problems that only the process knows, and for which a status has no field. `Replica::facts` has those
+    /// that only the replica knows.
+    fn seen_problems(&self) -> Vec<Problem> {
+        let core = self.replica.core();
+        let name = core.config().member(core.id()).map(|member| member.name.as_str());
+        let http = self.facts.is_http_unusable.then(|| {
+            let message = format!("{} cannot serve health checks and metrics", name.unwrap_or("a node"));
+            let fix = "its log shows why the address is not available; change `http` in its node.yaml";
+            Problem::new(HTTP_UNUSABLE, Severity::Warning, name, message, fix)
+        });
+        let etcd = self.facts.is_etcd_unusable.then(|| {
+            let message = format!("{} cannot serve the etcd API", name.unwrap_or("a node"));
+            let fix = "its log shows why the address is not available; change `etcd` in its node.yaml";
+            Problem::new(ETCD_UNUSABLE, Severity::Warning, name, message, fix)
+        });
+        let tcp = self.transport.tcp_error().map(|error| {
+            let port = self.transport.local_addr().port();
+            let message = format!("{} cannot serve clients on TCP port {port}: {error}", name.unwrap_or("a node"));
+            Problem::new(TCP_UNUSABLE, Severity::Warning, name, message, "free that port, then restart the node")
+        });
+        let is_unreadable = |meter: &&Arc<EtcdMeter>| meter.was_unreadable_within(UNREADABLE_REPORTED_FOR);
+        let client = self.services.etcd_meter.as_ref().filter(is_unreadable).map(|_| {
+            let message = format!("a client cannot use the etcd API of {}", name.unwrap_or("a node"));
+            let fix = "give it endpoints as HOST:PORT, or update its etcd client";
+            Problem::new(ETCD_UNREADABLE, Severity::Warning, name, message, fix)
+        });
+        let hosts: BTreeSet<&str> = core.config().members.iter().map(|member| host_of(&member.address)).collect();
+        let witness = self.witness.problem(name, hosts.len() > 1);
+        let backup = self.facts.backup.iter().flat_map(|backup| backup.reports.borrow().problems(name));
+        let scarce = self.scarce_resources(name).into_iter().chain(witness).chain(backup);
+        let peers = self.refused_copies().into_iter().chain(self.distrusted_peers());
+        let peers = peers.chain(self.members_with_other_history()).chain(self.former_nodes(name));
+        peers.chain(tcp).chain(http).chain(etcd).chain(client).chain(scarce).chain(self.reached_limits(name)).collect()
+    }
+
+    /// The text of `/metrics`.
+    pub(crate) fn metrics(&self, now: Time) -> String {
+        let mut status = self.replica.status(now);
+        self.complete_status(&mut status);
+        let (clients, peers) = self.transport.traffic();
+        let mut answers = self.counts.answers.clone();
+        self.transport.refused_requests().into_iter().for_each(|(code, count)| answers.add(code, count));
+        let facts = self.node_facts(now);
+        let is_leader = status.is_leader();
+        let judgement = is_leader.then(|| Judgement::by_leader(&status, &facts, &Known::default()));
+        let input = MetricsInput {
+            problems: self.problems(&status, &facts, judgement.as_ref()),
+            judgement,
+            disk_needed_bytes: facts.disk_needed_bytes,
+            entries_applied: self.replica.entries_applied(),
+            snapshots_taken: self.counts.snapshots_taken,
+            requests: self.counts.requests.clone(),
+            answers,
+            requests_open: self.transport.open_requests() as u64,
+            clients,
+            peers,
+            syncs: histogram(&self.sync_latency.counts()),
+            usage: usage::of_this_process(),
+            wall_ms: wall_ms(),
+            resources: self.resources().into_iter().chain(super::backup::gauges(facts.backup.as_ref())).collect(),
+            witness: facts.witness.as_ref().map(|witness| (witness.clone(), self.witness.requests)),
+            status,
+        };
+        let for_etcd = self.services.etcd_meter.as_deref().map(|meter| self.etcd_metrics(&input, meter));
+        let (meter, native) = (&self.services.principals.meter, &self.native_clients.durations);
+        let of_clients = meter.render(&input.status.cluster, native, self.known_clients().first());
+        metrics::render(&input) + &of_clients + &for_etcd.unwrap_or_default()
+    }
+
+    fn etcd_metrics(&self, input: &MetricsInput, meter: &EtcdMeter) -> String {
+        let links = self.transport.peer_links();
+        meter.note_round_trips(&links.iter().map(|(peer, _, round_trip)| (*peer, *round_trip)).collect());
+        let facts = EtcdFacts {
+            leader_changes: self.counts.leader_changes,
+            data_bytes: bytes_below(Path::new(&self.facts.data_dir)),
+            unsent: links.iter().map(|(peer, unsent, _)| (*peer, *unsent)).collect(),
+        };
+        metrics::render_etcd(&input.status.cluster, meter) + &etcd_metrics::render(input, &facts, meter)
+    }
+
+    /// Codes of all problems that this node knows: its own, and those of the cluster around it. Only a leader knows of
+    /// problems of others.
+    fn problems(&self, status: &NodeStatus, facts: &NodeFacts, judgement: Option<&Judgement>) -> Vec<&'static str> {
+        let mut codes: Vec<&'static str> = problems::of_node_with(status, facts, jiff::Timestamp::now())
+            .iter()
+            .chain(&facts.problems)
+            .filter(|problem| problem.severity > Severity::Info)
+            .map(|problem| problem.code)
+            .collect();
+        let is_leader = status.is_leader();
+        if status.leader.is_none() || judgement.is_some_and(|judged| judged.takes_writes != Some(true)) {
+            codes.push("E0701");
+        }
+        if judgement.is_some_and(|judged| judged.voters.iter().any(|voter| voter.standing == MemberHealth::Behind)) {
+            codes.push("E0718");
+        }
+        let is_silent = |age_ms: Option<u64>| {
+            age_ms.is_none_or(|age_ms| age_ms > u64::from(HEARD_TIMEOUTS) * status.election_timeout_ms)
+        };
+        if is_leader && status.members.iter().any(|member| is_silent(member.last_contact_ms)) {
+            codes.push("E0702");
+        }
+        codes.sort_unstable();
+        codes.dedup();
+        codes
+    }
+}
+
+fn good(text: &str) -> Reply {
+    Reply { is_good: true, text: format!("{text}\n") }
+}
+
+fn bad(text: &str) -> Reply {
+    Reply { is_good: false, text: format!("{text}\n") }
+}
+
+fn histogram(counts: &SyncCounts) -> Histogram {
+    let [classes @ .., slower] = counts.by_class;
+    let seconds = |micros: u64| core::time::Duration::from_micros(micros).as_secs_f64();
+    let longest = SYNC_CLASSES_MICROS.iter().map(|micros| seconds(u64::from(*micros)));
+    Histogram { buckets: longest.zip(classes).collect(), slower, total_seconds: seconds(counts.total_micros) }
+}

@@ -1,0 +1,464 @@
+//! Requests of other threads to the event loop: reading the replicated state as of an index that is new enough, and
+//! transferring the leadership for clients that were authorised elsewhere.
+//!
+//! A thread that serves another protocol computes its answers itself, from a copy of the state, so that neither parsing
+//! nor sorting delays the event loop. A copy is cheap, and all requests of one turn share it. They also share the read
+//! round that makes them linearizable (R95).
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftctl_kv::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, RequestBody};
+use raftctl_kv::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
+use raftctl_raft::{Config, Index, NodeId, Term, Time};
+use raftctl_replica::Input;
+use raftctl_system::threads::Threads;
+use tokio::sync::{mpsc, oneshot, watch};
+
+use crate::clock::wall_ms;
+use crate::event_loop::EventLoop;
+use crate::http::{Page, PageRequest, Reply};
+use crate::report::OWN;
+
+/// Maximum number of queries that wait for the event loop, and also of those that wait for the leader's confirmation.
+pub const STATE_QUERIES_MAX: usize = 4_096;
+
+/// Number of changes after which a list of changes ends. It may have a few more, because it never ends in the middle of
+/// a revision.
+const CHANGES_MAX: usize = 4_096;
+
+/// Number of later changes above which another thread makes the list: one revision may have millions.
+const COPIED_MAX: usize = 100_000;
+
+/// Time without a leader after which queries fail with `NoLeader` instead of `LeaderChanges`.
+const LEADERLESS_MAX: Duration = Duration::from_secs(2);
+
+/// Handle of a node's event loop for other threads. Cheap to clone.
+#[derive(Clone)]
+pub struct StateHandle {
+    state_queries: mpsc::Sender<StateQuery>,
+    page_requests: mpsc::Sender<PageRequest>,
+    is_stopping: watch::Receiver<bool>,
+}
+
+/// Result of a query.
+#[non_exhaustive]
+#[derive(Clone, Debug)]
+pub struct View<T> {
+    /// The index as of which `content` is true.
+    pub at: Index,
+    /// The revision of this state for clients written for etcd.
+    pub etcd_revision: u64,
+    pub term: Term,
+    /// Whether the node has known no leader for some time.
+    pub is_leaderless: bool,
+    /// The index up to which the user's program has got all calls.
+    pub program_calls_given_up_to: Index,
+    /// The users of the etcd API as of `at`, if programs written for etcd need to be one.
+    pub users: Option<Arc<Users>>,
+    pub content: T,
+}
+
+/// Changes of the replicated map.
+#[non_exhaustive]
+#[derive(Clone, Debug)]
+pub struct Changes {
+    /// Complete revisions, the oldest first.
+    pub list: Vec<Change>,
+    /// Changes up to here are no longer kept.
+    pub dropped_to: Index,
+    /// Changes up to here are no longer given to new watchers. May be a later index than `dropped_to`.
+    pub forgotten_to: Index,
+    pub etcd_revisions: EtcdRevisions,
+}
+
+/// Why a query has no result.
+#[non_exhaustive]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum StateQueryError {
+    #[error("this node has had no leader for some time")]
+    NoLeader,
+    /// Trying again may help.
+    #[error("the leader is changing")]
+    LeaderChanges,
+    #[error("too many requests are waiting")]
+    Busy,
+    #[error("it was not confirmed in time")]
+    TimedOut,
+    #[error("this node is stopping")]
+    Stopping,
+}
+
+/// Sends the result to the thread that waits for it.
+type ResultSender<T> = oneshot::Sender<Result<View<T>, StateQueryError>>;
+
+/// A request to the event loop.
+pub struct StateQuery {
+    is_linearizable: bool,
+    at_least: Index,
+    kind: QueryKind,
+}
+
+impl StateQuery {
+    /// The index that must be applied first. `shown_to`: see `Replica::shown_to`; it concerns only what clients have
+    /// stored.
+    fn needed(&self, shown_to: Index) -> Index {
+        match self.kind {
+            QueryKind::Position(_) | QueryKind::KeyDigest(_) | QueryKind::Entry(..) | QueryKind::State(_) => {
+                self.at_least.max(shown_to)
+            }
+            _ => self.at_least,
+        }
+    }
+}
+
+/// The requested data or action, and the sender for its result.
+enum QueryKind {
+    /// Only the index up to which the state is applied.
+    Position(ResultSender<()>),
+    KeyDigest(ResultSender<u64>),
+    Entry(Vec<u8>, ResultSender<Option<(Entry, KeyRevisions)>>),
+    State(ResultSender<Arc<StateMachine>>),
+    /// Changes after this index.
+    Changes(Index, ResultSender<Changes>),
+    Status(ResultSender<Box<NodeStatus>>),
+    Config(ResultSender<Box<Config>>),
+    /// A request that the replica answers itself.
+    Request(Box<RequestBody>, ResultSender<Answer>),
+}
+
+impl StateHandle {
+    /// Only the index up to which the state is applied.
+    ///
+    /// # Errors
+    /// See `StateQueryError`; the same for all queries.
+    pub async fn position(&self, consistency: Consistency, at_least: Index) -> Result<View<()>, StateQueryError> {
+        self.query(consistency, at_least, QueryKind::Position).await
+    }
+
+    /// The sum of the hashes of all keys with their values.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn key_digest(&self, consistency: Consistency) -> Result<View<u64>, StateQueryError> {
+        self.query(consistency, Index(0), QueryKind::KeyDigest).await
+    }
+
+    /// One entry, and its revisions for clients written for etcd, without a copy of the state.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn entry(
+        &self,
+        key: Vec<u8>,
+        consistency: Consistency,
+        at_least: Index,
+    ) -> Result<View<Option<(Entry, KeyRevisions)>>, StateQueryError> {
+        self.query(consistency, at_least, |sender| QueryKind::Entry(key, sender)).await
+    }
+
+    /// A copy of the whole state. The longer the caller keeps it, the more of the data written meanwhile must be
+    /// copied.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn state(
+        &self,
+        consistency: Consistency,
+        at_least: Index,
+    ) -> Result<View<Arc<StateMachine>>, StateQueryError> {
+        self.query(consistency, at_least, QueryKind::State).await
+    }
+
+    /// Changes after `after`, once `at_least` is applied here. `View::at` is the index up to which the list is
+    /// complete; there may be more after it.
+    ///
+    /// # Errors
+    /// As `position`. `TimedOut` if this node has not applied `at_least` in time.
+    pub async fn changes(&self, after: Index, at_least: Index) -> Result<View<Changes>, StateQueryError> {
+        self.query(Consistency::Stale, at_least, |sender| QueryKind::Changes(after, sender)).await
+    }
+
+    /// The node's status, with the members.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn status(&self, consistency: Consistency) -> Result<View<Box<NodeStatus>>, StateQueryError> {
+        self.query(consistency, Index(0), QueryKind::Status).await
+    }
+
+    /// The members, with the URLs for programs written for etcd.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn config(&self, consistency: Consistency) -> Result<View<Box<Config>>, StateQueryError> {
+        self.query(consistency, Index(0), QueryKind::Config).await
+    }
+
+    /// Begins to transfer the leadership to a node, and returns the replica's answer.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn transfer(&self, to: NodeId) -> Result<View<Answer>, StateQueryError> {
+        self.request(RequestBody::Transfer { to: Some(to) }).await
+    }
+
+    /// Asks for a snapshot that covers `at_least`, and returns the replica's answer.
+    ///
+    /// # Errors
+    /// As `position`.
+    pub async fn snapshot(&self, at_least: Index) -> Result<View<Answer>, StateQueryError> {
+        self.request(RequestBody::Snapshot { at_least }).await
+    }
+
+    async fn request(&self, body: RequestBody) -> Result<View<Answer>, StateQueryError> {
+        self.query(Consistency::Stale, Index(0), |sender| QueryKind::Request(Box::new(body), sender)).await
+    }
+
+    /// The answer that the port for health checks would give.
+    pub async fn page(&self, page: Page) -> Reply {
+        super::http::request_page(page, &self.page_requests).await
+    }
+
+    /// Completes when the node begins to stop. The node then hands leadership over, and still answers for a moment.
+    pub async fn stopping(&mut self) {
+        // An error means that the event loop has ended already.
+        let _ = self.is_stopping.wait_for(|is_stopping| *is_stopping).await;
+    }
+
+    async fn query<T>(
+        &self,
+        consistency: Consistency,
+        at_least: Index,
+        kind: impl FnOnce(ResultSender<T>) -> QueryKind,
+    ) -> Result<View<T>, StateQueryError> {
+        let (sender, result) = oneshot::channel();
+        let is_linearizable = consistency != Consistency::Stale;
+        let sent = self.state_queries.try_send(StateQuery { is_linearizable, at_least, kind: kind(sender) });
+        sent.map_err(|error| match error {
+            mpsc::error::TrySendError::Full(_) => StateQueryError::Busy,
+            mpsc::error::TrySendError::Closed(_) => StateQueryError::Stopping,
+        })?;
+        result.await.unwrap_or(Err(StateQueryError::Stopping))
+    }
+}
+
+/// The event loop's side of `StateHandle`: the queries that wait.
+pub struct PendingQueries {
+    pub arriving: mpsc::Receiver<StateQuery>,
+    /// Queries that wait for the answer to one of the node's own reads, by the id of that read.
+    waiting: BTreeMap<u64, Vec<StateQuery>>,
+    waiting_count: usize,
+    last_read: u64,
+    leaderless_since: Option<Time>,
+    is_stopping: watch::Sender<bool>,
+}
+
+impl PendingQueries {
+    /// Creates both sides. The handle sends requests for pages to the event loop, as the port for health checks does.
+    pub fn new(page_requests: mpsc::Sender<PageRequest>) -> (StateHandle, PendingQueries) {
+        let (state_queries, arriving) = mpsc::channel(STATE_QUERIES_MAX);
+        let (sender, is_stopping) = watch::channel(false);
+        let waiting = BTreeMap::new();
+        let own = PendingQueries {
+            arriving,
+            waiting,
+            waiting_count: 0,
+            last_read: 0,
+            leaderless_since: None,
+            is_stopping: sender,
+        };
+        (StateHandle { state_queries, page_requests, is_stopping }, own)
+    }
+
+    /// Reports to other threads that this node is about to stop.
+    pub fn report_stopping(&self) {
+        self.is_stopping.send_replace(true);
+    }
+
+    fn is_leaderless(&self, now: Time) -> bool {
+        self.leaderless_since.is_some_and(|since| now.since(since) >= LEADERLESS_MAX)
+    }
+}
+
+impl EventLoop {
+    /// Answers the queries that have arrived, or lets them wait for the leader's confirmation. All queries of one turn
+    /// with the same demands share one read.
+    pub(crate) fn take_state_queries(&mut self, first: Option<StateQuery>) {
+        let now = self.clock.now();
+        self.services.state_queries.leaderless_since = match self.replica.core().recent_leader(now) {
+            Some(_) => None,
+            None => self.services.state_queries.leaderless_since.or(Some(now)),
+        };
+        let mut next = first.or_else(|| self.services.state_queries.arriving.try_recv().ok());
+        if next.is_none() {
+            return;
+        }
+        let (applied, shown_to) = (Index(self.replica.machine().applied()), self.replica.shown_to());
+        let (mut ready, mut unconfirmed) = (Vec::new(), BTreeMap::<(bool, Index), Vec<StateQuery>>::new());
+        for _ in 0..STATE_QUERIES_MAX {
+            let Some(query) = next else { break };
+            if let QueryKind::Request(body, _) = &query.kind {
+                self.services.state_queries.waiting_count += 1;
+                let ask = RequestBody::clone(body);
+                self.wait_for_state(now, vec![query], ask);
+            } else if !query.is_linearizable && query.needed(shown_to) <= applied {
+                ready.push(query);
+            } else if self.services.state_queries.waiting_count >= STATE_QUERIES_MAX {
+                query.refuse(StateQueryError::Busy);
+            } else {
+                self.services.state_queries.waiting_count += 1;
+                unconfirmed.entry((query.is_linearizable, query.needed(shown_to))).or_default().push(query);
+            }
+            next = self.services.state_queries.arriving.try_recv().ok();
+        }
+        if let Some(query) = next {
+            query.refuse(StateQueryError::Busy);
+        }
+        self.send_results(now, ready);
+        for ((is_linearizable, at_least), state_queries) in unconfirmed {
+            let consistency = if is_linearizable { Consistency::Linearizable } else { Consistency::Stale };
+            // Only the time of the answer matters: the state is new enough then.
+            let query = Query::Scan { prefix: Vec::new(), after: None, limit: 1, keys_only: true };
+            self.wait_for_state(now, state_queries, RequestBody::Read { query, consistency, at_least });
+        }
+    }
+
+    /// Sends the replica the request that these queries wait for, in the node's own name.
+    fn wait_for_state(&mut self, now: Time, state_queries: Vec<StateQuery>, ask: RequestBody) {
+        self.services.state_queries.last_read += 1;
+        let id = self.services.state_queries.last_read;
+        self.services.state_queries.waiting.insert(id, state_queries);
+        self.replica.step(now, wall_ms(), Input::Client { client: OWN, request: Request { id, ask } });
+    }
+
+    /// Answers the queries that waited for this read of the node.
+    pub(crate) fn end_state_queries(&mut self, id: u64, answer: &Answer) {
+        let Some(state_queries) = self.services.state_queries.waiting.remove(&id) else { return };
+        self.services.state_queries.waiting_count -= state_queries.len();
+        let now = self.clock.now();
+        if let [StateQuery { kind: QueryKind::Request(..), .. }] = &state_queries[..] {
+            return self.send_replica_answer(state_queries, answer);
+        }
+        let Answer::Refused(because) = answer else { return self.send_results(now, state_queries) };
+        let because = match because {
+            Refused::Busy => StateQueryError::Busy,
+            Refused::NotLeader { .. } if self.services.state_queries.is_leaderless(now) => StateQueryError::NoLeader,
+            Refused::NotLeader { .. } => StateQueryError::LeaderChanges,
+            _ => StateQueryError::TimedOut,
+        };
+        state_queries.into_iter().for_each(|query| query.refuse(because));
+    }
+
+    fn send_replica_answer(&self, state_queries: Vec<StateQuery>, answer: &Answer) {
+        for query in state_queries {
+            if let QueryKind::Request(_, sender) = query.kind {
+                drop(sender.send(Ok(self.view(false, answer.clone()))));
+            }
+        }
+    }
+
+    fn send_results(&self, now: Time, state_queries: Vec<StateQuery>) {
+        let machine = self.replica.machine();
+        let view = self.view(self.services.state_queries.is_leaderless(now), ());
+        let mut shared = None;
+        // Sending fails if the thread no longer waits for the result.
+        for query in state_queries {
+            match query.kind {
+                QueryKind::Position(sender) => drop(sender.send(Ok(view.with(())))),
+                QueryKind::KeyDigest(sender) => drop(sender.send(Ok(view.with(machine.map().sum())))),
+                QueryKind::Entry(key, sender) => {
+                    let revisions = |entry: &Entry| machine.map().etcd_revisions().of_key(entry);
+                    let content = machine.map().get(&key).map(|entry| (entry.clone(), revisions(entry)));
+                    drop(sender.send(Ok(view.with(content))));
+                }
+                QueryKind::State(sender) => {
+                    let content = Arc::clone(shared.get_or_insert_with(|| Arc::new(machine.clone())));
+                    drop(sender.send(Ok(view.with(content))));
+                }
+                QueryKind::Changes(after, sender) if machine.map().history().count_after(after.0) > COPIED_MAX => {
+                    let (machine, view) = (machine.clone(), view.clone());
+                    static LISTERS: Threads = Threads::new("changes", 4);
+                    LISTERS.compute(move || drop(sender.send(Ok(view_of_changes(&machine, after, &view)))));
+                }
+                QueryKind::Changes(after, sender) => drop(sender.send(Ok(view_of_changes(machine, after, &view)))),
+                QueryKind::Status(sender) => {
+                    let mut content = Box::new(self.replica.status(now));
+                    self.complete_status(&mut content);
+                    drop(sender.send(Ok(view.with(content))));
+                }
+                QueryKind::Config(sender) => {
+                    let client_urls = self.replica.client_urls();
+                    let content = Box::new(Config { client_urls, ..Config::clone(self.replica.core().config()) });
+                    drop(sender.send(Ok(view.with(content))));
+                }
+                QueryKind::Request(..) => unreachable!("it waits for an answer of its own"),
+            }
+        }
+    }
+
+    fn view<T>(&self, is_leaderless: bool, content: T) -> View<T> {
+        let machine = self.replica.machine();
+        let (at, etcd_revision) = (Index(machine.applied()), machine.map().etcd_revision());
+        let (users, program_calls_given_up_to) =
+            (machine.needed_users().cloned(), self.replica.program_calls_given_up_to());
+        View {
+            at,
+            etcd_revision,
+            term: self.replica.core().term(),
+            is_leaderless,
+            program_calls_given_up_to,
+            users,
+            content,
+        }
+    }
+}
+
+impl<T> View<T> {
+    /// The same view with other content.
+    fn with<U>(&self, content: U) -> View<U> {
+        let View { at, etcd_revision, term, is_leaderless, program_calls_given_up_to, ref users, .. } = *self;
+        View { at, etcd_revision, term, is_leaderless, program_calls_given_up_to, users: users.clone(), content }
+    }
+}
+
+impl StateQuery {
+    fn refuse(self, because: StateQueryError) {
+        match self.kind {
+            QueryKind::Position(sender) => drop(sender.send(Err(because))),
+            QueryKind::Entry(_, sender) => drop(sender.send(Err(because))),
+            QueryKind::State(sender) => drop(sender.send(Err(because))),
+            QueryKind::Changes(_, sender) => drop(sender.send(Err(because))),
+            QueryKind::Status(sender) => drop(sender.send(Err(because))),
+            QueryKind::KeyDigest(sender) => drop(sender.send(Err(because))),
+            QueryKind::Config(sender) => drop(sender.send(Err(because))),
+            QueryKind::Request(_, sender) => drop(sender.send(Err(because))),
+        }
+    }
+}
+
+fn view_of_changes(machine: &StateMachine, after: Index, view: &View<()>) -> View<Changes> {
+    let history = machine.map().history();
+    let (list, at) = changes_after(history, after, view.at);
+    let (dropped_to, forgotten_to) = (Index(history.dropped_to()), Index(history.forgotten_to()));
+    let etcd_revisions = machine.map().etcd_revisions().clone();
+    // A list that does not reach `view.at` ends with a change, whose revision is then that of the state.
+    let etcd_revision = view.etcd_revision.min(etcd_revisions.of(at.0));
+    View { at, etcd_revision, ..view.with(Changes { list, dropped_to, forgotten_to, etcd_revisions }) }
+}
+
+/// The changes after `after`, and the index up to which the list is complete.
+fn changes_after(history: &History, after: Index, applied: Index) -> (Vec<Change>, Index) {
+    let mut list: Vec<Change> = Vec::new();
+    for change in history.after(after.0) {
+        if list.len() >= CHANGES_MAX
+            && let Some(last) = list.last().filter(|last| last.revision != change.revision)
+        {
+            let up_to = Index(last.revision);
+            return (list, up_to);
+        }
+        list.push(change.clone());
+    }
+    (list, applied)
+}

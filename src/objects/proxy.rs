@@ -1,0 +1,95 @@
+//! The proxy of `HTTPS_PROXY`. It carries an encrypted connection, and so sees no requests.
+
+use std::io;
+use std::net::Ipv4Addr;
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use percent_encoding::percent_decode_str;
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use url::Url;
+
+use crate::StoreError;
+
+const ANSWER_BYTES_MAX: usize = 16 * 1024;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Proxy {
+    /// `HOST:PORT`
+    pub place: String,
+    /// The header line with its login; empty without one.
+    login: String,
+}
+
+impl Proxy {
+    pub(crate) fn from_environment(host: &str) -> Result<Option<Proxy>, StoreError> {
+        let variable =
+            |name: &str| std::env::var(name).or_else(|_| std::env::var(name.to_lowercase())).unwrap_or_default();
+        Proxy::choose(&variable("HTTPS_PROXY"), &variable("NO_PROXY"), host)
+    }
+
+    fn choose(proxy: &str, exceptions: &str, host: &str) -> Result<Option<Proxy>, StoreError> {
+        let covers = |exception: &str| covers(exception, host);
+        if proxy.is_empty() || crate::address::is_loopback(host) || exceptions.split(',').map(str::trim).any(covers) {
+            return Ok(None);
+        }
+        let url = Url::parse(&if proxy.contains("://") { proxy.to_owned() } else { format!("http://{proxy}") });
+        let url = url.ok().filter(|url| url.scheme() == "http").ok_or_else(|| StoreError::Misconfigured {
+            because: "HTTPS_PROXY is not the address of an HTTP proxy".to_owned(),
+            fix: "set it to http://HOST:PORT, or add the store to NO_PROXY".to_owned(),
+        })?;
+        let login = url.password().map(|password| {
+            let pair: Vec<u8> = percent_decode_str(&format!("{}:{password}", url.username())).collect();
+            format!("Proxy-Authorization: Basic {}\r\n", BASE64_STANDARD.encode(pair))
+        });
+        let place = format!("{}:{}", url.host_str().unwrap_or_default(), url.port().unwrap_or(80));
+        Ok(Some(Proxy { place, login: login.unwrap_or_default() }))
+    }
+
+    pub(crate) async fn open_tunnel(
+        &self,
+        stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
+        to: &str,
+    ) -> io::Result<()> {
+        stream.write_all(format!("CONNECT {to} HTTP/1.1\r\nHost: {to}\r\n{}\r\n", self.login).as_bytes()).await?;
+        let mut answer = Vec::new();
+        while !answer.ends_with(b"\r\n\r\n") && answer.len() < ANSWER_BYTES_MAX {
+            answer.push(stream.read_u8().await?);
+        }
+        match String::from_utf8_lossy(&answer).split_whitespace().nth(1).and_then(|code| code.parse::<u16>().ok()) {
+            Some(200..300) => Ok(()),
+            Some(code) => Err(io::Error::other(format!("the proxy refuses {to} with status {code}"))),
+            None => Err(io::Error::other("the proxy does not speak HTTP")),
+        }
+    }
+}
+
+/// Whether an element of `NO_PROXY` means this host. A port in it is ignored.
+fn covers(exception: &str, host: &str) -> bool {
+    if let Some((network, bits)) = exception.split_once('/')
+        && let (Ok(network), Ok(host), Ok(bits)) =
+            (network.parse::<Ipv4Addr>(), host.parse::<Ipv4Addr>(), bits.parse::<u32>())
+    {
+        return (network.to_bits() ^ host.to_bits()).leading_zeros() >= bits;
+    }
+    let name = exception.split(':').next().unwrap_or_default().trim_start_matches(['*', '.']);
+    ["*", host].contains(&exception) || format!(".{host}").ends_with(&format!(".{name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_proxy_gets_its_login_unless_the_host_is_an_exception() {
+        let choose = |exceptions| Proxy::choose("a:b@127.0.0.1:9", exceptions, "s3.example.com").unwrap();
+        assert!(choose("other, .example.com").is_none() && choose("*").is_none());
+        assert!(choose("*.example.com:443").is_none());
+        assert!(covers("10.0.0.0/8", "10.1.2.3") && !covers("10.0.0.0/16", "10.1.2.3"));
+        let proxy = choose("ample.com").unwrap();
+        for (answer, is_open) in [("HTTP/1.1 200 OK\r\n\r\n", true), ("HTTP/1.1 407 No\r\n\r\n", false)] {
+            let mut stream = tokio::io::join(answer.as_bytes(), Vec::new());
+            assert_eq!(proxy.open_tunnel(&mut stream, "s3.example.com:443").await.is_ok(), is_open);
+            assert!(stream.writer().ends_with(b"Basic YTpi\r\n\r\n"));
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The replicated state machine: the consensus core, the bytes of recent entries, the key-value map, and the clients
+//! that wait for answers.
+//!
+//! A `Replica` takes `Input`s and gives `Outputs`; it owns no clock, file, socket or thread, so that a node and a
+//! simulator run the same code. The core decides by metadata which entries the log holds, and the replica adds their
+//! bytes: it encodes what clients propose, keeps what peers send, reads back from log files what is no longer in
+//! memory, applies what is committed and durable, and answers the clients that wait. Every request is answered exactly
+//! once, unless its client is gone.
+//!
+//! `exchange` has what goes in and out, and `step` the order of the work in a turn. The work itself is in six parts,
+//! whose fields no other part sees. A method gets the other parts that it needs as arguments.
+//!
+//! | part | owns | is given |
+//! | --- | --- | --- |
+//! | `members` | settings, reports of nodes, changes of the configuration | no other part |
+//! | `log` | the bytes of recent entries, log time | `members`, the state machine |
+//! | `state` | the state machine | the recent entries |
+//! | `snapshots` | taking, sending and receiving snapshots; backups | `state` |
+//! | `program` | calls of the user's program, the health of its copy | `members`, `state`, `snapshots`, the recent entries |
+//! | `clients` | waiting writes, reads and watches | `members`, `log`, `program`, the state machine |
+//!
+//! Any part may also be given the core, and `Out`, which collects the outputs of the turn.
+
+#![forbid(unsafe_code)]
+
+mod answers;
+mod clients;
+mod exchange;
+mod log;
+mod members;
+mod out;
+mod program;
+mod setup;
+mod snapshots;
+mod state;
+mod status;
+mod step;
+
+pub use clients::WatchSearch;
+pub use exchange::{ChangeOutcome, ChangeTicket, Fetch, FetchId, Input, LongJob, Outputs, Sends};
+pub use members::MemoryLeft;
+pub use program::{ProgramCall, ProgramFetch, ProgramJob};
+pub use setup::{BootError, Limits, Setup};
+pub use snapshots::{SnapshotJob, TakenSnapshot};
+pub use state::{Image, LargeEntry};
+pub use step::Replica;
+
+pub use raftctl_kv::api::NO_PROGRAM;
+
+#[cfg(test)]
+mod catch_up_tests;
+#[cfg(test)]
+mod judgement_tests;
+#[cfg(test)]
+mod large_answer_tests;
+#[cfg(test)]
+mod large_entry_tests;
+#[cfg(test)]
+mod program_tests;
+#[cfg(test)]
+mod request_tests;
+#[cfg(test)]
+mod session_tests;
+#[cfg(test)]
+mod snapshot_tests;
+#[cfg(test)]
+mod swarm;
+#[cfg(test)]
+mod testing;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,71 @@
+//! Whether this node leads, and its attempt to give the leadership away before it stops gracefully.
+
+use raftctl_raft::{Core, Term, Time};
+
+use super::Members;
+
+/// The state of a node's attempt to give its leadership away before it stops.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum HandOver {
+    #[default]
+    NotAsked,
+    Asked,
+    /// No other node can take over.
+    Impossible,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Leadership {
+    /// The term that this node led in the last turn; none if it did not lead.
+    term: Option<Term>,
+    hand_over: HandOver,
+}
+
+impl Members {
+    /// Returns whether this node has begun or ceased to lead since the last turn.
+    pub(crate) fn note_leadership(&mut self, core: &Core) -> bool {
+        let leads = core.is_leader().then(|| core.term());
+        let has_changed = self.leadership.term != leads;
+        self.leadership.term = leads;
+        has_changed
+    }
+
+    /// The term that this node leads, as of the last `note_leadership`.
+    pub(crate) fn leading(&self) -> Option<Term> {
+        self.leadership.term
+    }
+
+    /// Whether this node was asked to stop, and another node leads or none can.
+    pub(crate) fn has_handed_over(&self, core: &Core) -> bool {
+        match self.leadership.hand_over {
+            HandOver::NotAsked => false,
+            HandOver::Asked => !core.is_leader(),
+            HandOver::Impossible => true,
+        }
+    }
+
+    pub(crate) fn is_handing_over(&self) -> bool {
+        self.leadership.hand_over != HandOver::NotAsked
+    }
+
+    /// Whether this node leads, and has not begun to give that up.
+    pub(crate) fn may_transfer(&self, core: &Core) -> bool {
+        core.is_leader() && !self.is_handing_over() && !core.is_transferring()
+    }
+
+    pub(crate) fn begin_hand_over(&mut self) {
+        if self.leadership.hand_over == HandOver::NotAsked {
+            self.leadership.hand_over = HandOver::Asked;
+        }
+    }
+
+    /// Transfers the leadership to another node if this one has to stop. Tries again after a failed attempt.
+    pub(super) fn hand_over(&mut self, now: Time, core: &mut Core) {
+        if self.leadership.hand_over != HandOver::Asked || !core.is_leader() || core.transferring_to().is_some() {
+            return;
+        }
+        if core.transfer(now, None).is_err() {
+            self.leadership.hand_over = HandOver::Impossible;
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! The reaction of a replica to a lack of memory. The state grows on every node with each new entry, and a node without
+//! the memory for it is killed, starts, and is killed again. So a leader refuses entries that make the state grow while
+//! it has little memory left, or while no majority of the voters has more. A follower must be able to apply committed
+//! entries: it stores all entries until it is nearly out of memory, and then reacts as to a full disk (`low_disk`).
+//!
+//! Each node has every entry in flight in memory several times. So a leader limits the entries in flight before it
+//! begins to refuse any: those that it has accepted must still fit on every node.
+
+use raftctl_kv::api::judgement::spare;
+use raftctl_kv::api::problems::{MEMORY_SHORT, Problem, Severity};
+use raftctl_kv::api::{MEMORY_REASON, Refused};
+use raftctl_raft::quorum::halves;
+use raftctl_raft::{Core, NodeId};
+
+use super::Members;
+use super::low_disk::{is_deletion, is_renewal, is_small};
+
+/// The memory that a node has left, by its own judgement.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum MemoryLeft {
+    #[default]
+    Enough,
+    /// Enough, if at most this number of bytes is in flight.
+    Limited { pending_bytes_max: u64 },
+    /// Too little for a state that grows. `because` names the limit, and how much of it is free.
+    Little { because: String },
+    /// Too little even to store what a leader sends.
+    Out { because: String },
+}
+
+#[derive(Debug, Default)]
+pub(super) struct LowMemory {
+    own: MemoryLeft,
+    /// Members that report that they have little left.
+    peers: Vec<NodeId>,
+}
+
+impl LowMemory {
+    pub(super) fn is_out(&self) -> bool {
+        matches!(self.own, MemoryLeft::Out { .. })
+    }
+}
+
+impl Members {
+    pub(crate) fn take_memory_left(&mut self, left: MemoryLeft) {
+        self.low_memory.own = left;
+    }
+
+    /// Updates the list of members with little memory from their reports.
+    pub(super) fn note_peers_memory(&mut self, core: &Core) {
+        let own = core.id();
+        self.low_memory.peers = self.contact_reports.with_little_memory().filter(|id| *id != own).collect();
+    }
+
+    /// Refuses a client's write that would make the state grow when there is no memory for that. `open` is the
+    /// number of writes that wait, and `submitted_bytes` the size of those that the log does not have yet.
+    pub(crate) fn check_memory(
+        &self,
+        command: &[u8],
+        open: usize,
+        core: &Core,
+        submitted_bytes: u64,
+    ) -> Result<(), Refused> {
+        let because = match &self.low_memory.own {
+            MemoryLeft::Limited { pending_bytes_max }
+                if self.is_too_much(command, *pending_bytes_max, core, submitted_bytes) =>
+            {
+                return Err(Refused::Busy);
+            }
+            MemoryLeft::Enough | MemoryLeft::Limited { .. } => {
+                self.peers_with_little_memory(core).map(|names| format!("{names} have little left"))
+            }
+            MemoryLeft::Little { because } | MemoryLeft::Out { because } => Some(because.clone()),
+        };
+        match because {
+            Some(because) if !is_small(command, open) || !(is_deletion(command) || is_renewal(command)) => {
+                Err(Refused::Unavailable { because: format!("{MEMORY_REASON}{because}") })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a command would bring the uncommitted entries above this number of bytes. A single one never does.
+    fn is_too_much(&self, command: &[u8], pending_bytes_max: u64, core: &Core, submitted_bytes: u64) -> bool {
+        let logged = core.log_bytes(core.last().index) - core.log_bytes(core.commit());
+        let pending = logged + submitted_bytes;
+        pending > 0 && pending + command.len() as u64 > pending_bytes_max
+    }
+
+    /// The members with little memory, by name, when there is no majority without them.
+    fn peers_with_little_memory(&self, core: &Core) -> Option<String> {
+        let peers = &self.low_memory.peers;
+        if peers.is_empty() {
+            return None;
+        }
+        let config = core.config();
+        let voter_sets: Vec<Vec<NodeId>> = halves(config).cloned().collect();
+        if spare(&voter_sets, |id| !peers.contains(&id)).is_some() {
+            return None;
+        }
+        let names = peers.iter().filter_map(|id| Some(config.member(*id)?.name.as_str()));
+        Some(names.collect::<Vec<_>>().join(" and "))
+    }
+
+    /// The problem that a leader reports while it refuses writes because other members have little memory. A node whose
+    /// own memory is short reports that elsewhere.
+    pub(crate) fn peers_memory_problem(&self, core: &Core) -> Option<Problem> {
+        let names = self.peers_with_little_memory(core).filter(|_| core.is_leader())?;
+        let message = format!("the leader accepts no new entries: {names} have little memory left");
+        let fix = "raise the memory limits of these nodes, or delete keys; deletes are still accepted";
+        Some(Problem::new(MEMORY_SHORT, Severity::Error, None, message, fix))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use core::time::Duration;
+    use std::collections::BTreeMap;
+
+    use raftctl_kv::api::{Answer, RequestBody};
+    use raftctl_kv::codec::Settings;
+    use raftctl_kv::codec::contacts::Contact;
+    use raftctl_kv::state_machine::{Command, Operation, RENEWALS_MAX};
+    use raftctl_raft::{Config, ENTRY_VERSION_NEWEST};
+
+    use super::*;
+    use crate::testing::{World, encoded, member, renew};
+    use crate::{Input, Limits};
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    fn out() -> Input {
+        Input::Memory(MemoryLeft::Out { because: "1 MiB".to_owned() })
+    }
+
+    fn delete(world: &mut World, id: u64) -> u64 {
+        world.ask(id, RequestBody::Write(encoded(&Command { key: b"k".to_vec(), operation: Operation::Delete })))
+    }
+
+    fn is_written(world: &mut World, id: u64, request: u64) -> bool {
+        world.settle();
+        matches!(world.answer(id, request), Some(Answer::Written { .. }))
+    }
+
+    /// Asks the leader for a put. Returns the reason if the leader refuses it.
+    fn refused(world: &mut World, leader: u64) -> Option<String> {
+        let put = world.put(leader, "k", "w");
+        world.settle();
+        match world.answer(leader, put) {
+            Some(Answer::Refused(refused @ Refused::Unavailable { .. })) => {
+                assert_eq!(refused.code(), "E0522");
+                let Refused::Unavailable { because } = refused else { unreachable!("it was just matched") };
+                Some(because)
+            }
+            answer => {
+                assert!(matches!(answer, Some(Answer::Written { .. })), "{answer:?}");
+                None
+            }
+        }
+    }
+
+    #[test]
+    fn a_leader_with_little_memory_takes_deletions_alone_until_it_has_more() {
+        let (mut world, leader) = World::led();
+        assert_eq!(refused(&mut world, leader), None);
+        world.step(leader, Input::Memory(MemoryLeft::Little { because: "3 MiB of 9".to_owned() }));
+        assert_eq!(refused(&mut world, leader).as_deref(), Some("not enough memory: 3 MiB of 9"));
+        let deletion = delete(&mut world, leader);
+        assert!(is_written(&mut world, leader, deletion));
+        world.step(leader, Input::Memory(MemoryLeft::Enough));
+        assert_eq!(refused(&mut world, leader), None);
+    }
+
+    /// From some versions on, the state needs more room.
+    #[test]
+    fn the_entry_version_is_raised_only_when_there_is_memory() {
+        let members = (1..=3).map(NodeId).map(member).collect();
+        let config = Config { entry_version: 4, ..Config::of(members, Vec::new()) };
+        let mut world = World::founded(config, Limits::default(), Settings::default());
+        let leader = world.elect();
+        world.step(leader, Input::Memory(MemoryLeft::Little { because: "3 MiB of 9".to_owned() }));
+        for id in 1..=3 {
+            let (node, address) = (NodeId(id), String::new());
+            world.step(leader, Input::Introduced { node, address, speaks: ENTRY_VERSION_NEWEST });
+        }
+        let version = |world: &mut World| world.replica(leader).core().config().entry_version;
+        world.pass(SECOND);
+        assert_eq!(version(&mut world), 4);
+        world.step(leader, Input::Memory(MemoryLeft::Enough));
+        world.pass(SECOND);
+        assert_eq!(version(&mut world), ENTRY_VERSION_NEWEST);
+    }
+
+    #[test]
+    fn a_leader_with_little_memory_renews_as_many_leases_as_a_service_asks_for_at_once() {
+        let (mut world, leader) = World::led();
+        world.step(leader, Input::Memory(MemoryLeft::Little { because: "3 MiB of 9".to_owned() }));
+        let renewal = renew(&mut world, leader, RENEWALS_MAX);
+        assert!(is_written(&mut world, leader, renewal));
+    }
+
+    #[test]
+    fn a_leader_with_limited_memory_takes_less_at_a_time() {
+        let (mut world, leader) = World::led();
+        world.step(leader, Input::Memory(MemoryLeft::Limited { pending_bytes_max: 200 }));
+        let value = "v".repeat(90);
+        let puts = [0; 3].map(|_| world.put(leader, "k", &value));
+        world.settle();
+        assert_eq!(world.answer(leader, puts[2]), Some(Answer::Refused(Refused::Busy)));
+        assert!(is_written(&mut world, leader, puts[0]));
+        let large = world.put(leader, "k", &"v".repeat(900));
+        assert!(is_written(&mut world, leader, large), "a single write is accepted, however large");
+    }
+
+    #[test]
+    fn a_leader_takes_no_new_entries_when_a_majority_has_little_memory() {
+        let (mut world, leader) = World::led();
+        let others: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
+        let reports = |ids: &[u64]| {
+            let own = |id: &u64| Contact { id: NodeId(*id), lacks_memory: true, ..Contact::default() };
+            Input::Contacts(ids.iter().map(|id| (NodeId(*id), vec![own(id)])).collect::<BTreeMap<_, _>>())
+        };
+        world.step(leader, reports(&others[..1]));
+        assert_eq!(refused(&mut world, leader), None, "the others are a majority");
+        world.step(leader, reports(&others));
+        assert!(refused(&mut world, leader).is_some_and(|because| because.contains(" have little left")));
+        let replica = world.replica(leader);
+        assert!(replica.members().peers_memory_problem(replica.core()).is_some());
+        let deletion = delete(&mut world, leader);
+        assert!(is_written(&mut world, leader, deletion));
+        world.step(leader, reports(&[]));
+        assert_eq!(refused(&mut world, leader), None);
+    }
+
+    #[test]
+    fn a_follower_stores_what_comes_until_it_is_nearly_out_of_memory() {
+        let (mut world, leader) = World::led();
+        let follower = leader % 3 + 1;
+        let last_index = |world: &mut World, id: u64| world.replica(id).core().last().index;
+        world.step(follower, Input::Memory(MemoryLeft::Little { because: String::new() }));
+        assert_eq!(refused(&mut world, leader), None);
+        assert_eq!(
+            last_index(&mut world, follower),
+            last_index(&mut world, leader),
+            "it can still apply what is committed"
+        );
+        world.step(follower, out());
+        assert_eq!(refused(&mut world, leader), None, "the other two are a majority");
+        world.pass(SECOND);
+        assert!(last_index(&mut world, follower) < last_index(&mut world, leader));
+        world.step(follower, Input::Memory(MemoryLeft::Enough));
+        world.pass(SECOND * 5);
+        assert_eq!(last_index(&mut world, follower), last_index(&mut world, leader), "it catches up");
+    }
+}

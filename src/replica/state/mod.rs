@@ -1,0 +1,141 @@
+//! The only owner of the state machine. It applies entries, and is replaced by snapshots. All other parts only read it.
+
+mod apply;
+mod large_entry;
+
+use core::mem;
+use std::sync::Arc;
+
+use apply::Applier;
+pub(crate) use apply::Outcome;
+use large_entry::LargeEntries;
+pub use large_entry::LargeEntry;
+
+use raftctl_kv::codec::{Loaded, RecordHeader, Settings};
+use raftctl_kv::state_machine::{EtcdRevisions, ProgramState, StateMachine};
+use raftctl_raft::{Config, Index, LogId, SnapshotMeta};
+
+use crate::out::Out;
+use crate::setup::Limits;
+
+#[derive(Debug)]
+pub(crate) struct State {
+    limits: Limits,
+    machine: StateMachine,
+    last: LastApplied,
+    /// Settings stored with the newest configuration that was applied.
+    settings: Settings,
+    applier: Applier,
+    large_entries: LargeEntries,
+    /// Number of entries applied since the start, without those that a snapshot has brought.
+    entries_applied: u64,
+}
+
+/// The replicated state as of one index, and the settings in force there. A clone costs the same for a state of any
+/// size.
+#[derive(Clone, Debug)]
+pub struct Image {
+    pub machine: StateMachine,
+    pub settings: Settings,
+}
+
+/// The last entry that the state machine has applied, and what a snapshot records about it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LastApplied {
+    pub(crate) id: LogId,
+    /// Checksum of that entry's record.
+    pub(crate) check: u32,
+    /// Encoded bytes of all entries up to it, from the first of the log on.
+    pub(crate) log_bytes: u64,
+    pub(crate) config: Arc<Config>,
+    pub(crate) config_index: Index,
+}
+
+impl LastApplied {
+    fn of(meta: &SnapshotMeta) -> LastApplied {
+        let SnapshotMeta { last, config, config_index, link, log_bytes, .. } = meta;
+        let (config, config_index) = (config.clone(), *config_index);
+        LastApplied { id: *last, check: *link, log_bytes: *log_bytes, config, config_index }
+    }
+
+    fn advance(&mut self, header: &RecordHeader) {
+        (self.id, self.check) = (header.id, header.check);
+        self.log_bytes += header.total_bytes() as u64;
+    }
+}
+
+impl State {
+    /// The state from the snapshot that was on the disk, or an empty one. `settings` are those in force.
+    pub(crate) fn boot(snapshot: Option<Loaded>, settings: &Settings, limits: &Limits) -> State {
+        let mut state = State {
+            limits: limits.clone(),
+            machine: StateMachine::new(settings.max_value_size, limits.sessions).with_history(limits.history),
+            last: LastApplied::default(),
+            settings: Settings::default(),
+            applier: Applier::default(),
+            large_entries: LargeEntries::default(),
+            entries_applied: 0,
+        };
+        if let Some(Loaded { meta, settings, image: machine }) = snapshot {
+            state.continue_with(&meta, Image { machine, settings });
+        }
+        state
+    }
+
+    /// The state machine after the last applied entry.
+    pub(crate) fn machine(&self) -> &StateMachine {
+        &self.machine
+    }
+
+    #[cfg(test)]
+    pub(crate) fn machine_mut(&mut self) -> &mut StateMachine {
+        &mut self.machine
+    }
+
+    pub(crate) fn applied(&self) -> Index {
+        Index(self.machine.applied())
+    }
+
+    pub(crate) fn last(&self) -> &LastApplied {
+        &self.last
+    }
+
+    pub(crate) fn entries_applied(&self) -> u64 {
+        self.entries_applied
+    }
+
+    /// A copy for a snapshot.
+    pub(crate) fn image(&self) -> Image {
+        Image { machine: self.machine.clone(), settings: self.settings.clone() }
+    }
+
+    /// Replaces the state by the content of an installed snapshot (R86).
+    pub(crate) fn replace(&mut self, meta: &SnapshotMeta, image: Image, out: &mut Out) {
+        self.large_entries.give_up(out);
+        let old = self.continue_with(meta, image);
+        out.free_later(Box::new(old));
+    }
+
+    /// Takes the state of the user's program that a snapshot has brought.
+    pub(crate) fn take_program_state(&mut self) -> Option<Arc<ProgramState>> {
+        self.machine.set_program(None)
+    }
+
+    /// Drops the etcd revisions from before a snapshot that the snapshot does not name.
+    pub(crate) fn drop_unnamed_etcd_revisions(&mut self, named: EtcdRevisions) {
+        self.machine.drop_unnamed_etcd_revisions(named);
+    }
+
+    /// Continues after a snapshot, and returns the state machine from before.
+    fn continue_with(&mut self, meta: &SnapshotMeta, image: Image) -> StateMachine {
+        let Image { mut machine, settings } = image;
+        assert_eq!(
+            machine.applied(),
+            meta.last.index.0,
+            "the state in a snapshot is of the index that its metadata names"
+        );
+        machine.set_value_bytes_max(settings.max_value_size);
+        (self.applier, self.last, self.settings) = (Applier::after(meta), LastApplied::of(meta), settings);
+        mem::replace(&mut self.machine, machine)
+    }
+}

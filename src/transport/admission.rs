@@ -1,0 +1,213 @@
+//! Decides whether a client may use this node. Whether it comes over QUIC, over TCP or through a relay, a connection
+//! gets its identity in `authenticate`, and nowhere else.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use quinn::ConnectionError;
+use raftctl_kv::codec::frame::{ConnectionKind, Hello, PROTOCOL_VERSION};
+use raftctl_raft::{NodeId, Registration, StorageId};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::timeout;
+
+use crate::carrier::{Carrier, Secured};
+use crate::close::{CloseCode, REMOVED};
+use crate::courier::Courier;
+use crate::endpoint::{CLIENT_ALPN, RELAY_ALPN};
+use crate::greeting::hello_to;
+use crate::identity::{CertificateError, CertificateFacts, Subject};
+use crate::peer::handshake_refusal;
+use crate::relay;
+use crate::session::{self, REVOKED};
+use crate::shared::Shared;
+use crate::stream::{StreamReader, StreamWriter};
+use crate::tls::{self, Pipe};
+
+/// An authenticated client, with its place among the connections of this node.
+pub(crate) enum Admitted {
+    Client(Box<Client>),
+    /// A client that wants to be relayed to a member.
+    Relay {
+        connection: Secured,
+        address: SocketAddr,
+        room: OwnedSemaphorePermit,
+    },
+}
+
+/// A client whose hello has been accepted.
+pub(crate) struct Client {
+    pub(crate) connection: Carrier,
+    pub(crate) facts: CertificateFacts,
+    pub(crate) messages: u8,
+    pub(crate) speaks: u16,
+    pub(crate) send: StreamWriter,
+    pub(crate) reader: StreamReader,
+    pub(crate) room: OwnedSemaphorePermit,
+}
+
+impl Admitted {
+    /// Serves the connection to its end. It needs a `courier` on any other thread than that of the event loop.
+    pub(crate) async fn serve(self, shared: &Arc<Shared>, courier: Option<Courier>) {
+        let client = match self {
+            Admitted::Client(client) => client,
+            Admitted::Relay { connection, address, room: _room } => {
+                let Some(pipe) = Box::pin(relay::serve(shared, connection)).await else { return };
+                // The relay ends at this node. Inside of it, the client cannot ask for another one.
+                let Some(Admitted::Client(client)) = Box::pin(admit_tls(shared, pipe, address)).await else { return };
+                client
+            }
+        };
+        session::serve(shared, *client, courier).await;
+    }
+}
+
+/// Waits for a handshake within its time limit, and reports a refused certificate.
+pub(crate) async fn handshake<T>(
+    shared: &Shared,
+    address: SocketAddr,
+    accepting: impl Future<Output = Result<T, ConnectionError>>,
+) -> Option<T> {
+    let error = match timeout(shared.limits.hello_time_max, accepting).await.ok()? {
+        Ok(connection) => return Some(connection),
+        Err(error) => error,
+    };
+    shared.report_refusal(None, address, handshake_refusal(&error)?).await;
+    None
+}
+
+/// As `admit`, before the TLS handshake.
+pub(crate) async fn admit_tls(shared: &Shared, pipe: Pipe, address: SocketAddr) -> Option<Admitted> {
+    let config = shared.configs().tls.clone();
+    let stream = handshake(shared, address, tls::accept(config, pipe)).await?;
+    admit(shared, Secured::Tls(stream), address).await
+}
+
+/// Checks the certificate and the hello of a client. If it is refused, it gets the reason.
+pub(crate) async fn admit(shared: &Shared, connection: Secured, address: SocketAddr) -> Option<Admitted> {
+    let checked = authenticate(shared, &connection).and_then(|facts| Ok((facts, take_room(shared)?)));
+    let checked = match (&connection.alpn()[..], checked) {
+        (RELAY_ALPN, Ok((_, room))) => return Some(Admitted::Relay { connection, address, room }),
+        (RELAY_ALPN | CLIENT_ALPN, checked) => checked,
+        _ => Err(Refusal::new("no protocol was agreed on")),
+    };
+    let connection = connection.into_carrier();
+    let greeted = timeout(shared.limits.hello_time_max, async { greet(shared, &connection, checked?).await }).await;
+    match greeted.unwrap_or_else(|_| Err(Refusal::silent())) {
+        Ok(client) => Some(Admitted::Client(Box::new(client))),
+        Err(refusal) => {
+            refusal.carry_out(shared, &connection, address).await;
+            None
+        }
+    }
+}
+
+fn authenticate(shared: &Shared, connection: &Secured) -> Result<CertificateFacts, Refusal> {
+    let facts = certificate_of(shared, connection.certificate())?;
+    check_holder(shared, &facts).map(|()| facts)
+}
+
+/// Checks what may have changed since the handshake began.
+pub(crate) fn check_again(shared: &Shared, connection: &Carrier, facts: &CertificateFacts) -> Result<(), Refusal> {
+    let is_trusted = shared.trusted.borrow().still_accepts(&connection.chain());
+    if is_trusted { check_holder(shared, facts) } else { Err(Refusal::new(REVOKED)) }
+}
+
+fn check_holder(shared: &Shared, facts: &CertificateFacts) -> Result<(), Refusal> {
+    match &facts.name.subject {
+        Subject::Authority => Err(Refusal::new("the certificate is a CA certificate")),
+        Subject::Node(id) if *id != shared.local && shared.roster().is_removed(*id) => Err(Refusal::removed(*id)),
+        _ if shared.is_revoked(facts) => Err(Refusal::new(REVOKED)),
+        _ => Ok(()),
+    }
+}
+
+fn take_room(shared: &Shared) -> Result<OwnedSemaphorePermit, Refusal> {
+    let room = shared.client_room.clone().try_acquire_owned();
+    room.map_err(|_| Refusal { code: CloseCode::Busy, ..Refusal::new("too many client connections") })
+}
+
+async fn greet(
+    shared: &Shared,
+    connection: &Carrier,
+    (facts, room): (CertificateFacts, OwnedSemaphorePermit),
+) -> Result<Client, Refusal> {
+    let (mut send, mut reader) = connection.stream().await.ok_or_else(Refusal::unreported)?;
+    let hello = reader.hello().await.map_err(|error| match connection.close_reason() {
+        // A client leaves without a hello if it has reached another node than it wanted, or has found a quicker way.
+        Some(_) => Refusal::unreported(),
+        None => Refusal::new(error.to_string()),
+    })?;
+    if hello.version != PROTOCOL_VERSION {
+        return Err(Refusal::new(format!(
+            "the client speaks protocol {}, this node {PROTOCOL_VERSION}",
+            hello.version
+        )));
+    }
+    if hello.cluster != shared.cluster || hello.kind != ConnectionKind::Client {
+        return Err(Refusal::new(format!("the client expects cluster {}", hello.cluster)));
+    }
+    if !send.send_hello(&hello_to(shared, StorageId::default(), Registration::default(), hello.kind)).await {
+        return Err(Refusal::unreported());
+    }
+    let (messages, speaks) = (hello.messages, spoken_by_client(&hello));
+    Ok(Client { connection: connection.clone(), facts, messages, speaks, send, reader, room })
+}
+
+/// Newest version of log entries that a client's program understands. Those of the first three releases do not say it.
+fn spoken_by_client(hello: &Hello) -> u16 {
+    match (hello.speaks, hello.messages) {
+        (0, 0) => 6,
+        (0, _) => 10,
+        (speaks, _) => speaks,
+    }
+}
+
+/// Why a connection is closed after its handshake.
+pub(crate) struct Refusal {
+    pub(crate) peer: Option<NodeId>,
+    pub(crate) code: CloseCode,
+    pub(crate) because: String,
+}
+
+impl Refusal {
+    pub(crate) fn new(because: impl Into<String>) -> Refusal {
+        Refusal { peer: None, code: CloseCode::Refused, because: because.into() }
+    }
+
+    pub(crate) fn removed(id: NodeId) -> Refusal {
+        Refusal { peer: Some(id), code: CloseCode::Removed, because: REMOVED.to_owned() }
+    }
+
+    pub(crate) fn silent() -> Refusal {
+        Refusal::new("no hello came in time")
+    }
+
+    /// For a connection that the other side has closed: there is nothing to report.
+    pub(crate) fn unreported() -> Refusal {
+        Refusal { peer: None, code: CloseCode::Done, because: String::new() }
+    }
+
+    /// Closes the connection, and reports the reason.
+    pub(crate) async fn carry_out(self, shared: &Shared, connection: &Carrier, address: SocketAddr) {
+        connection.close(self.code, &self.because);
+        if !self.because.is_empty() {
+            shared.report_refusal(self.peer, address, self.because).await;
+        }
+        connection.linger().await;
+    }
+}
+
+/// The certificate at the other end, which must exist and be from this cluster.
+pub(crate) fn certificate_of(
+    shared: &Shared,
+    shown: Result<Option<CertificateFacts>, CertificateError>,
+) -> Result<CertificateFacts, Refusal> {
+    let facts = shown.map_err(|error| Refusal::new(error.to_string()))?;
+    let Some(facts) = facts else {
+        return Err(Refusal::new("a certificate is required"));
+    };
+    match facts.name.cluster == shared.cluster {
+        true => Ok(facts),
+        false => Err(Refusal::new(format!("the certificate belongs to cluster {}", facts.name.cluster))),
+    }
+}

@@ -1,0 +1,86 @@
+//! The hello between two nodes: what a node says of itself, and whether it accepts what the other one says.
+
+use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, PROTOCOL_VERSION};
+use raftctl_raft::{NodeId, Registration, StorageId};
+use tokio::sync::watch;
+
+use crate::shared::Shared;
+
+/// The hello that this node sends for a connection of this kind. For a peer, `expected` is the data directory that the
+/// configuration assigns to it, and `registered` the newest start of it that is known to be committed.
+pub(crate) fn hello_to(shared: &Shared, expected: StorageId, registered: Registration, kind: ConnectionKind) -> Hello {
+    Hello {
+        version: PROTOCOL_VERSION,
+        kind,
+        messages: MESSAGES_VERSION,
+        cluster: shared.cluster,
+        node: shared.local,
+        storage: shared.storage,
+        expected,
+        speaks: shared.speaks,
+        advertised: shared.advertised.clone(),
+        lineage: shared.lineage.lock().expect("no holder of this lock panics").clone(),
+        client_url: shared.client_url.clone(),
+        registered,
+    }
+}
+
+/// Checks the hello of `peer`; the error is the reason in words. `storage`: the data directory that the configuration
+/// assigns to it, zero when it names none. If the hello names the start of the directory, `PeerSlot::objection` checks
+/// that start later.
+pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, storage: StorageId, hello: &Hello) -> Result<(), String> {
+    let name = || shared.roster().get(peer).map_or_else(|| peer.numbered(), |slot| slot.name());
+    if hello.version != PROTOCOL_VERSION {
+        return Err(format!("{} speaks protocol {}, this node {PROTOCOL_VERSION}", name(), hello.version));
+    }
+    if hello.cluster != shared.cluster {
+        return Err(format!("{} belongs to cluster {}, this node to {}", name(), hello.cluster, shared.cluster));
+    }
+    if hello.node != peer {
+        return Err(format!("the certificate is of {}, the hello of {}", peer.numbered(), hello.node.numbered()));
+    }
+    let entry_version = *shared.entry_version.borrow();
+    if !understands(hello, entry_version) {
+        return Err(too_old(&name(), hello, entry_version));
+    }
+    if !hello.lineage.ids.is_empty() {
+        return Ok(());
+    }
+    if storage != StorageId::default() && hello.storage != storage {
+        return Err(format!("{} has data directory {}, the configuration says {storage}", name(), hello.storage));
+    }
+    if hello.expected != StorageId::default() && hello.expected != shared.storage {
+        return Err(format!(
+            "{} expects {} to have data directory {}, it has {}",
+            name(),
+            shared.local.numbered(),
+            hello.expected,
+            shared.storage
+        ));
+    }
+    Ok(())
+}
+
+/// Whether the sender understands a log with entries of this version. Those of the first version do not say what they
+/// understand.
+fn understands(hello: &Hello, entry_version: u16) -> bool {
+    hello.speaks.max(1) >= entry_version
+}
+
+/// Returns when the log may have entries that the sender does not understand; with their version.
+pub(crate) async fn outgrown(hello: &Hello, entry_version: &mut watch::Receiver<u16>) -> u16 {
+    let found = entry_version.wait_for(|version| !understands(hello, *version)).await.map(|version| *version);
+    match found {
+        Ok(version) => version,
+        Err(_) => core::future::pending().await,
+    }
+}
+
+/// The reason in words for users of both nodes.
+pub(crate) fn too_old(name: &str, hello: &Hello, entry_version: u16) -> String {
+    let speaks = hello.speaks.max(1);
+    format!(
+        "{name} runs an older version of raftctl, which would misread the log: it understands entries up to version \
+         {speaks}, and the log has version {entry_version}; start {name} with the newer raftctl"
+    )
+}

@@ -1,0 +1,121 @@
+//! The contents of a certificate, for users and for decisions: its holder, its validity, and its issuer.
+
+use std::fmt;
+use std::time::Duration;
+
+use raftctl_kv::state_machine::Prefixes;
+use x509_parser::extensions::ParsedExtension;
+use x509_parser::prelude::{FromDer, X509Certificate};
+
+use super::names::{CertificateError, PeerName, hosts_in, name_of};
+use super::{BACKDATE_MINUTES, backups, renewable};
+
+/// Bytes of an issuer's hash that a certificate carries.
+pub const ISSUER_HASH_BYTES: usize = 20;
+
+/// Contents of one certificate, none of them secret.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CertificateFacts {
+    pub name: PeerName,
+    /// In the usual form: bytes in hexadecimal, with colons.
+    pub serial: String,
+    pub not_before: jiff::Timestamp,
+    pub not_after: jiff::Timestamp,
+    /// The first bytes of the issuer's `authority_hash`; zero when the certificate does not name it.
+    pub issuer: [u8; ISSUER_HASH_BYTES],
+    pub is_authority: bool,
+    /// Host names and IP addresses of the holder, without the names that prove which node answers.
+    pub hosts: Vec<String>,
+    /// For a client that may renew its certificate: the issue time of its first one, in seconds since 1970.
+    pub renewable_since_s: Option<i64>,
+    /// The only keys that the holder may use; none if it may use all.
+    pub prefixes: Option<Prefixes>,
+    /// Whether the holder may save backups without being an admin.
+    pub may_back_up: bool,
+    pub(super) public_key: Vec<u8>,
+    pub(super) common_name: String,
+}
+
+impl CertificateFacts {
+    /// Reads one certificate. It does not check the signature.
+    pub fn of(certificate: &[u8]) -> Result<CertificateFacts, CertificateError> {
+        let (_, parsed) = X509Certificate::from_der(certificate).map_err(|_| CertificateError::Unreadable)?;
+        let time = |at: x509_parser::time::ASN1Time| {
+            jiff::Timestamp::from_second(at.timestamp()).map_err(|_| CertificateError::Unreadable)
+        };
+        let issuer = parsed.extensions().iter().find_map(|extension| match extension.parsed_extension() {
+            ParsedExtension::AuthorityKeyIdentifier(found) => found.key_identifier.as_ref()?.0.try_into().ok(),
+            _ => None,
+        });
+        let common_name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
+        let (name, prefixes) = name_of(&parsed)?;
+        Ok(CertificateFacts {
+            name,
+            prefixes,
+            may_back_up: backups::is_in(&parsed),
+            serial: parsed.raw_serial_as_string(),
+            not_before: time(parsed.validity().not_before)?,
+            not_after: time(parsed.validity().not_after)?,
+            issuer: issuer.unwrap_or_default(),
+            is_authority: parsed.is_ca(),
+            hosts: hosts_in(&parsed),
+            renewable_since_s: renewable::since_in(&parsed),
+            public_key: parsed.public_key().subject_public_key.data.to_vec(),
+            common_name: common_name.unwrap_or_default().to_owned(),
+        })
+    }
+
+    /// Whether the authority with this `authority_hash` has signed it.
+    pub fn is_issued_by(&self, authority: &[u8; 32]) -> bool {
+        authority.starts_with(&self.issuer)
+    }
+
+    /// Time until the certificate needs renewal, which is due `before_end` before it expires. A certificate that is not
+    /// valid yet was made by a clock that was ahead and has been corrected since. Nodes reject it, so it needs renewal
+    /// at once.
+    pub fn until_renewal(&self, before_end: jiff::SignedDuration, now: jiff::Timestamp) -> Duration {
+        if self.not_before > now {
+            return Duration::ZERO;
+        }
+        Duration::try_from(self.not_after.duration_since(now) - before_end).unwrap_or(Duration::ZERO)
+    }
+
+    /// The prefixes as texts; empty if the holder may use all keys.
+    pub fn prefix_list(&self) -> Vec<String> {
+        self.prefixes.as_ref().map(Prefixes::to_vec).unwrap_or_default()
+    }
+
+    /// Number of whole days for which it was issued, at least one.
+    pub fn valid_days(&self) -> u32 {
+        u32::try_from((self.not_after.as_second() - self.issued_s()) / (24 * 3_600)).unwrap_or(1).max(1)
+    }
+
+    /// Issue time in seconds since 1970, by the clock of the issuer.
+    pub fn issued_s(&self) -> i64 {
+        self.not_before.as_second() + BACKDATE_MINUTES * 60
+    }
+}
+
+impl fmt::Display for CertificateFacts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let CertificateFacts { name, serial, not_before, not_after, .. } = self;
+        let PeerName { cluster, subject } = name;
+        write!(f, "{subject} of cluster {cluster}, valid from {not_before} to {not_after}, serial {serial}")
+    }
+}
+
+/// Short name of an authority for users. The beginning of its `authority_hash` is enough.
+pub fn authority_text(hash: &[u8]) -> String {
+    hash.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The hash by which tokens name an authority: SHA-256 of the certificate's SubjectPublicKeyInfo. It stays the same
+/// when the certificate is renewed with the same key.
+///
+/// # Errors
+/// The bytes are no certificate.
+pub fn authority_hash(certificate: &[u8]) -> Result<[u8; 32], CertificateError> {
+    let (_, parsed) = X509Certificate::from_der(certificate).map_err(|_| CertificateError::Unreadable)?;
+    let digest = ring::digest::digest(&ring::digest::SHA256, parsed.public_key().raw);
+    Ok(digest.as_ref().try_into().expect("SHA-256 has 32 bytes"))
+}

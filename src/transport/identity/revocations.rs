@@ -1,0 +1,28 @@
+//! Revoked certificates of clients.
+
+use raftctl_raft::Config;
+
+use super::facts::CertificateFacts;
+use super::names::Subject;
+
+/// Names of clients, and the issue time up to which their certificates are refused, in seconds since 1970.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Revocations(pub Vec<(String, i64)>);
+
+impl Revocations {
+    pub fn of(config: &Config) -> Revocations {
+        Revocations(config.trust.revoked.iter().map(|one| (one.name.clone(), one.issued_until_s)).collect())
+    }
+
+    /// Whether this is a client's certificate that was revoked.
+    pub fn cover(&self, facts: &CertificateFacts) -> bool {
+        let Subject::Client { name, .. } = &facts.name.subject else { return false };
+        self.cover_name(name, facts.issued_s(), facts.renewable_since_s)
+    }
+
+    /// As `cover`, for a certificate of this name with these times.
+    pub fn cover_name(&self, name: &str, issued_s: i64, renewable_since_s: Option<i64>) -> bool {
+        let issued_s = issued_s.min(renewable_since_s.unwrap_or(i64::MAX));
+        self.0.iter().any(|(refused, until_s)| refused == name && issued_s <= *until_s)
+    }
+}

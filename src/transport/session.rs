@@ -1,0 +1,433 @@
+//! Serves one client connection, from its first request to its last answer.
+//!
+//! A client has one stream. All requests that arrive with one read become one event. Answers wait in an outbox and
+//! leave at the end of the event loop's turn. When a client sends requests faster than it reads answers, the node stops
+//! reading from it, and refuses its open reads and watches as busy, which the client repeats. Only if other answers
+//! pile up, too, does the node close the connection.
+
+use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use core::time::Duration;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use bytes::BytesMut;
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use raftctl_kv::api::{Answer, ClientId, Refused, RequestBody, Response};
+use raftctl_kv::codec::client::{
+    Arrived, RequestReader, WireAnswer, WireAsk, WireRequest, WireResponse, encode_response,
+};
+use raftctl_kv::codec::frame::{Chunks, FrameError};
+use raftctl_kv::codec::segment::Signal;
+use raftctl_raft::NodeId;
+use raftctl_system::threads::Threads;
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+
+use crate::TransportEvent;
+use crate::admission::{Client, check_again};
+use crate::carrier::Carrier;
+use crate::close::{CLOSE_REASON_WAIT, CloseCode, REMOVED};
+use crate::courier::Courier;
+use crate::endpoint::client_window;
+use crate::identity::{CertificateFacts, Subject};
+use crate::outbox::{Outbox, WriteEnd};
+use crate::shared::Shared;
+use crate::stream::{StreamReader, StreamWriter};
+
+/// Interval between checks whether a waiting TLS client needs a ping. Two of them are half of the time after which the
+/// client gives up.
+const PING_CHECK_EVERY: Duration = Duration::from_millis(750);
+
+/// Number of changes above which another thread encodes the answer to a watch. One revision may have millions.
+const CHANGES_MAX: usize = 10_000;
+
+/// The same for the size of their keys, in bytes.
+const CHANGED_KEY_BYTES_MAX: usize = 4 << 20;
+
+/// Bytes of unread answers that all clients share, and the smallest share.
+const UNREAD_BYTES_SHARED: usize = 256 << 20;
+const UNREAD_SHARE_BYTES_MIN: usize = 1 << 20;
+
+/// First entry version whose clients send a request again that an unused connection did not deliver.
+const ENTRY_VERSION_OF_UNUSED: u16 = 13;
+
+/// Reason that a client with a revoked certificate gets.
+pub(crate) const REVOKED: &str = "the certificate was revoked";
+
+/// A client connection as the event loop uses it.
+pub(crate) struct ClientSlot {
+    pub(crate) connection: Carrier,
+    /// None if the connection is on the thread of the event loop.
+    pub(crate) courier: Option<Courier>,
+    /// Notified when bytes of a request have arrived.
+    heard: Notify,
+    /// Contents of the client's certificate.
+    facts: CertificateFacts,
+    /// Which answers it understands, as its hello says.
+    messages: u8,
+    pub(crate) outbox: Outbox,
+    /// Requests delivered and not yet answered, without watches.
+    open: AtomicUsize,
+    /// Watches, by id. The replica bounds them, and no other request waits behind them.
+    watches: Mutex<BTreeSet<u64>>,
+    /// Size of the largest answer so far, in bytes, which the client may leave unread in addition to others.
+    large_bytes: AtomicUsize,
+    /// This client is in the list for the next flush.
+    dirty: AtomicBool,
+    /// The node wants no further requests of this client for now.
+    is_paused: AtomicBool,
+    usage: Mutex<Usage>,
+}
+
+/// What decides whether a connection may be closed as unused.
+#[derive(Default)]
+struct Usage {
+    /// Number of requests that were read.
+    requests: u64,
+    /// Number of checks since the last request that was not for the status.
+    idle_checks: u8,
+    /// Whether the client cannot tell this close from a failure.
+    is_kept: bool,
+    is_closed: bool,
+}
+
+/// Flow control of a client connection, for the event loop.
+pub struct ClientFlow {
+    pub(crate) slot: Arc<ClientSlot>,
+    pub(crate) shared: Arc<Shared>,
+}
+
+impl ClientFlow {
+    pub fn unread_bytes(&self) -> usize {
+        self.slot.outbox.held_bytes()
+    }
+
+    /// Whether the client has left more than its share of answers unread.
+    pub fn is_behind(&self) -> bool {
+        self.slot.is_behind(&self.shared)
+    }
+
+    /// Stops reading requests, or goes on.
+    pub fn set_paused(&self, is_paused: bool) {
+        if self.slot.is_paused.swap(is_paused, Ordering::Relaxed) && !is_paused {
+            self.slot.outbox.wake_waiter();
+        }
+    }
+}
+
+impl ClientSlot {
+    fn new(
+        connection: Carrier,
+        courier: Option<Courier>,
+        facts: CertificateFacts,
+        messages: u8,
+        speaks: u16,
+    ) -> ClientSlot {
+        let (open, watches, dirty) = (AtomicUsize::new(0), Mutex::default(), AtomicBool::new(false));
+        let (outbox, large_bytes) = (Outbox::default(), AtomicUsize::new(0));
+        ClientSlot {
+            connection,
+            courier,
+            heard: Notify::new(),
+            facts,
+            messages,
+            outbox,
+            open,
+            watches,
+            large_bytes,
+            dirty,
+            is_paused: AtomicBool::new(false),
+            usage: Mutex::new(Usage { is_kept: speaks < ENTRY_VERSION_OF_UNUSED, ..Usage::default() }),
+        }
+    }
+
+    /// Counts the checks at which nothing was open, and since which only the status was requested. After enough of them,
+    /// it ends the connection if `may_end`, and returns true.
+    fn close_if_unused(&self, may_end: bool) -> bool {
+        let mut usage = self.usage.lock().expect("no holder of this lock panics");
+        let is_idle = !usage.is_kept && self.open_requests() == 0 && self.outbox.held_bytes() == 0;
+        usage.idle_checks = if is_idle { usage.idle_checks.saturating_add(1) } else { 0 };
+        if usage.idle_checks <= IDLE_CHECKS || !may_end {
+            return false;
+        }
+        if usage.is_closed {
+            self.connection.close(CloseCode::Unused, "it was not used");
+        } else {
+            usage.is_closed = self.outbox.reset(usage.requests);
+        }
+        usage.idle_checks = 0;
+        true
+    }
+
+    /// Closes the connection when its certificate is `unwanted`.
+    pub(crate) fn drop_if(&self, unwanted: impl FnOnce(&CertificateFacts) -> bool) {
+        if unwanted(&self.facts) {
+            self.connection.close(CloseCode::Refused, REVOKED);
+        }
+    }
+
+    /// Closes the connection if the client is a node that `is_removed`. It waits a little, because the node may have
+    /// requested its removal and must get that answer.
+    pub(crate) fn close_if_removed(&self, is_removed: impl FnOnce(NodeId) -> bool) {
+        let Subject::Node(id) = self.facts.name.subject else { return };
+        if is_removed(id) {
+            let connection = self.connection.clone();
+            tokio::spawn(async move {
+                let _ = timeout(CLOSE_REASON_WAIT, connection.closed()).await;
+                connection.close(CloseCode::Refused, REMOVED);
+            });
+        }
+    }
+
+    /// Queues an answer. Returns true when this client is not yet in the list for the next flush.
+    pub(crate) fn answer(self: &Arc<Self>, shared: &Arc<Shared>, response: WireResponse) -> bool {
+        let id = response.id;
+        if is_large(&response.answer) {
+            static ENCODERS: Threads = Threads::new("large-answer", 8);
+            let (slot, shared) = (self.clone(), shared.clone());
+            ENCODERS.compute(move || slot.send_large(&shared, response));
+            return false;
+        }
+        let response = self.refused_if_behind(shared, response);
+        self.queue(shared, id, |out| out.put(|out| encode_response(response, self.messages, out)));
+        !self.dirty.swap(true, Ordering::Relaxed)
+    }
+
+    /// Encodes before it takes the lock of the outbox, for which the event loop would wait.
+    fn send_large(&self, shared: &Shared, response: WireResponse) {
+        let (id, mut bytes) = (response.id, BytesMut::new());
+        encode_response(self.refused_if_behind(shared, response), self.messages, &mut bytes);
+        self.large_bytes.fetch_max(bytes.len(), Ordering::Relaxed);
+        self.queue(shared, id, |out| out.push(bytes.freeze()));
+        self.outbox.wake();
+    }
+
+    /// Replaces what was read by a refusal if the client has too much to read already.
+    fn refused_if_behind(&self, shared: &Shared, response: WireResponse) -> WireResponse {
+        match is_read(&response.answer) && self.is_behind(shared) {
+            true => Response { id: response.id, answer: Answer::Refused(Refused::Busy) }.into(),
+            false => response,
+        }
+    }
+
+    /// Whether the client has left more than its share of answers unread.
+    fn is_behind(&self, shared: &Shared) -> bool {
+        let share = (UNREAD_BYTES_SHARED / shared.client_count().max(1)).max(UNREAD_SHARE_BYTES_MIN);
+        self.outbox.held_bytes() > share.min(shared.limits.answer_bytes_max / 2)
+    }
+
+    fn queue(&self, shared: &Shared, id: u64, put: impl FnOnce(&mut Chunks)) {
+        let is_watch = self.watches.lock().expect("no holder of this lock panics").remove(&id);
+        let held = self.outbox.put(put);
+        if !is_watch && self.open.fetch_sub(1, Ordering::Relaxed) == shared.limits.open_requests_max {
+            self.outbox.wake_waiter();
+        }
+        if held > shared.limits.answer_bytes_max + self.large_bytes.load(Ordering::Relaxed) {
+            self.connection.close(CloseCode::Unread, "too many answers were left unread");
+        }
+    }
+
+    /// Delivers an event of this client. All of them take the same way, so they keep their order.
+    async fn report(&self, shared: &Shared, event: TransportEvent) {
+        match &self.courier {
+            Some(courier) => courier.report(event).await,
+            None => shared.report(event).await,
+        }
+    }
+
+    pub(crate) fn flush(&self) {
+        self.dirty.store(false, Ordering::Relaxed);
+        self.outbox.wake();
+    }
+
+    pub(crate) fn open_requests(&self) -> usize {
+        self.open.load(Ordering::Relaxed) + self.watches.lock().expect("no holder of this lock panics").len()
+    }
+
+    fn may_read(&self, shared: &Shared) -> bool {
+        self.open.load(Ordering::Relaxed) < shared.limits.open_requests_max
+            && !self.usage.lock().expect("no holder of this lock panics").is_closed
+            && !self.is_behind(shared)
+            && !self.is_paused.load(Ordering::Relaxed)
+    }
+}
+
+/// Whether the request has only read data, so that the client may send it again.
+fn is_read(answer: &WireAnswer) -> bool {
+    use Answer::{Changes, Items, Value};
+    matches!(answer, WireAnswer::Plain(Value { .. } | Items { .. } | Changes { .. }) | WireAnswer::Found { .. })
+}
+
+/// Only the answer to a watch can be large: it never ends within a revision.
+fn is_large(answer: &WireAnswer) -> bool {
+    let WireAnswer::Plain(Answer::Changes { changes, .. }) = answer else { return false };
+    changes.len() > CHANGES_MAX || changes.iter().map(|change| change.key.len()).sum::<usize>() > CHANGED_KEY_BYTES_MAX
+}
+
+/// Number of checks within the time for which a connection may be unused.
+const IDLE_CHECKS: u8 = 30;
+
+/// Maximum number of connections that one check ends. Thousands at once would stall the node and its clients.
+const ENDED_MAX: usize = 256;
+
+/// Closes unused connections while there are many: each costs a descriptor, or a ping every few seconds. Never returns.
+pub(crate) async fn close_unused(shared: Arc<Shared>) {
+    loop {
+        shared.client_added.notified().await;
+        let mut ended = 0;
+        while shared.client_count() > shared.limits.client_connections_kept || ended > 0 {
+            sleep(shared.limits.unused_time_max / u32::from(IDLE_CHECKS)).await;
+            let clients = shared.clients.lock().expect("no holder of this lock panics");
+            ended =
+                clients.values().fold(0, |ended, slot| ended + usize::from(slot.close_if_unused(ended < ENDED_MAX)));
+        }
+    }
+}
+
+pub(crate) async fn serve(shared: &Arc<Shared>, client: Client, courier: Option<Courier>) {
+    let Client { connection, facts, messages, speaks, send, reader, room } = client;
+    let metered = shared.client_meter.opened(connection.clone());
+    shared.client_added.notify_one();
+    let subject = facts.name.subject.clone();
+    let certificate = Some(Box::new(facts.clone()));
+    let id = ClientId(shared.next_client());
+    let slot = Arc::new(ClientSlot::new(connection.clone(), courier, facts, messages, speaks));
+    shared.clients.lock().expect("no holder of this lock panics").insert(id, slot.clone());
+    // A change of trust closes only the clients in that list, so this one may have missed it. Requests that came with
+    // its hello must not be delivered either.
+    if let Err(refusal) = check_again(shared, &connection, &slot.facts) {
+        shared.clients.lock().expect("no holder of this lock panics").remove(&id);
+        connection.close(refusal.code, &refusal.because);
+        return connection.linger().await;
+    }
+    slot.report(shared, TransportEvent::ClientOpened { client: id, subject, speaks, certificate }).await;
+    // This set polls its future only when that was woken, not with each request.
+    let mut sending = FuturesUnordered::from_iter([send_until_closed(shared, &slot, send)]);
+    tokio::select! {
+        biased;
+        () = read_requests(shared, id, &slot, reader) => {}
+        _ = sending.next() => {}
+    }
+    drop(sending);
+    connection.close(CloseCode::Done, "");
+    shared.clients.lock().expect("no holder of this lock panics").remove(&id);
+    drop((room, metered));
+    slot.report(shared, TransportEvent::ClientClosed { client: id }).await;
+    connection.linger().await;
+}
+
+async fn send_until_closed(shared: &Shared, slot: &ClientSlot, stream: StreamWriter) {
+    tokio::select! {
+        _ = slot.connection.closed() => {}
+        () = ping_while_waiting(slot) => {}
+        end = slot.outbox.write_to(stream, Some(shared.limits.unread_time_max)) => match end {
+            WriteEnd::Stalled => slot.connection.close(CloseCode::Unread, "answers were left unread for too long"),
+            // The close with the reason follows, unless the other side only stopped reading.
+            WriteEnd::Finished | WriteEnd::Lost => {
+                let _ = timeout(CLOSE_REASON_WAIT, slot.connection.closed()).await;
+            }
+        },
+    }
+}
+
+/// Shows a TLS client that waits for an answer that this process runs. TCP cannot: the kernel of a paused process, or a
+/// proxy, keeps the connection alive. Returns when the connection is broken.
+async fn ping_while_waiting(slot: &ClientSlot) {
+    let Some(tls) = slot.connection.as_tls() else { return core::future::pending().await };
+    loop {
+        if slot.open_requests() == 0 {
+            slot.heard.notified().await;
+        }
+        let sent_bytes = tls.sent_bytes();
+        sleep(PING_CHECK_EVERY).await;
+        if tls.sent_bytes() == sent_bytes && !tls.signal(&Signal::Ping) {
+            return;
+        }
+    }
+}
+
+/// Delivers requests until the stream ends. A client that ends its sending side still gets its answers, until it closes
+/// the connection.
+async fn read_requests(shared: &Shared, id: ClientId, slot: &ClientSlot, mut reader: StreamReader) {
+    let mut requests = RequestReader::new(shared.max_value_size.load(Ordering::Relaxed));
+    let mut window = None;
+    loop {
+        if let Carrier::Quic(connection) = &slot.connection {
+            let share = client_window(shared.client_count());
+            if window.replace(share) != Some(share) {
+                connection.set_receive_window(share);
+            }
+        }
+        if let Err(error) = deliver_requests(shared, id, slot, &mut requests, &mut reader).await {
+            slot.connection.close(CloseCode::Protocol, &error.to_string());
+            return;
+        }
+        while !slot.may_read(shared) {
+            slot.outbox.until_written().await;
+        }
+        if !reader.fill().await {
+            // Over TLS, the stream ends only with the connection.
+            if let Carrier::Quic(connection) = &slot.connection {
+                connection.closed().await;
+            }
+            return;
+        }
+        slot.heard.notify_one();
+    }
+}
+
+/// Takes all complete requests out of the buffer and delivers them as one event.
+async fn deliver_requests(
+    shared: &Shared,
+    id: ClientId,
+    slot: &ClientSlot,
+    requests: &mut RequestReader,
+    reader: &mut StreamReader,
+) -> Result<(), FrameError> {
+    let batch = take_requests(shared, slot, requests, reader)?;
+    if !batch.is_empty() {
+        slot.report(shared, TransportEvent::ClientRequests { client: id, requests: batch }).await;
+    }
+    Ok(())
+}
+
+fn take_requests(
+    shared: &Shared,
+    slot: &ClientSlot,
+    requests: &mut RequestReader,
+    reader: &mut StreamReader,
+) -> Result<Vec<WireRequest>, FrameError> {
+    let (mut batch, mut usage) = (Vec::new(), slot.usage.lock().expect("no holder of this lock panics"));
+    requests.set_max_value_size(shared.max_value_size.load(Ordering::Relaxed));
+    // After that close, the client sends its requests again.
+    while !usage.is_closed
+        && let Some(arrived) = requests.next(&mut reader.buffer)?
+    {
+        usage.requests += 1;
+        match arrived {
+            Arrived::Request(request) => {
+                if !matches!(request.ask, WireAsk::Plain(RequestBody::Status)) {
+                    usage.idle_checks = 0;
+                }
+                batch.push(request);
+            }
+            Arrived::Refused { id, because } => {
+                shared.count_unreadable(because.code());
+                let response = Response { id, answer: Answer::Refused(because) };
+                slot.outbox.put(|out| out.put(|out| encode_response(response, slot.messages, out)));
+                slot.outbox.wake();
+            }
+        }
+    }
+    if !batch.is_empty() {
+        let of_watch = |request: &WireRequest| {
+            matches!(request.ask, WireAsk::Plain(RequestBody::Watch { .. })).then_some(request.id)
+        };
+        let watches: Vec<u64> = batch.iter().filter_map(of_watch).collect();
+        slot.open.fetch_add(batch.len() - watches.len(), Ordering::Relaxed);
+        if !watches.is_empty() {
+            slot.watches.lock().expect("no holder of this lock panics").extend(watches);
+        }
+    }
+    Ok(batch)
+}

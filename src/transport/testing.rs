@@ -1,0 +1,70 @@
+//! Transports on loopback, for the tests of this crate and of those that connect to nodes.
+
+use core::time::Duration;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use raftctl_raft::{ClusterId, Lineage, NodeId, StorageId};
+use tokio::sync::mpsc;
+
+use crate::identity::{Authority, ClientRole, Identity};
+use crate::{Limits, Membership, PeerAddress, TcpPort, Transport, TransportSetup};
+
+pub(crate) const CLUSTER: ClusterId = ClusterId(0xc1);
+
+pub(crate) fn authority() -> Authority {
+    Authority::create("demo", CLUSTER).expect("an authority can be made")
+}
+
+pub(crate) fn storage(id: u64) -> StorageId {
+    StorageId(0x1000 + u128::from(id))
+}
+
+pub(crate) fn node_identity(authority: &Authority, id: u64) -> Identity {
+    authority.issue_node(NodeId(id), &["127.0.0.1".to_owned()]).expect("a node can be issued")
+}
+
+pub(crate) fn client(authority: &Authority, name: &str) -> Identity {
+    authority.issue_client(ClientRole::Client, name).expect("a client can be issued")
+}
+
+pub(crate) fn loopback(port: u16) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, port).into()
+}
+
+/// A configuration with these members, after ids up to 8 were assigned.
+pub(crate) fn members(peers: Vec<PeerAddress>) -> Membership {
+    Membership { peers, next_id: NodeId(9), entry_version: 1 }
+}
+
+pub(crate) fn setup(authority: &Authority, id: u64, listen: SocketAddr, peers: Vec<PeerAddress>) -> TransportSetup {
+    TransportSetup {
+        identity: node_identity(authority, id),
+        listen,
+        local: NodeId(id),
+        cluster: CLUSTER,
+        storage: storage(id),
+        lineage: Lineage::default(),
+        members: members(peers),
+        advertised: format!("127.0.0.{id}:1"),
+        speaks: 7,
+        client_url: format!("http://127.0.0.{id}:2379"),
+        dials_immediately: false,
+        election_timeout: Duration::from_millis(500),
+        max_value_size: 1 << 20,
+        limits: Limits::default(),
+    }
+}
+
+/// For the tests of other modules: node 2 without an event loop, and the identity of a client.
+pub fn node_and_client(port: &TcpPort) -> (Transport, Identity) {
+    let authority = authority();
+    let started = Transport::start_with(setup(&authority, 2, loopback(0), Vec::new()), port, mpsc::channel(1).0);
+    (started.expect("a loopback port is free"), client(&authority, "test"))
+}
+
+/// The same with nodes 1 and 2, which do not know each other.
+pub fn unconnected_nodes_and_client() -> ([Transport; 2], Identity) {
+    let authority = authority();
+    let start = |id| Transport::start(setup(&authority, id, loopback(0), Vec::new()), mpsc::channel(1).0);
+    ([1, 2].map(|id| start(id).expect("a loopback port is free")), client(&authority, "test"))
+}
