@@ -210,18 +210,13 @@ fn the_planner_and_the_loop_know_neither_the_printer_nor_dry_runs() {
     assert_none("effects in the planner", &lines_with(&effects, |path| path.starts_with("cluster/plan")));
 }
 
+/// A `Problem` has its code as text, because that field is released.
 #[test]
-fn no_decision_compares_an_error_code() {
-    let comparisons = [
-        "== \"E0",
-        "!= \"E0",
-        "| \"E0",
-        "match failure.code",
-        "match problem.code",
-        "problem.code ==",
-        "failure.code ==",
-    ];
-    assert_none("compared codes; use `kind()`", &lines_with(&comparisons, |_| true));
+fn error_codes_are_values_of_the_enum() {
+    let is_judged = |path: &Path| path != Path::new("diagnostic/code.rs");
+    assert_none("error codes as text; use `Code`", &lines_with(&["\"E0", "\"E1"], is_judged));
+    let comparisons = ["match problem.code", "problem.code =="];
+    assert_none("compared codes; use `Problem::kind`", &lines_with(&comparisons, |_| true));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Explains the errors of a client whose certificate a member rejects, or that rejects the member's.
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_transport::DialError;
 
@@ -18,15 +19,15 @@ pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool) -> Opti
     let (code, fix) = match &**source {
         // It cannot ask for a new certificate with this one. A voter with the authority's key needs no other node.
         error if error.is_expired() => (
-            "E0613",
+            Code::ClockSkew.as_str(),
             format!(
                 "{correct}; if both are right, {node} was off for too long to renew its certificate, and must be \
                  replaced: {replace}"
             ),
         ),
-        error if error.is_about_time() => ("E0613", correct),
+        error if error.is_about_time() => (Code::ClockSkew.as_str(), correct),
         DialError::RefusedCertificate { .. } | DialError::Untrusted { .. } => {
-            ("E0303", "raftctl explain E0303".to_owned())
+            (Code::CertificateRefused.as_str(), "raftctl explain E0303".to_owned())
         }
         _ => return None,
     };

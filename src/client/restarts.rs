@@ -3,8 +3,9 @@
 //!
 //! Pure: the caller passes in the time and the records.
 
+use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Wording, raftctl};
 use raftctl_kv::api::ProblemKind;
-use raftctl_kv::api::advice::{Wording, raftctl};
 use raftctl_kv::api::problems::{Problem, Severity};
 use serde::{Deserialize, Serialize};
 
@@ -70,7 +71,7 @@ pub(crate) fn add_problems(
         } else if let Some(ago) = seconds_between(&one.ended_at, now).filter(|_| one.count > 0) {
             let last = if one.count > 1 { "last " } else { "" };
             let message = format!("{name} crashed and was restarted {times}, {last}{} ago; it {why}", rough(ago));
-            problems.push(Problem::new("E0725", Severity::Warning, Some(name), message, fix));
+            problems.push(Problem::new(Code::MemberRestarted.as_str(), Severity::Warning, Some(name), message, fix));
         }
     }
     problems.sort_by_key(|problem| core::cmp::Reverse(problem.severity));

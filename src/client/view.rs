@@ -8,7 +8,8 @@ use core::ops::Deref;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
-use raftctl_kv::api::advice::{Advice, Wording, raftctl};
+use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, Wording, raftctl};
 use raftctl_kv::api::judgement::{Known, Voter};
 use raftctl_kv::api::problems::{self, Problem, Severity};
 use raftctl_kv::api::{
@@ -513,7 +514,13 @@ impl ClusterView {
             && voters.is_multiple_of(2)
         {
             let message = format!("{voters} voters tolerate no more failures than {} would", voters - 1);
-            problems.push(Problem::new("E0704", Severity::Info, None, message, "use an odd number of voters"));
+            problems.push(Problem::new(
+                Code::EvenVoters.as_str(),
+                Severity::Info,
+                None,
+                message,
+                "use an odd number of voters",
+            ));
         }
         problems.extend(self.digest_problem());
         problems.extend(self.version_problem(wording));
@@ -581,7 +588,7 @@ impl ClusterView {
             }
             _ => (fix, "; if a majority is lost for good: ", raftctl("recover").with("--help")).into(),
         };
-        Some(Problem::new("E0701", Severity::Error, None, message, wording.of(fix)))
+        Some(Problem::new(Code::NotWritable.as_str(), Severity::Error, None, message, wording.of(fix)))
     }
 
     /// The problem of a voter that answers this client but does not count towards a majority, unless a known problem
@@ -621,7 +628,7 @@ impl ClusterView {
             ),
             _ => return None,
         };
-        (!is_explained).then(|| Problem::new("E0718", severity, Some(name), message, fix))
+        (!is_explained).then(|| Problem::new(Code::VoterLagging.as_str(), severity, Some(name), message, fix))
     }
 
     fn has_just_started(&self, member: &MemberView) -> bool {
@@ -646,7 +653,7 @@ impl ClusterView {
             "; on this machine: ",
             raftctl("cluster restart").with("--rolling"),
         ));
-        (oldest < newest).then(|| Problem::new("E0715", Severity::Info, None, message, fix))
+        (oldest < newest).then(|| Problem::new(Code::VersionsDiffer.as_str(), Severity::Info, None, message, fix))
     }
 
     /// Two replicas that applied the same entries must hold the same state (I5).
@@ -658,7 +665,13 @@ impl ClusterView {
             digests().find(differs).map(|(other, _)| (name, other))
         })?;
         let message = format!("{one} and {other} applied the same entries but have different states");
-        Some(Problem::new("E0708", Severity::Error, None, message, "stop the cluster and keep its data directories"))
+        Some(Problem::new(
+            Code::ReplicasDiffer.as_str(),
+            Severity::Error,
+            None,
+            message,
+            "stop the cluster and keep its data directories",
+        ))
     }
 }
 
@@ -687,22 +700,28 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
     if !member.reachable && evidence.hidden.contains(&member.name) {
         let message = format!("{name} does not answer here: it runs in another container or on another machine");
         let fix = format!("run raftctl there, or make {} reachable from here", member.address);
-        return Some(Problem::new("E0702", Severity::Error, Some(name), message, fix));
+        return Some(Problem::new(Code::MemberSilent.as_str(), Severity::Error, Some(name), message, fix));
     }
     if member.injected_fault() == Some(MemberFault::Paused) {
         let fix = wording.of(raftctl("cluster resume").with(name));
-        return Some(Problem::new("E0703", Severity::Error, Some(name), format!("{name} is paused"), fix));
+        return Some(Problem::new(
+            Code::MemberPaused.as_str(),
+            Severity::Error,
+            Some(name),
+            format!("{name} is paused"),
+            fix,
+        ));
     }
     if !member.reachable && heard_by.is_none() && !is_for_others(&member.address) {
         let message = format!("{name} does not answer: its advertised address {} is unreachable", member.address);
         let restart = raftctl("node").with("--data-dir DIR --advertise HOST:PORT");
         let fix = wording.of(("on its machine: ", restart, "; or remove it: ", raftctl("member remove").with(name)));
-        return Some(Problem::new("E0722", Severity::Error, Some(name), message, fix));
+        return Some(Problem::new(Code::AddressUnreachable.as_str(), Severity::Error, Some(name), message, fix));
     }
     if !member.reachable && !is_voter(member) && heard_by.is_none() {
         let message = format!("{name} is a learner and does not answer; it cannot become a voter until it does");
         let fix = wording.of(("start it again, or remove it: ", raftctl("member remove").with(name)));
-        return Some(Problem::new("E0714", Severity::Warning, Some(name), message, fix));
+        return Some(Problem::new(Code::LearnerSilent.as_str(), Severity::Warning, Some(name), message, fix));
     }
     if !member.reachable {
         let (message, fix) = match (member.node_state(), heard_by) {
@@ -724,7 +743,7 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
             }
         };
         let severity = if is_voter(member) { Severity::Error } else { Severity::Warning };
-        return Some(Problem::new("E0702", severity, Some(name), message, fix));
+        return Some(Problem::new(Code::MemberSilent.as_str(), severity, Some(name), message, fix));
     }
     None
 }

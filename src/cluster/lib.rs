@@ -22,6 +22,7 @@ pub mod atomic_file;
 pub mod carry_out;
 pub mod check;
 pub mod drive;
+pub mod failures;
 pub mod faults;
 pub mod follow;
 pub mod host_record;

@@ -51,6 +51,7 @@ mod writes;
 use std::io;
 use std::sync::Arc;
 
+use raftctl_diagnostic::Code;
 use raftctl_node::EtcdSetup;
 use raftctl_observe::Level;
 use raftctl_transport::connection_threads::{ConnectionThreads, configured_count};
@@ -69,7 +70,11 @@ pub fn serve(setup: EtcdSetup) -> io::Result<()> {
     let log = Arc::clone(&setup.log);
     let serving = move || {
         if let Err(error) = runtime.block_on(run(setup)) {
-            log.problem(Level::Error, "E0621", &format!("the etcd API is not available: {error}"));
+            log.problem(
+                Level::Error,
+                Code::EtcdUnavailable.as_str(),
+                &format!("the etcd API is not available: {error}"),
+            );
         }
     };
     std::thread::Builder::new().name("etcd".to_owned()).spawn(serving).map(drop)

@@ -8,9 +8,10 @@ use raftctl_cluster::host_record::{Binary, HostRecord, Release};
 use raftctl_cluster::plan::action::{self, Action, Start};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::private_file;
+use raftctl_diagnostic::Failure;
 use serde::de::DeserializeOwned;
 
-use crate::error::{HostError, unwritable};
+use crate::error::unwritable;
 use crate::fleet::{Fleet, Machine, Notice, Notify};
 use crate::parallel::{at_once, on_all};
 use crate::protocol::{NewNode, Origin, Request};
@@ -30,7 +31,7 @@ pub struct Supplies<'a> {
 ///
 /// # Errors
 /// It has failed on a host. The others may have done their part.
-pub fn act(fleet: &mut Fleet, action: &Action, supplies: Supplies<'_>, notify: Notify<'_>) -> Result<(), HostError> {
+pub fn act(fleet: &mut Fleet, action: &Action, supplies: Supplies<'_>, notify: Notify<'_>) -> Result<(), Failure> {
     match action {
         Action::Start(starts) | Action::TryStart(starts) => start(fleet, starts, false, notify),
         Action::Restart(starts) => start(fleet, starts, true, notify),
@@ -79,7 +80,7 @@ pub fn act(fleet: &mut Fleet, action: &Action, supplies: Supplies<'_>, notify: N
 }
 
 /// Reports each success, and returns the first failure.
-fn each<I, T>(items: &[I], results: Vec<Result<T, HostError>>, mut report: impl FnMut(&I, T)) -> Result<(), HostError> {
+fn each<I, T>(items: &[I], results: Vec<Result<T, Failure>>, mut report: impl FnMut(&I, T)) -> Result<(), Failure> {
     let reported: Vec<_> =
         items.iter().zip(results).map(|(item, result)| result.map(|value| report(item, value))).collect();
     reported.into_iter().collect()
@@ -100,24 +101,24 @@ fn ask_with_record<T: DeserializeOwned>(
     fleet: &Fleet,
     route: &Route,
     request: impl FnOnce(HostRecord) -> Request,
-) -> Result<T, HostError> {
+) -> Result<T, Failure> {
     let Machine { site, session, .. } = fleet.at(route)?;
     session.ask(&request(site.record.clone().ok_or_else(|| no_node(site))?))
 }
 
-fn send<T: DeserializeOwned>(machine: &Machine, request: &Request, file: Option<&Path>) -> Result<T, HostError> {
+fn send<T: DeserializeOwned>(machine: &Machine, request: &Request, file: Option<&Path>) -> Result<T, Failure> {
     machine.session.stream(request, file, &mut |_, _| Ok(()))
 }
 
 /// Writes the data of an answer to a new, private file.
-fn receive<T: DeserializeOwned>(machine: &Machine, request: &Request, path: &Path) -> Result<T, HostError> {
+fn receive<T: DeserializeOwned>(machine: &Machine, request: &Request, path: &Path) -> Result<T, Failure> {
     let failed = |error| unwritable(path, &error);
     let mut file: File = private_file::create(path).map_err(failed)?;
     let answer = machine.session.stream(request, None, &mut |_, bytes| file.write_all(bytes).map_err(failed))?;
     raftctl_system::disk::sync(&file).map_err(failed).map(|()| answer)
 }
 
-fn start(fleet: &mut Fleet, starts: &[Start], restart: bool, notify: Notify<'_>) -> Result<(), HostError> {
+fn start(fleet: &mut Fleet, starts: &[Start], restart: bool, notify: Notify<'_>) -> Result<(), Failure> {
     for Start { route, release, .. } in starts {
         release.iter().for_each(|release| edit_record(fleet, route, |record| record.release = release.clone()));
     }
@@ -130,7 +131,7 @@ fn start(fleet: &mut Fleet, starts: &[Start], restart: bool, notify: Notify<'_>)
     each(starts, at_once(starts, start_one)?, report)
 }
 
-fn create(fleet: &mut Fleet, new: &action::NewNode, supplies: Supplies<'_>) -> Result<(), HostError> {
+fn create(fleet: &mut Fleet, new: &action::NewNode, supplies: Supplies<'_>) -> Result<(), Failure> {
     let action::NewNode { route, data_dir, config, release, files, origin } = new.clone();
     let (origin, backup) = match origin {
         action::Origin::Empty => (Origin::Bootstrap, None),
@@ -148,7 +149,7 @@ fn create(fleet: &mut Fleet, new: &action::NewNode, supplies: Supplies<'_>) -> R
     Ok(())
 }
 
-fn retire(fleet: &Fleet, routes: &[Route], purge: bool, notify: Notify<'_>) -> Result<(), HostError> {
+fn retire(fleet: &Fleet, routes: &[Route], purge: bool, notify: Notify<'_>) -> Result<(), Failure> {
     let remove = |route| {
         ask_with_record(fleet, route, |record| Request::Remove { record, purge }).and_then(|()| fleet.at(route))
     };
@@ -169,7 +170,7 @@ fn retire(fleet: &Fleet, routes: &[Route], purge: bool, notify: Notify<'_>) -> R
 }
 
 /// The node is stopped for good even without the note, so a failure is reported, and the plan continues.
-fn note_successor(fleet: &Fleet, routes: &[Route], successor: &[Route], notify: Notify<'_>) -> Result<(), HostError> {
+fn note_successor(fleet: &Fleet, routes: &[Route], successor: &[Route], notify: Notify<'_>) -> Result<(), Failure> {
     let nodes: Vec<String> = successor.iter().map(Route::to_string).collect();
     let note =
         format!("a new cluster {} has replaced this one, with the nodes {}", fleet.hosts.cluster, nodes.join(", "));
@@ -180,7 +181,7 @@ fn note_successor(fleet: &Fleet, routes: &[Route], successor: &[Route], notify: 
     for (route, result) in routes.iter().zip(at_once(routes, write)?) {
         if let Err(error) = result {
             let what = format!("{route}: cannot note that its cluster was replaced");
-            notify(Notice::Skipped(&HostError { what, ..error }));
+            notify(Notice::Skipped(&Failure { what, ..error }));
         }
     }
     Ok(())
@@ -189,15 +190,15 @@ fn note_successor(fleet: &Fleet, routes: &[Route], successor: &[Route], notify: 
 fn install<'a>(
     machine: &Machine,
     hash: &str,
-    source: impl FnOnce() -> Result<&'a Path, HostError>,
-) -> Result<Binary, HostError> {
+    source: impl FnOnce() -> Result<&'a Path, Failure>,
+) -> Result<Binary, Failure> {
     match machine.session.ask(&Request::FindBinary { hash: hash.to_owned() })? {
         Some(binary) => Ok(binary),
         None => send(machine, &Request::PutBinary { hash: hash.to_owned() }, Some(source()?)),
     }
 }
 
-fn stage(fleet: &mut Fleet, routes: &[Route], notify: Notify<'_>) -> Result<(), HostError> {
+fn stage(fleet: &mut Fleet, routes: &[Route], notify: Notify<'_>) -> Result<(), Failure> {
     let staged = on_all(routes, |route| {
         let machine = fleet.at(route)?;
         let local = fleet.binaries.for_node(&machine.session.name, &machine.session.platform)?;
@@ -212,7 +213,7 @@ fn stage(fleet: &mut Fleet, routes: &[Route], notify: Notify<'_>) -> Result<(), 
     Ok(())
 }
 
-fn copy_release(from: &Machine, to: &Machine, release: &Release) -> Result<(), HostError> {
+fn copy_release(from: &Machine, to: &Machine, release: &Release) -> Result<(), Failure> {
     let scratch = scratch_directory()?;
     for Binary { hash, .. } in release.former.iter().chain([&release.binary]) {
         let path = scratch.path().join(hash);

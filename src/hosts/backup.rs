@@ -4,26 +4,24 @@ use raftctl_archive::access::{Secrets, Trial};
 use raftctl_archive::folder::FolderName;
 use raftctl_archive::rules::ArchiveError;
 use raftctl_cluster::plan::site::Route;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::BackupConfig;
 
-use crate::error::{ErrorKind, HostError};
 use crate::fleet::{Fleet, Machine};
 use crate::parallel::on_all;
 use crate::protocol::{Request, StoreTrial};
 use crate::site::no_node;
 
-impl From<ArchiveError> for HostError {
-    fn from(error: ArchiveError) -> HostError {
-        HostError::new(ErrorKind::Unsuitable, "cannot use the archive").because(&error).fix(error.fix().to_owned())
-    }
+pub(crate) fn archive_failure(error: ArchiveError) -> Failure {
+    Failure::new(Code::HostUnsuitable, "cannot use the archive").because(&error).fix(error.fix().to_owned())
 }
 
 /// The first host leaves an object, which the others must find. A directory may be another one on each host.
 ///
 /// # Errors
 /// A secret cannot be read, or a host cannot use the store.
-pub fn check(fleet: &Fleet, config: &BackupConfig, routes: &[Route], continues: bool) -> Result<(), HostError> {
-    let secrets = Secrets::read(config)?;
+pub fn check(fleet: &Fleet, config: &BackupConfig, routes: &[Route], continues: bool) -> Result<(), Failure> {
+    let secrets = Secrets::read(config).map_err(archive_failure)?;
     let Some((first, others)) = routes.split_first() else { return Ok(()) };
     let ask = |route: &Route, trial: Trial| {
         let Machine { site, session, .. } = fleet.at(route)?;
@@ -41,8 +39,8 @@ pub fn check(fleet: &Fleet, config: &BackupConfig, routes: &[Route], continues: 
 
 /// # Errors
 /// A secret cannot be read here, or saved on a host.
-pub fn deliver(fleet: &Fleet, config: &BackupConfig, routes: &[Route]) -> Result<(), HostError> {
-    let secrets = Secrets::read(config)?;
+pub fn deliver(fleet: &Fleet, config: &BackupConfig, routes: &[Route]) -> Result<(), Failure> {
+    let secrets = Secrets::read(config).map_err(archive_failure)?;
     let save = |route: &Route| {
         let Machine { site, session, .. } = fleet.at(route)?;
         let data_dir = site.record.as_ref().ok_or_else(|| no_node(site))?.data_dir.clone();

@@ -5,10 +5,11 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use raftctl_diagnostic::{Code, Failure};
 use ring::digest::{Context as Digest, SHA256};
 
 use super::protocol::in_pieces;
-use crate::error::{ErrorKind, HostError, unreadable};
+use crate::error::unreadable;
 
 /// Number of bytes of a SHA-256 that name a binary.
 const HASH_BYTES: usize = 8;
@@ -44,7 +45,7 @@ pub struct Binaries {
 }
 
 impl LocalBinary {
-    fn open(path: PathBuf, shown: String) -> Result<LocalBinary, HostError> {
+    fn open(path: PathBuf, shown: String) -> Result<LocalBinary, Failure> {
         let mut head = Vec::new();
         let read = File::open(&path).and_then(|file| file.take(20).read_to_end(&mut head));
         read.map_err(|error| unreadable(&shown, &error))?;
@@ -53,7 +54,7 @@ impl LocalBinary {
         Ok(LocalBinary { path, shown, platform: known.map(|(_, name, _)| (*name).to_owned()), hash: OnceLock::new() })
     }
 
-    pub fn hash(&self) -> Result<String, HostError> {
+    pub fn hash(&self) -> Result<String, Failure> {
         if let Some(hash) = self.hash.get() {
             return Ok(hash.clone());
         }
@@ -65,7 +66,7 @@ impl LocalBinary {
 impl Binaries {
     /// # Errors
     /// A file cannot be read.
-    pub fn new(given: &[PathBuf]) -> Result<Binaries, HostError> {
+    pub fn new(given: &[PathBuf]) -> Result<Binaries, Failure> {
         let own = raftctl_system::process::present_program().map_err(|error| unreadable("this binary", &error))?;
         let given = given.iter().map(|path| LocalBinary::open(path.clone(), path.display().to_string()));
         Ok(Binaries { own: LocalBinary::open(own, "this binary".to_owned())?, given: given.collect::<Result<_, _>>()? })
@@ -85,15 +86,15 @@ impl Binaries {
     ///
     /// # Errors
     /// None is for its platform.
-    pub fn for_node(&self, host: &str, platform: &str) -> Result<&LocalBinary, HostError> {
+    pub fn for_node(&self, host: &str, platform: &str) -> Result<&LocalBinary, Failure> {
         let mut all = if self.are_given() { &self.given[..] } else { std::slice::from_ref(&self.own) }.iter();
         all.find(|one| one.platform.as_deref() == Some(platform)).ok_or_else(|| self.none_fits(host, platform))
     }
 
-    pub fn none_fits(&self, host: &str, platform: &str) -> HostError {
+    pub fn none_fits(&self, host: &str, platform: &str) -> Failure {
         let LocalBinary { shown, platform: own, .. } = self.given.first().unwrap_or(&self.own);
         let own = own.as_ref().map_or_else(|| "no executable for Linux".to_owned(), |own| format!("for {own}"));
-        HostError::new(ErrorKind::Unsuitable, format!("{host} cannot run {shown}"))
+        Failure::new(Code::HostUnsuitable, format!("{host} cannot run {shown}"))
             .cause(format!("the host runs {platform}, and the file is {own}"))
             .fix(build_advice(platform))
     }

@@ -10,9 +10,9 @@ use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::{Offer, Route, Site, SiteState};
 use raftctl_cluster::plan::survey::{Known, survey};
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
+use raftctl_diagnostic::{Circumstance, Code, Failure};
 
 use crate::binaries::Binaries;
-use crate::error::{ErrorKind, HostError};
 use crate::parallel::at_once;
 use crate::protocol::{DISK_FIX, Examined, HostState, Locked, Request, SILENCE_MAX};
 use crate::session::{Agent, Session};
@@ -48,7 +48,7 @@ pub struct Fleet {
     lock_id: u64,
     pub(crate) visited: Vec<Machine>,
     /// The hosts that could not be reached, or examined, by their destinations. Only `retry_failed` forgets them.
-    failures: Vec<(String, HostError)>,
+    failures: Vec<(String, Failure)>,
 }
 
 /// What happens on a host while a command works.
@@ -69,7 +69,7 @@ pub enum Notice<'a> {
         purge: bool,
     },
     /// A step has failed without which the plan can continue.
-    Skipped(&'a HostError),
+    Skipped(&'a Failure),
 }
 
 pub type Notify<'a> = &'a dyn Fn(Notice<'_>);
@@ -79,16 +79,16 @@ impl Machine {
     ///
     /// # Errors
     /// It has no node.
-    pub fn record(&self) -> Result<&HostRecord, HostError> {
+    pub fn record(&self) -> Result<&HostRecord, Failure> {
         self.site.node().and(self.site.record.as_ref()).ok_or_else(|| no_node(&self.site))
     }
 
-    fn look(&mut self, cluster: &str) -> Result<(), HostError> {
+    fn look(&mut self, cluster: &str) -> Result<(), Failure> {
         let (now_s, data_dir) = (jiff::Timestamp::now().as_second(), self.site.route.data_dir.clone());
         let state: HostState = self.session.ask(&Request::Look { cluster: cluster.to_owned(), data_dir })?;
         if !state.has_trust_rule && state.node.is_some() && !state.is_saved {
-            return Err(HostError::new(
-                ErrorKind::Conflict,
+            return Err(Failure::new(
+                Code::HostConflict,
                 format!("cannot take over the node on {}", self.session.name),
             )
             .cause("only the agent of raftctl 0.2 could be started there, and it does not check who controls a node")
@@ -106,7 +106,7 @@ impl Machine {
         Ok(())
     }
 
-    fn examine(&self, directory: &Path) -> Result<Log, HostError> {
+    fn examine(&self, directory: &Path) -> Result<Log, Failure> {
         let examined: Examined = self.session.ask(&Request::Examine { data_dir: directory.to_path_buf() })?;
         let log = examined.into_log(&self.site.route, directory);
         let is_set_aside = self.state.set_aside.iter().any(|path| path == directory);
@@ -151,7 +151,7 @@ impl Fleet {
     ///
     /// # Errors
     /// Another command works on a host. One that does not answer is no error: its site is unreachable.
-    pub fn survey(&mut self, known: &Known, notify: Notify<'_>) -> Result<(), HostError> {
+    pub fn survey(&mut self, known: &Known, notify: Notify<'_>) -> Result<(), Failure> {
         let mut result = Ok(());
         self.hosts = survey(known, &mut |routes| {
             if result.is_ok() {
@@ -179,7 +179,8 @@ impl Fleet {
     fn site(&self, route: &Route) -> Site {
         self.at(route).map(|machine| machine.site.clone()).unwrap_or_else(|error| {
             let mut site = Site::unreachable(route.clone());
-            site.host.is_up_but_unusable = error.is_refusal || error.kind != ErrorKind::Unreachable;
+            site.host.is_up_but_unusable =
+                error.circumstance == Some(Circumstance::HostIsUp) || error.code != Code::HostUnreachable;
             site
         })
     }
@@ -189,7 +190,7 @@ impl Fleet {
         self.failures.clear();
     }
 
-    fn visit(&mut self, routes: &[Route], notify: Notify<'_>) -> Result<(), HostError> {
+    fn visit(&mut self, routes: &[Route], notify: Notify<'_>) -> Result<(), Failure> {
         let has_failed = |route: &Route| self.failures.iter().any(|(destination, _)| *destination == route.destination);
         let new: Vec<&Route> = routes.iter().filter(|route| self.at(route).is_err() && !has_failed(route)).collect();
         let open = |route: &&Route| Session::open(&route.to_string(), &route.destination, &self.binaries, self.agent);
@@ -222,13 +223,13 @@ impl Fleet {
         Ok(())
     }
 
-    fn lock(&self, route: &Route, session: &Session, notify: Notify<'_>) -> Result<(), HostError> {
+    fn lock(&self, route: &Route, session: &Session, notify: Notify<'_>) -> Result<(), Failure> {
         let Some(timeout) = self.lock_timeout else { return Ok(()) };
         let (began, mut is_noted) = (Instant::now(), false);
         while session.ask::<Locked>(&Request::Lock { session: self.lock_id })? == Locked::ByOther {
             if began.elapsed() >= timeout {
                 let what = format!("another command is working on {route}");
-                return Err(HostError::new(ErrorKind::Locked, what).fix("try again when it has ended"));
+                return Err(Failure::new(Code::HostLocked, what).fix("try again when it has ended"));
             }
             if !std::mem::replace(&mut is_noted, true) {
                 notify(Notice::WaitingForLock(route));
@@ -242,7 +243,7 @@ impl Fleet {
     ///
     /// # Errors
     /// That binary cannot be read.
-    pub fn add_offers(&mut self) -> Result<(), HostError> {
+    pub fn add_offers(&mut self) -> Result<(), Failure> {
         for site in &mut self.hosts.sites {
             let Ok(local) = self.binaries.for_node("", &site.host.platform) else { continue };
             let machine = self.visited.iter().find(|machine| machine.site.route == site.route);
@@ -256,23 +257,23 @@ impl Fleet {
     ///
     /// # Errors
     /// The system provides no thread.
-    pub fn add_logs(&mut self) -> Result<(), HostError> {
+    pub fn add_logs(&mut self) -> Result<(), Failure> {
         self.add_logs_in(|machine| {
             machine.node_directory().or(machine.site.missing()).into_iter().chain(&machine.state.set_aside).collect()
         })
     }
 
     /// As `add_logs`, for the nodes of replaced clusters.
-    pub fn add_old_logs(&mut self) -> Result<(), HostError> {
+    pub fn add_old_logs(&mut self) -> Result<(), Failure> {
         self.add_logs_in(|machine| {
             let is_replaced = matches!(machine.site.state, SiteState::Replaced(_));
             machine.node_directory().filter(|_| is_replaced).into_iter().collect()
         })
     }
 
-    fn add_logs_in(&mut self, directories: fn(&Machine) -> Vec<&PathBuf>) -> Result<(), HostError> {
+    fn add_logs_in(&mut self, directories: fn(&Machine) -> Vec<&PathBuf>) -> Result<(), Failure> {
         let examine = |machine: &Machine| {
-            let unread = |error: HostError| (machine.site.route.clone(), error.cause.unwrap_or(error.what));
+            let unread = |error: Failure| (machine.site.route.clone(), error.cause.unwrap_or(error.what));
             let logs = directories(machine).into_iter().map(|directory| machine.examine(directory).map_err(unread));
             logs.collect::<Vec<_>>()
         };
@@ -321,20 +322,20 @@ impl Fleet {
 
     /// # Errors
     /// That host has not answered.
-    pub fn at(&self, route: &Route) -> Result<&Machine, HostError> {
+    pub fn at(&self, route: &Route) -> Result<&Machine, Failure> {
         let found = self.visited.iter().find(|machine| machine.site.route.destination == route.destination);
         found.ok_or_else(|| self.failure(route))
     }
 
     /// Why a host cannot be used.
-    pub fn failure(&self, route: &Route) -> HostError {
+    pub fn failure(&self, route: &Route) -> Failure {
         let failure = self.failures.iter().find(|(destination, _)| *destination == route.destination);
         match (failure, self.hosts.at(route).and_then(|site| site.host.read_only.as_ref())) {
             (Some((_, error)), _) => error.clone(),
             (None, Some(path)) => {
-                HostError::new(ErrorKind::Unsuitable, format!("{route}: {} is read-only", path.display())).fix(DISK_FIX)
+                Failure::new(Code::HostUnsuitable, format!("{route}: {} is read-only", path.display())).fix(DISK_FIX)
             }
-            (None, None) => HostError::new(ErrorKind::Unreachable, format!("there is no connection with {route}")),
+            (None, None) => Failure::new(Code::HostUnreachable, format!("there is no connection with {route}")),
         }
     }
 }

@@ -28,18 +28,19 @@ pub mod tunnel;
 pub mod unit;
 
 use raftctl_cluster::atomic_file::TemporaryDirectory;
+use raftctl_diagnostic::{Code, Failure};
 
-use crate::error::{ErrorKind, HostError, unwritable};
+use crate::error::unwritable;
 
 /// A private directory for the files of this command.
-pub fn scratch_directory() -> Result<TemporaryDirectory, HostError> {
+pub fn scratch_directory() -> Result<TemporaryDirectory, Failure> {
     let place = std::env::temp_dir().join(format!("raftctl-{:016x}", rand::random::<u64>()));
     let fix = "set TMPDIR to a directory that you can write to";
     TemporaryDirectory::beside(&place).map_err(|error| unwritable(&place, &error).fix(fix))
 }
 
-fn block_on<T>(work: impl Future<Output = T>) -> Result<T, HostError> {
+fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let failed = |error| HostError::new(ErrorKind::NoThread, "cannot start the runtime").because(&error);
+    let failed = |error| Failure::new(Code::ClientFailed, "cannot start the runtime").because(&error);
     Ok(runtime.map_err(failed)?.block_on(work))
 }

@@ -2,7 +2,7 @@
 
 use std::thread::JoinHandle;
 
-use crate::error::{ErrorKind, HostError};
+use raftctl_diagnostic::{Code, Failure};
 
 /// Does the work for all items at once.
 ///
@@ -11,7 +11,7 @@ use crate::error::{ErrorKind, HostError};
 pub fn at_once<I: Send, T: Send>(
     items: impl IntoIterator<Item = I>,
     work: impl Fn(I) -> T + Sync,
-) -> Result<Vec<T>, HostError> {
+) -> Result<Vec<T>, Failure> {
     std::thread::scope(|scope| {
         let start = |item| std::thread::Builder::new().spawn_scoped(scope, || work(item));
         let started: Result<Vec<_>, _> = items.into_iter().map(start).collect();
@@ -23,18 +23,18 @@ pub fn at_once<I: Send, T: Send>(
 /// `at_once`, with the first failure as the result.
 pub fn on_all<I: Send, T: Send>(
     items: impl IntoIterator<Item = I>,
-    work: impl Fn(I) -> Result<T, HostError> + Sync,
-) -> Result<Vec<T>, HostError> {
+    work: impl Fn(I) -> Result<T, Failure> + Sync,
+) -> Result<Vec<T>, Failure> {
     at_once(items, work)?.into_iter().collect()
 }
 
-pub(crate) fn start<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<JoinHandle<T>, HostError> {
+pub(crate) fn start<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<JoinHandle<T>, Failure> {
     std::thread::Builder::new().spawn(work).map_err(|error| no_thread(&error))
 }
 
 /// The error for a thread that the system has refused.
-pub fn no_thread(error: &std::io::Error) -> HostError {
-    HostError::new(ErrorKind::NoThread, "cannot create a thread")
+pub fn no_thread(error: &std::io::Error) -> Failure {
+    Failure::new(Code::ClientFailed, "cannot create a thread")
         .because(error)
         .fix("raise the limits for memory and processes: `ulimit -v` and `ulimit -u` show them")
 }

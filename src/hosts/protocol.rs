@@ -18,12 +18,11 @@ use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::NamedWitness;
 use raftctl_cluster::spec::NodeConfig;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, LogId, NodeId};
 use raftctl_storage::layout::{BackupConfig, NodeFile, OldNode, ProgramCommand};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::error::{ErrorKind, HostError};
 
 /// The line with which an agent begins.
 pub const GREETING: &str = "raftctl-agent";
@@ -131,7 +130,7 @@ pub struct StoreTrial {
 /// The answer to a request.
 pub type Answer<T> = Result<T, Refusal>;
 
-/// A `HostError` on a host.
+/// A `Failure` on a host.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Refusal {
     pub code: String,
@@ -140,39 +139,19 @@ pub struct Refusal {
     pub fix: Option<String>,
 }
 
-/// The error code of each kind, on the wire and for users.
-const CODES: &[(ErrorKind, &str)] = &[
-    (ErrorKind::Unreachable, "E0240"),
-    (ErrorKind::Unsuitable, "E0241"),
-    (ErrorKind::Conflict, "E0242"),
-    (ErrorKind::NotStarted, "E0243"),
-    (ErrorKind::UpgradeRefused, "E0244"),
-    (ErrorKind::Locked, "E0245"),
-    (ErrorKind::UnknownNode, "E0204"),
-    (ErrorKind::NoThread, "E0512"),
-    (ErrorKind::InvalidPath, "E0101"),
-    (ErrorKind::InvalidName, "E0112"),
-    (ErrorKind::Unreadable, "E0107"),
-    (ErrorKind::Unwritable, "E0108"),
-    (ErrorKind::Superseded, "E0610"),
-    (ErrorKind::WitnessTaken, "E0737"),
-];
-
-pub fn code_of(kind: ErrorKind) -> &'static str {
-    CODES.iter().find(|(known, _)| *known == kind).map(|(_, code)| *code).expect("each kind has a code")
-}
-
-impl From<HostError> for Refusal {
-    fn from(HostError { kind, what, cause, fix, .. }: HostError) -> Refusal {
-        Refusal { code: code_of(kind).to_owned(), what, cause, fix: fix.map(|fix| fix.to_string()) }
+impl From<Failure> for Refusal {
+    fn from(Failure { code, what, cause, fix, .. }: Failure) -> Refusal {
+        Refusal { code: code.to_string(), what, cause, fix: fix.map(|fix| fix.to_string()) }
     }
 }
 
-impl From<Refusal> for HostError {
-    fn from(Refusal { code, what, cause, fix }: Refusal) -> HostError {
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Failure {
         // An agent of another version may know other codes.
-        let kind = CODES.iter().find(|(_, known)| *known == code).map_or(ErrorKind::Unsuitable, |(kind, _)| *kind);
-        HostError { kind, what, cause, fix: fix.map(Into::into), is_refusal: false }
+        let mut failure = Failure::new(Code::parse(&refusal.code).unwrap_or(Code::HostUnsuitable), refusal.what);
+        failure.cause = refusal.cause;
+        failure.fix = refusal.fix.map(Into::into);
+        failure
     }
 }
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use raftctl_cluster::plan::readiness::{Probe, Readiness, Responder};
+use raftctl_diagnostic::{Code, Failure};
 
-use crate::error::{ErrorKind, HostError};
 use crate::fleet::{Fleet, Machine};
 use crate::parallel::on_all;
 use crate::protocol::Request;
@@ -14,7 +14,7 @@ const PROBE_PAUSES_MS: [u64; 6] = [10, 100, 300, 600, 1_000, 1_000];
 
 /// # Errors
 /// A host lacks something, or a probe does not arrive.
-pub fn check(fleet: &Fleet, readiness: &Readiness) -> Result<(), HostError> {
+pub fn check(fleet: &Fleet, readiness: &Readiness) -> Result<(), Failure> {
     on_all(&readiness.demands, |(route, demand)| fleet.at(route)?.session.ask::<()>(&Request::Check(demand.clone())))?;
     let mut open: Vec<(&Probe, u64)> = readiness.probes.iter().map(|probe| (probe, rand::random())).collect();
     for pause_ms in PROBE_PAUSES_MS {
@@ -36,7 +36,7 @@ pub fn check(fleet: &Fleet, readiness: &Readiness) -> Result<(), HostError> {
     if *responder == Responder::MovingNode {
         fix.push_str("\nif the address is right, but the running node cannot answer there, stop that node first");
     }
-    Err(HostError::new(ErrorKind::Unsuitable, format!("UDP packets from {from} do not reach {to} at {address}"))
+    Err(Failure::new(Code::HostUnsuitable, format!("UDP packets from {from} do not reach {to} at {address}"))
         .cause("nodes use QUIC, so TCP is not enough")
         .fix(fix))
 }

@@ -7,11 +7,12 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use raftctl_diagnostic::{Code, Failure};
 use serde::de::DeserializeOwned;
 
 use super::binaries::{Binaries, LocalBinary, READ_ONLY_FIX, build_advice};
 use super::protocol::{self, Answer, GREETING, HEARTBEAT_INTERVAL, Kind, Refusal, Request};
-use crate::error::{ErrorKind, HostError, unreadable};
+use crate::error::unreadable;
 use crate::parallel;
 use crate::ssh::{Ssh, check_binaries};
 
@@ -34,7 +35,8 @@ const COMMAND: &str = concat!(
 );
 
 /// What shells and loaders print about a binary for another system. The last is from version 0.1, which has no agent.
-const CANNOT_RUN: &[&str] = &["GLIBC", "format error", "not found", "shared libraries", "Illegal instruction", "E0102"];
+const CANNOT_RUN: &[&str] =
+    &["GLIBC", "format error", "not found", "shared libraries", "Illegal instruction", Code::UnknownCommand.as_str()];
 
 /// Which agent a session uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +65,7 @@ pub struct Session {
 }
 
 /// Takes a piece of data from the agent.
-pub type Sink<'a, E = HostError> = &'a mut dyn FnMut(Kind, &[u8]) -> Result<(), E>;
+pub type Sink<'a, E = Failure> = &'a mut dyn FnMut(Kind, &[u8]) -> Result<(), E>;
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -74,7 +76,7 @@ impl Session {
     ///
     /// # Errors
     /// The host cannot be reached, has no systemd, or cannot run any of the binaries.
-    pub fn open(name: &str, destination: &str, binaries: &Binaries, agent: Agent) -> Result<Session, HostError> {
+    pub fn open(name: &str, destination: &str, binaries: &Binaries, agent: Agent) -> Result<Session, Failure> {
         let mut refusal = None;
         for attempt in 0.. {
             let (mut ssh, mut input) = Ssh::start_shared(destination, COMMAND)?;
@@ -90,7 +92,7 @@ impl Session {
                     .fix("if its sudoers file has `noexec`, remove that for this user"));
             }
             if !has_systemd {
-                return Err(HostError::new(ErrorKind::Unsuitable, format!("{name} does not run systemd"))
+                return Err(Failure::new(Code::HostUnsuitable, format!("{name} does not run systemd"))
                     .fix("use another machine, or start its node with your own service manager"));
             }
             let mut choices: Vec<Option<&LocalBinary>> = binaries.agents(&platform).into_iter().map(Some).collect();
@@ -126,7 +128,7 @@ impl Session {
         unreachable!("the choices end")
     }
 
-    pub fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T, HostError> {
+    pub fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T, Failure> {
         self.exchange(request, None, &mut |_, _| Ok(()))
     }
 
@@ -139,12 +141,12 @@ impl Session {
         request: &Request,
         data: Option<&Path>,
         sink: Sink<'_>,
-    ) -> Result<T, HostError> {
+    ) -> Result<T, Failure> {
         self.stream(request, data, sink)
     }
 
     /// `exchange` for a sink with its own type of errors.
-    pub fn stream<T: DeserializeOwned, E: From<HostError>>(
+    pub fn stream<T: DeserializeOwned, E: From<Failure>>(
         &self,
         request: &Request,
         data: Option<&Path>,
@@ -157,7 +159,7 @@ impl Session {
             ssh.failure(format!("lost the connection with {}", self.name))
         };
         let message = serde_json::to_vec(request).map_err(|error| {
-            HostError::new(ErrorKind::Unsuitable, format!("cannot write to {}", self.name)).because(&error)
+            Failure::new(Code::HostUnsuitable, format!("cannot write to {}", self.name)).because(&error)
         })?;
         let send = |kind, bytes: &[u8]| protocol::write_frame(&mut *locked(&self.input), kind, bytes);
         let send_data =
@@ -169,7 +171,7 @@ impl Session {
             match protocol::read_frame(&mut ssh.output).map_err(|error| lost(&ssh, error))? {
                 (Kind::Message, bytes) => {
                     let answer: Answer<T> = serde_json::from_slice(&bytes).map_err(|error| {
-                        HostError::new(ErrorKind::Unsuitable, format!("cannot read the answer of {}", self.name))
+                        Failure::new(Code::HostUnsuitable, format!("cannot read the answer of {}", self.name))
                             .because(&error)
                     })?;
                     return answer.map_err(|refusal| self.failure(refusal).into());
@@ -180,10 +182,11 @@ impl Session {
         }
     }
 
-    fn failure(&self, refusal: Refusal) -> HostError {
-        let HostError { kind, what, cause, fix, .. } = refusal.into();
-        let fix = fix.unwrap_or_else(|| "fix the cause on that host, then run the same command again".into());
-        HostError { kind, what: format!("{}: {what}", self.name), cause, fix: Some(fix), is_refusal: false }
+    fn failure(&self, refusal: Refusal) -> Failure {
+        let mut failure = Failure::from(refusal);
+        failure.what = format!("{}: {}", self.name, failure.what);
+        failure.fix.get_or_insert_with(|| "fix the cause on that host, then run the same command again".into());
+        failure
     }
 }
 
@@ -196,16 +199,16 @@ fn upload(input: &mut UnixStream, agent: Option<&LocalBinary>) -> io::Result<()>
 }
 
 /// The error for an agent that has not answered. It is about SSH only if the host has given no other reason.
-fn not_started(ssh: &Ssh, name: &str, platform: &str, agent: Option<&LocalBinary>) -> HostError {
+fn not_started(ssh: &Ssh, name: &str, platform: &str, agent: Option<&LocalBinary>) -> Failure {
     let shown = agent.map_or("its raftctl", |agent| &agent.shown);
     let (errors, error) = (ssh.errors(), ssh.failure(format!("cannot start {shown} on {name}")));
     let line_with = |signs: &[&str]| errors.lines().rfind(|line| signs.iter().any(|sign| line.contains(sign)));
-    let unsuitable = |what: &str| HostError::new(ErrorKind::Unsuitable, format!("{name} cannot {what} {shown}"));
+    let unsuitable = |what: &str| Failure::new(Code::HostUnsuitable, format!("{name} cannot {what} {shown}"));
     if let Some(line) = line_with(&["Read-only file system"]) {
         return unsuitable("store").cause(line).fix(READ_ONLY_FIX);
     }
     if line_with(&["No space left on device"]).is_some() {
-        return HostError { kind: ErrorKind::Unsuitable, ..error };
+        return error.with_code(Code::HostUnsuitable);
     }
     match line_with(CANNOT_RUN) {
         Some(line) => unsuitable("run").cause(line).fix(build_advice(platform)),
@@ -214,7 +217,7 @@ fn not_started(ssh: &Ssh, name: &str, platform: &str, agent: Option<&LocalBinary
 }
 
 /// Sends heartbeats until the session is dropped.
-fn keep_alive(input: &Arc<Mutex<UnixStream>>) -> Result<(), HostError> {
+fn keep_alive(input: &Arc<Mutex<UnixStream>>) -> Result<(), Failure> {
     let input = Arc::downgrade(input);
     let beat = move || protocol::write_frame(&mut *locked(&*input.upgrade()?), Kind::Heartbeat, &[]).ok();
     parallel::start(move || {

@@ -2,9 +2,9 @@
 
 use raftctl_cluster::host_record::HostRecord;
 use raftctl_cluster::plan::site::{Host, Node, Process, Route, Service, Site, SiteState};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
-use crate::error::{ErrorKind, HostError};
 use crate::protocol::{DAMAGE_FIX, HostState, NodeState};
 use crate::session::Session;
 
@@ -61,17 +61,17 @@ fn node(report: &HostState, state: &NodeState, record: &HostRecord) -> Node {
 }
 
 /// The error for a site that lacks the node that a command is about.
-pub fn no_node(site: &Site) -> HostError {
+pub fn no_node(site: &Site) -> Failure {
     if let SiteState::Damaged { cause, .. } = &site.state {
         let what = format!("cannot read the node on {}, which may still run", site.route);
-        return HostError::new(ErrorKind::Conflict, what).cause(cause).fix(DAMAGE_FIX);
+        return Failure::new(Code::HostConflict, what).cause(cause).fix(DAMAGE_FIX);
     }
     let has_lost_disk = matches!(site.state, SiteState::DiskMissing(_));
-    HostError::new(ErrorKind::Conflict, format!("{} has no node of this cluster", site.route))
-        .cause(site.why_empty())
-        .fix((
+    Failure::new(Code::HostConflict, format!("{} has no node of this cluster", site.route)).cause(site.why_empty()).fix(
+        (
             if has_lost_disk { "if its disk is not mounted, mount it, and try again\n" } else { "" },
             "to create a node there, or to give up the host once its line is deleted: ",
             raftctl("cluster up").with("FILE"),
-        ))
+        ),
+    )
 }

@@ -12,10 +12,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use raftctl_cluster::spec::is_destination;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Circumstance, Code, Failure};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::error::{ErrorKind, HostError};
 use crate::parallel;
 use crate::shared_login::{Login, Process};
 
@@ -159,26 +159,25 @@ impl Ssh {
     ///
     /// # Errors
     /// The destination is invalid, or there is no `ssh`.
-    pub fn start(destination: &str, command: &'static str) -> Result<(Ssh, UnixStream), HostError> {
+    pub fn start(destination: &str, command: &'static str) -> Result<(Ssh, UnixStream), Failure> {
         Ssh::spawn(destination, command, false)
     }
 
     /// As `start`. Until this session is dropped, further ones with the destination use its connection.
-    pub fn start_shared(destination: &str, command: &'static str) -> Result<(Ssh, UnixStream), HostError> {
+    pub fn start_shared(destination: &str, command: &'static str) -> Result<(Ssh, UnixStream), Failure> {
         Ssh::spawn(destination, command, true)
     }
 
-    fn spawn(destination: &str, command: &'static str, is_shared: bool) -> Result<(Ssh, UnixStream), HostError> {
+    fn spawn(destination: &str, command: &'static str, is_shared: bool) -> Result<(Ssh, UnixStream), Failure> {
         if !is_destination(destination) {
-            return Err(HostError::new(ErrorKind::Unreachable, format!("{destination:?} is not an SSH destination")));
+            return Err(Failure::new(Code::HostUnreachable, format!("{destination:?} is not an SSH destination")));
         }
         let configured = configuration(destination).unwrap_or_else(|| CORRECTIONS[0].0.to_owned());
         let needed = CORRECTIONS.iter().filter(|(line, _)| configured.lines().any(|one| one == *line));
         let patience_s = configured.lines().find_map(|line| line.strip_prefix("connecttimeout ")?.parse::<u32>().ok());
         let timeout = Duration::from_secs(SILENCE_MAX_S.saturating_add(patience_s.unwrap_or(0)).into());
-        let connect = || {
-            channel(timeout).map_err(|error| HostError::new(ErrorKind::Unreachable, "cannot run ssh").because(&error))
-        };
+        let connect =
+            || channel(timeout).map_err(|error| Failure::new(Code::HostUnreachable, "cannot run ssh").because(&error));
         let ((input, stdin), (output, stdout)) = (connect()?, connect()?);
         let login = Login::choose(destination, &configured, is_shared);
         let sharing = login.options();
@@ -186,7 +185,7 @@ impl Ssh {
             ssh(&needed.map(|(_, option)| *option).chain(sharing.iter().map(String::as_str)).collect::<Vec<_>>());
         ssh.args(["-T", "--", destination, command]).stdin(stdin).stdout(stdout);
         let mut child = ssh.spawn().map_err(|error| {
-            HostError::new(ErrorKind::Unreachable, "cannot run ssh").because(&error).fix("install the OpenSSH client")
+            Failure::new(Code::HostUnreachable, "cannot run ssh").because(&error).fix("install the OpenSSH client")
         })?;
         let mut stderr = child.stderr.take().expect("it is a pipe");
         let process = Arc::new(Process(child));
@@ -255,10 +254,12 @@ impl Ssh {
     }
 
     /// The failure of a session that has ended, with what `ssh` and the host have said.
-    pub fn failure(&self, what: String) -> HostError {
+    pub fn failure(&self, what: String) -> Failure {
         let said = self.errors();
-        let is_refusal = SIGNS_OF_LIFE.iter().any(|part| said.contains(part));
-        let failure = HostError { is_refusal, ..HostError::new(ErrorKind::Unreachable, what) };
+        let mut failure = Failure::new(Code::HostUnreachable, what);
+        if SIGNS_OF_LIFE.iter().any(|part| said.contains(part)) {
+            failure.circumstance = Some(Circumstance::HostIsUp);
+        }
         let is_missing = |line: &str| line.contains("not found") || line.contains("No such file");
         if said.lines().any(|line| line.contains("/raftctl/agent-1") && is_missing(line)) {
             return failure

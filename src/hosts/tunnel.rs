@@ -11,12 +11,12 @@ use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_transport::tunnel;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 
-use crate::error::{ErrorKind, HostError};
 use crate::parallel;
 use crate::ssh::{Ssh, check_binaries};
 
@@ -72,7 +72,7 @@ struct Gateways {
 }
 
 /// Reports whether the first attempt for the node at an address has succeeded.
-type Started = SyncSender<(String, Result<(), HostError>)>;
+type Started = SyncSender<(String, Result<(), Failure>)>;
 
 /// Sends all later connections with this cluster through these hosts. Returns those that have not answered yet.
 /// `on_refusal` gets each destination that refuses a later login, and is therefore given up.
@@ -83,7 +83,7 @@ pub fn open(
     cluster: ClusterId,
     all: Vec<Gateway>,
     on_refusal: impl Fn(&str) + Send + Sync + 'static,
-) -> Result<Vec<SavedHost>, HostError> {
+) -> Result<Vec<SavedHost>, Failure> {
     let (began, (started, results)) = (Instant::now(), mpsc::sync_channel(all.len()));
     let gateways = Arc::new(Gateways { all, refused: Mutex::default(), on_refusal: Box::new(on_refusal) });
     let mut entrances = BTreeMap::new();
@@ -93,11 +93,11 @@ pub fn open(
     }
     drop(started);
     let mut silent: Vec<SavedHost> = gateways.all.iter().map(|(host, _)| host.clone()).collect();
-    let mut heard = |(address, result): (String, Result<(), HostError>)| {
+    let mut heard = |(address, result): (String, Result<(), Failure>)| {
         silent.retain(|host| host.address.as_ref().is_some_and(|own| result.is_err() || *own != address));
         result
     };
-    let mut failures: Vec<HostError> = results.iter().map(&mut heard).map_while(Result::err).collect();
+    let mut failures: Vec<Failure> = results.iter().map(&mut heard).map_while(Result::err).collect();
     if !failures.is_empty() && failures.len() == entrances.len() {
         return Err(failures.swap_remove(0));
     }
@@ -119,8 +119,8 @@ pub fn open(
 }
 
 /// Opens the local port for one node. Its threads end with the process.
-fn forward(address: &str, gateways: &Arc<Gateways>, mut started: Option<Started>) -> Result<SocketAddr, HostError> {
-    let no_port = |error: io::Error| HostError::new(ErrorKind::NoThread, "cannot open a UDP port").because(&error);
+fn forward(address: &str, gateways: &Arc<Gateways>, mut started: Option<Started>) -> Result<SocketAddr, Failure> {
+    let no_port = |error: io::Error| Failure::new(Code::ClientFailed, "cannot open a UDP port").because(&error);
     let socket = Arc::new(UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).map_err(no_port)?);
     let entrance = socket.local_addr().map_err(no_port)?;
     let input: Arc<Mutex<Option<UnixStream>>> = Arc::default();
@@ -159,7 +159,7 @@ fn forward(address: &str, gateways: &Arc<Gateways>, mut started: Option<Started>
             drop(input);
             if let Some(started) = started.take() {
                 // The command does not wait for the slowest host.
-                let _ = started.send((address.clone(), session.as_ref().map(drop).map_err(HostError::clone)));
+                let _ = started.send((address.clone(), session.as_ref().map(drop).map_err(Failure::clone)));
             }
             if let Ok(mut ssh) = session {
                 while deliver(&mut ssh, &socket).is_ok() {}
@@ -172,7 +172,7 @@ fn forward(address: &str, gateways: &Arc<Gateways>, mut started: Option<Started>
     Ok(entrance)
 }
 
-fn connect((host, agent): &Gateway, address: &str, on_refusal: impl FnOnce()) -> Result<(Ssh, UnixStream), HostError> {
+fn connect((host, agent): &Gateway, address: &str, on_refusal: impl FnOnce()) -> Result<(Ssh, UnixStream), Failure> {
     let (mut ssh, mut input) = Ssh::start(&host.destination, COMMAND)?;
     // Behind NAT, a host may not reach the address that its node advertises.
     let address = host.local.as_deref().filter(|_| host.address.as_deref() == Some(address)).unwrap_or(address);
@@ -214,9 +214,9 @@ fn unframed([one, two, three, four]: [u8; HEADER_BYTES]) -> (u16, Vec<u8>) {
 ///
 /// # Errors
 /// The address has no IP address here, or no port is free.
-pub fn relay() -> Result<(), HostError> {
+pub fn relay() -> Result<(), Failure> {
     crate::block_on(relay_packets())?
-        .map_err(|error| HostError::new(ErrorKind::Unsuitable, "cannot forward packets").because(&error))
+        .map_err(|error| Failure::new(Code::HostUnsuitable, "cannot forward packets").because(&error))
 }
 
 async fn relay_packets() -> io::Result<()> {

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::spec::is_name;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile, ProgramCommand};
 use raftctl_witness::WitnessAddress;
-
-use crate::error::{ErrorKind, HostError};
 
 /// The text of a unit, with placeholders.
 pub const TEMPLATE: &str = include_str!("node.service");
@@ -49,7 +48,7 @@ fn search_path() -> Vec<PathBuf> {
 
 /// The line that lets a service find programs as the shell in which the unit is made. Otherwise, it would not find those
 /// of version managers such as nvm, or would find another version. Empty without a PATH.
-pub fn path_line() -> Result<String, HostError> {
+pub fn path_line() -> Result<String, Failure> {
     let Some(path) = std::env::join_paths(search_path()).ok().filter(|path| !path.is_empty()) else {
         return Ok(String::new());
     };
@@ -71,10 +70,10 @@ pub fn text(
     owner: (u32, u32),
     user_program: Option<&ProgramCommand>,
     witnesses: &[WitnessAddress],
-) -> Result<String, HostError> {
+) -> Result<String, Failure> {
     check_names(node).map_err(|cause| {
         let what = format!("cannot use {}", layout::node_file(directory).display());
-        HostError::new(ErrorKind::InvalidName, what).cause(cause).fix("put the original name back into that file")
+        Failure::new(Code::InvalidName, what).cause(cause).fix("put the original name back into that file")
     })?;
     let places: BTreeSet<&Path> = witnesses.iter().filter_map(WitnessAddress::writable_place).collect();
     let mut of_witness = witnesses.iter().flat_map(|witness| witness.files()).chain(places.iter().copied());
@@ -110,7 +109,7 @@ pub fn text(
 }
 
 /// The value of `ExecStart=` that runs the node in `directory`.
-pub fn command(binary: &Path, directory: &Path) -> Result<String, HostError> {
+pub fn command(binary: &Path, directory: &Path) -> Result<String, Failure> {
     // Systemd replaces variables only in the arguments of a command.
     Ok(format!("{} node --data-dir {}", program(binary)?, quoted(directory)?.replace('$', "$$")))
 }
@@ -132,16 +131,16 @@ pub fn is_temporary(path: &Path) -> bool {
 }
 
 /// A path in the form of a unit file: an unescaped `%` would be replaced, and a space would end the path.
-pub fn quoted(path: &Path) -> Result<String, HostError> {
+pub fn quoted(path: &Path) -> Result<String, Failure> {
     let escaped = escaped(path)?;
     Ok(if escaped.contains([' ', '\'', '"', ';', '\\']) { format!("\"{escaped}\"") } else { escaped })
 }
 
 /// The program of a unit. Systemd accepts no path with quotes in it, not even an escaped one.
-pub fn program(path: &Path) -> Result<String, HostError> {
+pub fn program(path: &Path) -> Result<String, Failure> {
     if path.to_string_lossy().contains(['"', '\'', '\\']) {
-        return Err(HostError::new(
-            ErrorKind::InvalidPath,
+        return Err(Failure::new(
+            Code::Usage,
             format!("cannot use {} as the executable of a systemd unit", path.display()),
         )
         .cause("systemd does not allow quotes and backslashes there")
@@ -151,9 +150,9 @@ pub fn program(path: &Path) -> Result<String, HostError> {
 }
 
 /// `quoted` for a text within double quotes.
-pub fn escaped(path: &Path) -> Result<String, HostError> {
+pub fn escaped(path: &Path) -> Result<String, Failure> {
     let text = path.to_str().filter(|text| !text.contains(char::is_control)).ok_or_else(|| {
-        HostError::new(ErrorKind::InvalidPath, format!("{} cannot be used in a systemd unit", path.display()))
+        Failure::new(Code::Usage, format!("{} cannot be used in a systemd unit", path.display()))
             .fix("use a path without special characters")
     })?;
     Ok(text.replace('\\', "\\\\").replace('"', "\\\"").replace('%', "%%"))

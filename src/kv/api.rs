@@ -9,7 +9,6 @@ use raftctl_raft::{Index, NodeId, SnapshotId, Term};
 use crate::state_machine::Outcome;
 
 mod administration;
-pub mod advice;
 pub mod clients;
 mod codes;
 pub mod connections;
@@ -33,6 +32,8 @@ pub use faults::{FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults};
 pub use files::FilePart;
 pub use judgement::{Judgement, MemberHealth};
 pub use problem_kind::ProblemKind;
+#[doc(inline)]
+pub use raftctl_diagnostic::advice;
 pub use states::{MemberKind, NodeState};
 pub use story::{StoryPlace, StoryRequest};
 

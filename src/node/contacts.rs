@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Config, Index, MEMBERS_MAX, NodeId};
@@ -45,7 +46,7 @@ pub fn add_peer_addresses(
                 let what = format!(
                     "node.yaml has an address for {name}, but no member has that name; the members are {members}"
                 );
-                log.problem(Level::Warn, "E0630", &what);
+                log.problem(Level::Warn, Code::InvalidSettings.as_str(), &what);
             }
         }
     }
@@ -86,8 +87,8 @@ impl EventLoop {
         let problem = |(peer, (distrust, because)): (&NodeId, &(Distrust, String))| {
             let name = core.config().member(*peer)?.name.as_str();
             let code = match distrust {
-                Distrust::Time => "E0613",
-                Distrust::Authority => "E0303",
+                Distrust::Time => Code::ClockSkew.as_str(),
+                Distrust::Authority => Code::CertificateRefused.as_str(),
             };
             let message = format!("{own} cannot connect to {name}: {because}");
             Some(Problem::new(code, Severity::Error, Some(name), message, format!("raftctl explain {code}")))
@@ -105,7 +106,7 @@ impl EventLoop {
             let message =
                 format!("{name} knows that {own}, the leader, was removed, so {own} has an old copy of its data");
             let fix = format!("stop writing, and keep the data of {name}, which is newer: raftctl explain E0708");
-            Problem::new("E0708", Severity::Error, Some(name), message, fix)
+            Problem::new(Code::ReplicasDiffer.as_str(), Severity::Error, Some(name), message, fix)
         };
         members.map(|member| problem(&member.name)).collect()
     }

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::Level;
 use raftctl_raft::{Index, Lineage, NodeId, Registration, StorageId, Time};
@@ -101,7 +102,7 @@ impl EventLoop {
             let why = if is_outdated { "it is out of date, and is stopping" } else { "another copy is running" };
             let name = self.name_of(peer);
             let line = format!("rejected a copy of {name}'s data directory, at {address}: {why}");
-            self.log.problem(Level::Warn, "E0716", &line);
+            self.log.problem(Level::Warn, Code::CopiedDirectory.as_str(), &line);
         }
     }
 
@@ -116,7 +117,7 @@ impl EventLoop {
             let next = "stop the process that uses the copy, and move its directory aside";
             self.log.problem(
                 Level::Error,
-                "E0717",
+                Code::OtherCopyRuns.as_str(),
                 &format!("another copy of this data directory is running: {next}; {line}"),
             );
         }
@@ -143,7 +144,7 @@ impl EventLoop {
                      explains what to do",
                 ),
             };
-            Some(Problem::new("E0716", Severity::Error, Some(name), message, fix))
+            Some(Problem::new(Code::CopiedDirectory.as_str(), Severity::Error, Some(name), message, fix))
         };
         refused.filter_map(problem).collect()
     }

@@ -14,6 +14,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse, command_bytes};
 use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
@@ -477,7 +478,7 @@ impl EventLoop {
 
     fn report_unreachable(&mut self, peer: NodeId, because: String) {
         let name = self.name_of(peer);
-        self.log.problem(Level::Warn, "E0702", &format!("cannot reach peer {name}: {because}"));
+        self.log.problem(Level::Warn, Code::MemberSilent.as_str(), &format!("cannot reach peer {name}: {because}"));
         self.note_here(NodeEvent::PeerLost { peer: name, because });
         self.update_client_list();
     }
@@ -507,8 +508,8 @@ impl EventLoop {
         match peer {
             // A removed node may try to connect until it has heard of its removal.
             Some(id) if was_removed(id) => self.log.line(Level::Info, &what),
-            Some(_) => self.log.problem(Level::Warn, "E0710", &what),
-            None => self.log.problem(Level::Warn, "E0303", &what),
+            Some(_) => self.log.problem(Level::Warn, Code::MessagesRejected.as_str(), &what),
+            None => self.log.problem(Level::Warn, Code::CertificateRefused.as_str(), &what),
         }
     }
 
@@ -574,7 +575,7 @@ impl EventLoop {
         self.story.note_cuts(self.clock.now(), self.replica.core(), &self.cuts.links());
         match self.cuts.links().is_empty() {
             true => self.log.line(Level::Info, "all network links are restored"),
-            false => self.log.problem(Level::Warn, "E0712", &self.cuts.describe(|id| self.name_of(id))),
+            false => self.log.problem(Level::Warn, Code::LinksCut.as_str(), &self.cuts.describe(|id| self.name_of(id))),
         }
     }
 

@@ -4,6 +4,7 @@
 
 use core::time::Duration;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{
     Answer, ClientId, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults, Refused, Response, Right,
 };
@@ -120,9 +121,11 @@ impl EventLoop {
         self.story.note_faults(self.clock.now(), self.replica.core(), faults);
         match faults.is_empty() {
             true => self.log.line(Level::Info, "links and disk run at full speed again"),
-            false => {
-                self.log.problem(Level::Warn, "E0723", &format!("slow or lossy on purpose: {}", faults.describe()))
-            }
+            false => self.log.problem(
+                Level::Warn,
+                Code::InjectedFault.as_str(),
+                &format!("slow or lossy on purpose: {}", faults.describe()),
+            ),
         }
     }
 }

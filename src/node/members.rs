@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{
     Administration, AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response, Right,
     SettingsChange,
@@ -224,7 +225,9 @@ impl EventLoop {
         match self.membership.access.trust(&config.trust.authorities) {
             Ok(false) => {}
             Ok(true) => self.use_identity("the trusted CAs have changed"),
-            Err(error) => self.log.problem(Level::Error, "E0606", &format!("cannot use the new CAs: {error}")),
+            Err(error) => {
+                self.log.problem(Level::Error, Code::NodeIdentity.as_str(), &format!("cannot use the new CAs: {error}"))
+            }
         }
     }
 
@@ -233,7 +236,11 @@ impl EventLoop {
         let identity = self.membership.access.identity();
         match self.transport.set_identity(identity) {
             Ok(()) => self.log.line(Level::Info, &format!("{because}: now with {identity:?}")),
-            Err(error) => self.log.problem(Level::Error, "E0606", &format!("cannot use the new certificate: {error}")),
+            Err(error) => self.log.problem(
+                Level::Error,
+                Code::NodeIdentity.as_str(),
+                &format!("cannot use the new certificate: {error}"),
+            ),
         }
     }
 

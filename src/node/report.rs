@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::Known;
 use raftctl_kv::api::problems::{self, Problem, Severity};
 use raftctl_kv::api::{
@@ -31,17 +32,17 @@ use crate::round_trips::Load;
 pub const OWN: ClientId = ClientId(0);
 
 /// Code of the problem that the node's TCP port cannot be used.
-pub const TCP_UNUSABLE: &str = "E0311";
+pub const TCP_UNUSABLE: &str = Code::TcpUnusable.as_str();
 
 /// Code of the problem that the address for health checks and metrics cannot be used.
-pub const HTTP_UNUSABLE: &str = "E0620";
+pub const HTTP_UNUSABLE: &str = Code::HttpUnavailable.as_str();
 
 /// Code of the problem that the address for programs written for etcd cannot be used.
-pub const ETCD_UNUSABLE: &str = "E0621";
+pub const ETCD_UNUSABLE: &str = Code::EtcdUnavailable.as_str();
 
 /// Code of the problem that a node has received etcd requests that it cannot read, and the time for which the node
 /// reports this problem.
-pub const ETCD_UNREADABLE: &str = "E0622";
+pub const ETCD_UNREADABLE: &str = Code::EtcdClientFailed.as_str();
 const UNREADABLE_REPORTED_FOR: Duration = Duration::from_secs(600);
 
 /// Id of the read that proves readiness; reads for state queries have other ids.
@@ -266,16 +267,16 @@ impl EventLoop {
             .collect();
         let is_leader = status.is_leader();
         if status.leader.is_none() || judgement.is_some_and(|judged| judged.takes_writes != Some(true)) {
-            codes.push("E0701");
+            codes.push(Code::NotWritable.as_str());
         }
         if judgement.is_some_and(|judged| judged.voters.iter().any(|voter| voter.standing == MemberHealth::Behind)) {
-            codes.push("E0718");
+            codes.push(Code::VoterLagging.as_str());
         }
         let is_silent = |age_ms: Option<u64>| {
             age_ms.is_none_or(|age_ms| age_ms > u64::from(HEARD_TIMEOUTS) * status.election_timeout_ms)
         };
         if is_leader && status.members.iter().any(|member| is_silent(member.last_contact_ms)) {
-            codes.push("E0702");
+            codes.push(Code::MemberSilent.as_str());
         }
         codes.sort_unstable();
         codes.dedup();

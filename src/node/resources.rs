@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{MEMORY_SHORT, Problem, Severity};
 use raftctl_observe::{EtcdLimit, Level};
 use raftctl_storage::disk_space::INODES_MIN;
@@ -14,17 +15,17 @@ use crate::memory_monitor::MemoryRoom;
 
 /// Code of the problem that a node will soon refuse clients, because its process may not open more files and
 /// connections.
-pub const OPEN_FILES_LOW: &str = "E0623";
+pub const OPEN_FILES_LOW: &str = Code::OpenFiles.as_str();
 
 /// Code of the problem that a node's disk will soon accept no more files.
-pub const INODES_LOW: &str = "E0625";
+pub const INODES_LOW: &str = Code::InodesShort.as_str();
 
 /// Code of the problem that nodes will soon drop the oldest changes from the history, because programs have not
 /// compacted it.
-pub const HISTORY_LONG: &str = "E0626";
+pub const HISTORY_LONG: &str = Code::HistoryUncompacted.as_str();
 
 /// Code of the problem that clients have reached a limit of a node.
-pub const LIMIT_REACHED: &str = "E0627";
+pub const LIMIT_REACHED: &str = Code::ClientLimit.as_str();
 
 const MIB: u64 = 1 << 20;
 

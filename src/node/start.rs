@@ -9,6 +9,7 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftctl_diagnostic::Code;
 use raftctl_observe::{Level, Log, LogOptions};
 use raftctl_raft::{Config, ENTRY_VERSION_NEWEST, Fault, Index, Lineage, NodeId, Rules, StorageId, Time};
 use raftctl_replica::{BootError, Input, Limits, Replica, Setup};
@@ -142,27 +143,27 @@ pub enum NodeError {
 
 impl NodeError {
     /// The stable code, the same in the node's log and in the error of its command.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            NodeError::NoNode(..) => "E0601",
-            NodeError::NotMember(_) | NodeError::Open(OpenError::NotADataDirectory { .. }) => "E0603",
-            NodeError::Mixed(_) => "E0609",
-            NodeError::Superseded(_) => "E0610",
-            NodeError::Outdated(_) => "E0611",
-            NodeError::Starts(_) if self.is_inaccessible() => "E0608",
-            NodeError::Starts(_) => "E0612",
-            NodeError::Newer { .. } => "E0407",
-            NodeError::Open(OpenError::Locked { .. }) => "E0604",
-            NodeError::Open(OpenError::Damaged(_) | OpenError::TermLost { .. }) => "E0401",
-            NodeError::Bind(_) | NodeError::Listen { .. } => "E0605",
-            NodeError::Identity(_) => "E0606",
-            NodeError::Fault(_) | NodeError::Close(_) => "E0607",
+            NodeError::NoNode(..) => Code::NoNodeDirectory,
+            NodeError::NotMember(_) | NodeError::Open(OpenError::NotADataDirectory { .. }) => Code::OtherStorage,
+            NodeError::Mixed(_) => Code::MixedDirectory,
+            NodeError::Superseded(_) => Code::Superseded,
+            NodeError::Outdated(_) => Code::OutdatedCopy,
+            NodeError::Starts(_) if self.is_inaccessible() => Code::NodeFailed,
+            NodeError::Starts(_) => Code::StartsUnknown,
+            NodeError::Newer { .. } => Code::EntriesTooNew,
+            NodeError::Open(OpenError::Locked { .. }) => Code::DirectoryInUse,
+            NodeError::Open(OpenError::Damaged(_) | OpenError::TermLost { .. }) => Code::Damaged,
+            NodeError::Bind(_) | NodeError::Listen { .. } => Code::ListenFailed,
+            NodeError::Identity(_) => Code::NodeIdentity,
+            NodeError::Fault(_) | NodeError::Close(_) => Code::NodeStopped,
             NodeError::Open(_)
             | NodeError::Settings(_)
             | NodeError::Boot(_)
             | NodeError::NoteStart(_)
             | NodeError::RunFile(_)
-            | NodeError::System { .. } => "E0608",
+            | NodeError::System { .. } => Code::NodeFailed,
         }
     }
 
@@ -283,7 +284,7 @@ fn run_serving(
     match &ended {
         Ok(Finished::Removed) => log.line(Level::Warn, &text),
         Ok(_) => log.line(Level::Info, &text),
-        Err(error) => log.problem(Level::Error, error.code(), &text),
+        Err(error) => log.problem(Level::Error, error.code().as_str(), &text),
     }
     EventsFile::open(&options.dir).note(Record::of(0, &file.name, NodeEvent::Stop { because }));
     ended
@@ -502,7 +503,7 @@ fn recall_witness(dir: &Path, log: &Log, replica: &mut Replica, now: Time) -> No
         Ok(seen) => replica.step(now, wall_ms(), Input::WitnessSeen(Box::new(seen))),
         Err(error) => {
             let what = format!("cannot read data/witness: {error}; this node would not notice a restored witness");
-            log.problem(Level::Warn, "E0737", &what);
+            log.problem(Level::Warn, Code::WitnessUnusable.as_str(), &what);
         }
     }
     noted

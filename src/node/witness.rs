@@ -5,6 +5,7 @@
 use core::time::Duration;
 use std::time::Instant;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::WitnessFacts;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::contacts::WitnessReport;
@@ -22,7 +23,7 @@ use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 
 /// Code of the problem that a node cannot use the witness.
-const UNUSABLE: &str = "E0737";
+const UNUSABLE: &str = Code::WitnessUnusable.as_str();
 
 /// Pauses between two checks: after a good one, and after a failed one. Nobody needs the witness before a node has gone,
 /// and then it would be too late to notice that a share is no longer mounted.

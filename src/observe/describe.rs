@@ -1,5 +1,6 @@
 //! Gives each event of the core its severity, and the error code that begins its log line if it reports a problem.
 
+use raftctl_diagnostic::Code;
 use raftctl_raft::{Event, NodeId};
 
 use crate::level::Level;
@@ -20,14 +21,14 @@ pub fn describe(event: Event, name: impl Fn(NodeId) -> String) -> (Level, String
 
 fn code(event: &Event) -> Option<&'static str> {
     match event {
-        Event::RecoveryStarted { .. } => Some("E0401"),
-        Event::Stopped { .. } => Some("E0607"),
-        Event::DiskLow => Some("E0713"),
-        Event::ProgramStuck { .. } | Event::ProgramCopyNotRepaired { .. } => Some("E0731"),
-        Event::CallSkipped { .. } => Some("E0733"),
-        Event::AnswersDiffer { .. } | Event::ProgramCopyExcluded { .. } => Some("E0734"),
-        Event::PeerRegressed { .. } | Event::EntriesLost { .. } => Some("E0720"),
-        Event::WitnessOutdated { .. } | Event::WitnessRefused { .. } => Some("E0737"),
+        Event::RecoveryStarted { .. } => Some(Code::Damaged.as_str()),
+        Event::Stopped { .. } => Some(Code::NodeStopped.as_str()),
+        Event::DiskLow => Some(Code::DiskFull.as_str()),
+        Event::ProgramStuck { .. } | Event::ProgramCopyNotRepaired { .. } => Some(Code::ProgramDown.as_str()),
+        Event::CallSkipped { .. } => Some(Code::SkippedCalls.as_str()),
+        Event::AnswersDiffer { .. } | Event::ProgramCopyExcluded { .. } => Some(Code::CopiesDiffer.as_str()),
+        Event::PeerRegressed { .. } | Event::EntriesLost { .. } => Some(Code::EntriesLost.as_str()),
+        Event::WitnessOutdated { .. } | Event::WitnessRefused { .. } => Some(Code::WitnessUnusable.as_str()),
         _ => None,
     }
 }

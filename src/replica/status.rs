@@ -1,5 +1,6 @@
 //! The report of a node about itself. The node adds facts about its process, such as paths and the process id.
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{MemberStatus, NodeFacts, NodeStatus, WitnessFacts};
 use raftctl_kv::state_machine::StateMachine;
@@ -91,7 +92,7 @@ fn seen_problems(now: Time, core: &Core, members: &Members, program: &Program, s
         let message = format!("{name} has lost acknowledged entries; they are being sent again");
         let fix = "wait until it has them; then check its disk: it may report syncs that it has not performed, \
             or an old image of it may have been restored";
-        Some(Problem::new("E0720", Severity::Warning, Some(name), message, fix))
+        Some(Problem::new(Code::EntriesLost.as_str(), Severity::Warning, Some(name), message, fix))
     }));
     problems
 }

@@ -6,7 +6,7 @@
 use core::time::Duration;
 use std::time::SystemTime;
 
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_objects::s3::S3;
 use raftctl_objects::{ObjectVersion, StoreError, within};
 use raftctl_raft::{ClusterId, WitnessAnswer, WitnessDefect, WitnessRequest, WitnessState};

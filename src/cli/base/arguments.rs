@@ -14,12 +14,12 @@ use std::time::Duration;
 use base64::Engine as _;
 use clap::ValueEnum;
 use jiff::tz::{Offset, TimeZone};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::Consistency;
 use raftctl_kv::codec::settings::parse_duration;
 use raftctl_transport::identity::{host_of, is_for_others};
 
 use crate::base::facts;
-use crate::base::failure::Failure;
 
 /// Options that every command takes.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -137,13 +137,12 @@ impl Environment {
     /// Fills in values that the command line does not set, and refuses contradictions.
     pub fn complete(&self, mut global: GlobalArguments) -> Result<GlobalArguments, Failure> {
         if global.cluster.is_some() && !global.endpoint.is_empty() {
-            return Err(
-                Failure::new("E0104", "--cluster and --endpoint cannot be used together").fix("use only one of them")
-            );
+            return Err(Failure::new(Code::TwoTargets, "--cluster and --endpoint cannot be used together")
+                .fix("use only one of them"));
         }
         if global.quiet && global.verbose {
             return Err(
-                Failure::new("E0101", "--quiet and --verbose cannot be used together").fix("use only one of them")
+                Failure::new(Code::Usage, "--quiet and --verbose cannot be used together").fix("use only one of them")
             );
         }
         if let (None, Some(text)) = (global.output, &self.output) {
@@ -181,7 +180,7 @@ pub fn refuse_options_as_values<A: clap::Args>(values: &[(&str, &Option<OsString
     for (option, value) in values {
         let word = value.as_deref().and_then(OsStr::to_str).filter(|word| word.starts_with('-'));
         if let Some(word) = word.filter(|word| is_option_of::<A>(word)) {
-            return Err(Failure::new("E0101", format!("{option} is followed by the option {word}"))
+            return Err(Failure::new(Code::Usage, format!("{option} is followed by the option {word}"))
                 .cause("perhaps a variable is not set")
                 .fix(format!("write a key after {option}; for a key that looks like an option, use --base64")));
         }
@@ -203,7 +202,7 @@ fn is_option_of<A: clap::Args>(word: &str) -> bool {
 
 fn value_of<T>(name: &str, text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Failure> {
     parse(text).map_err(|error| {
-        Failure::new("E0105", format!("invalid value `{text}` for {name}"))
+        Failure::new(Code::InvalidVariable, format!("invalid value `{text}` for {name}"))
             .cause(error)
             .fix(format!("correct or unset {name}"))
     })
@@ -366,7 +365,7 @@ pub fn bytes(text: &OsStr, base64: bool) -> Result<Vec<u8>, Failure> {
         return Ok(text.as_bytes().to_vec());
     }
     base64::engine::general_purpose::STANDARD.decode(text.as_bytes()).map_err(|error| {
-        Failure::new("E0101", format!("`{}` is not valid base64", text.to_string_lossy()))
+        Failure::new(Code::Usage, format!("`{}` is not valid base64", text.to_string_lossy()))
             .because(&error)
             .fix("omit --base64 to use the argument unchanged")
     })
@@ -559,10 +558,13 @@ mod tests {
             endpoint: vec!["127.0.0.1:1".to_owned()],
             ..GlobalArguments::default()
         };
-        assert_eq!(environment.complete(both).unwrap_err().code, "E0104");
+        assert_eq!(environment.complete(both).unwrap_err().code, Code::TwoTargets);
         let wrong = Environment { timeout: Some("30".to_owned()), ..Environment::default() };
         let failure = wrong.complete(GlobalArguments::default()).unwrap_err();
-        assert_eq!((failure.code, failure.cause.as_deref()), ("E0105", Some("`30` has no unit; did you mean `30s`?")));
+        assert_eq!(
+            (failure.code, failure.cause.as_deref()),
+            (Code::InvalidVariable, Some("`30` has no unit; did you mean `30s`?"))
+        );
     }
 
     #[test]

@@ -9,7 +9,7 @@
 
 use clap::Command;
 use clap::builder::{ArgExt, CommandExt};
-use raftctl_kv::api::advice::{Advice, CommandLine};
+use raftctl_diagnostic::advice::{Advice, CommandLine};
 
 /// Where a command works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

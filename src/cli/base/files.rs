@@ -6,9 +6,9 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::atomic_file::{self, refuse_special};
+use raftctl_diagnostic::{Code, Failure};
 use rustix::fs::{Access, access};
 
-use crate::base::failure::Failure;
 pub use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish, publish_new};
 use raftctl_cluster::place;
 use raftctl_kv::codec::text::{self, TextError};
@@ -23,14 +23,14 @@ use crate::text::words::{self, quoted_path};
 /// The file exists and may not be replaced, or its directory is not writable. A device or a pipe is never replaced.
 pub fn check_output_file(path: &Path, may_replace: bool) -> Result<(), Failure> {
     if path.is_dir() || path.as_os_str().as_bytes().ends_with(b"/") {
-        return Err(Failure::new("E0108", format!("{} is a directory, not a file", path.display()))
+        return Err(Failure::new(Code::Unwritable, format!("{} is a directory, not a file", path.display()))
             .fix(format!("add a name, such as {}", quoted_path(&path.join("FILE")))));
     }
-    refuse_tilde("E0108", path)?;
+    refuse_tilde(Code::Unwritable, path)?;
     refuse_special(path).map_err(|error| unwritable(path, &error))?;
     if !may_replace && path.exists() {
         let what = format!("{} already exists", path.display());
-        return Err(Failure::new("E0108", what).fix("use --force to overwrite it"));
+        return Err(Failure::new(Code::Unwritable, what).fix("use --force to overwrite it"));
     }
     let directory = disk::parent(path);
     if directory.exists() && !directory.is_dir() {
@@ -41,7 +41,7 @@ pub fn check_output_file(path: &Path, may_replace: bool) -> Result<(), Failure> 
 
 /// The error for a file that cannot be written, with a suggestion.
 pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    let failure = Failure::new("E0108", format!("cannot write {}", path.display()));
+    let failure = Failure::new(Code::Unwritable, format!("cannot write {}", path.display()));
     let directory = disk::parent(path);
     let shown = directory.display();
     match error.kind() {
@@ -64,7 +64,7 @@ pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
 
 /// The error for a file or directory that cannot be read, with a suggestion.
 pub fn cannot_read(path: &Path, error: &io::Error) -> Failure {
-    Failure::new("E0107", format!("cannot read {}", path.display())).because(error).fix(match error.kind() {
+    Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(error).fix(match error.kind() {
         ErrorKind::NotFound | ErrorKind::NotADirectory => "check the path",
         ErrorKind::PermissionDenied => "run the command as the owner of the files, or with sudo",
         ErrorKind::IsADirectory => "specify a file, not a directory",
@@ -111,7 +111,7 @@ pub fn text_in(shown: &str, bytes: &[u8]) -> Result<String, Failure> {
 }
 
 /// The error for a text that cannot be read further; `code` is used for errors that do not concern the encoding.
-pub fn unreadable(code: &'static str, shown: &str, error: &io::Error) -> Failure {
+pub fn unreadable(code: Code, shown: &str, error: &io::Error) -> Failure {
     match TextError::within(error) {
         Some(error) => wrong_encoding(shown, error),
         None => Failure::new(code, format!("cannot read {shown}")).because(error),
@@ -125,7 +125,7 @@ pub fn encoding_of(shown: &str, line: &[u8], number: u64) -> Option<Failure> {
 }
 
 fn wrong_encoding(shown: &str, error: TextError) -> Failure {
-    Failure::new("E0518", format!("{shown} uses an unsupported encoding")).because(&error).fix(TextError::FIX)
+    Failure::new(Code::Encoding, format!("{shown} uses an unsupported encoding")).because(&error).fix(TextError::FIX)
 }
 
 /// Whether a node's directory can be created here: it does not exist, or is empty.
@@ -133,19 +133,14 @@ pub fn is_free(directory: &Path) -> bool {
     place::blocking_files(directory, place::NODE_FILE).is_ok_and(|names| names.is_empty())
 }
 
-/// A file or directory that cannot be used.
-pub fn unusable(path: &Path, error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new("E0206", format!("cannot use {}", path.display())).because(error)
-}
-
 /// Creates a directory for data, with its parents.
 ///
 /// # Errors
 /// The directory cannot be created. The error names the obstacle, unlike that of the operating system.
 pub fn create_home(directory: &Path) -> Result<(), Failure> {
-    refuse_tilde("E0206", directory)?;
+    refuse_tilde(Code::StateDirectory, directory)?;
     let failed = |error: &io::Error| {
-        let failure = Failure::new("E0206", format!("cannot use {}", directory.display()));
+        let failure = Failure::new(Code::StateDirectory, format!("cannot use {}", directory.display()));
         match (error.kind(), fs::read_link(directory)) {
             (ErrorKind::AlreadyExists, Ok(target)) => failure
                 .cause(format!("it is a symbolic link to {}, which does not exist", target.display()))
@@ -164,7 +159,7 @@ pub fn create_home(directory: &Path) -> Result<(), Failure> {
 ///
 /// # Errors
 /// The path begins with `~`, and there is no directory with that name.
-fn refuse_tilde(code: &'static str, path: &Path) -> Result<(), Failure> {
+fn refuse_tilde(code: Code, path: &Path) -> Result<(), Failure> {
     let Some(at) = path.components().position(|part| part.as_os_str() == "~") else { return Ok(()) };
     if path.components().take(at + 1).collect::<PathBuf>().exists() {
         return Ok(());
@@ -182,10 +177,10 @@ fn refuse_tilde(code: &'static str, path: &Path) -> Result<(), Failure> {
 /// # Errors
 /// The directory contains files, or cannot be read.
 pub fn refuse_used(directory: &Path) -> Result<(), Failure> {
-    refuse_tilde("E0206", directory)?;
+    refuse_tilde(Code::StateDirectory, directory)?;
     let shown = directory.display();
     let names = place::blocking_files(directory, place::NODE_FILE).map_err(|error| {
-        Failure::new("E0206", format!("cannot use {shown}")).because(&error).fix("use another directory")
+        Failure::new(Code::StateDirectory, format!("cannot use {shown}")).because(&error).fix("use another directory")
     })?;
     if names.is_empty() {
         return Ok(());
@@ -198,7 +193,7 @@ pub fn refuse_used(directory: &Path) -> Result<(), Failure> {
         ),
         false => format!("use an empty directory, such as {}", quoted_path(&directory.join("raftctl"))),
     };
-    Err(Failure::new("E0219", format!("{shown} is not empty"))
+    Err(Failure::new(Code::ClusterExists, format!("{shown} is not empty"))
         .cause(format!("a new node needs an empty directory, and this one contains {}", place::listed(&names)))
         .fix(fix))
 }
@@ -251,7 +246,7 @@ mod tests {
         fs::write(&new, "new").expect("it can be written");
         for place in [&pipe, &link] {
             let refused = check_output_file(place, true).expect_err("it is no file");
-            assert_eq!((refused.code, refused.fix_text().as_str()), ("E0108", "specify a file name"));
+            assert_eq!((refused.code, refused.fix_text().as_str()), (Code::Unwritable, "specify a file name"));
             assert!(write_file(place, b"new").is_err() && write_open_file(place, b"new").is_err());
             assert!(publish(&new, place).is_err());
         }

@@ -4,10 +4,10 @@
 use std::io::{self, BufRead, BufReader, Read};
 use std::time::Duration;
 
+use raftctl_diagnostic::Failure;
 use raftctl_kv::codec::text::TextReader;
 use tokio::sync::mpsc;
 
-use crate::base::failure::Failure;
 use crate::base::threads;
 
 /// Maximum number of lines in a batch, and of batches that wait for the receiver.

@@ -2,7 +2,7 @@
 
 use std::thread::{Builder, JoinHandle};
 
-use crate::base::failure::Failure;
+use raftctl_diagnostic::Failure;
 
 /// Starts a thread.
 ///

@@ -4,8 +4,9 @@ use std::ffi::OsString;
 use std::io::Read as _;
 
 use raftctl_client::{ClientError, DataRequest, Done};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::Unavailability;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::text::TextReader;
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_node::program::lines::{as_json, json_string};
@@ -15,7 +16,6 @@ use serde_json::value::RawValue;
 
 use crate::Context;
 use crate::base::arguments::ReadOptions;
-use crate::base::failure::{Exit, Failure};
 use crate::base::{facts, files};
 use crate::connection::remote;
 use crate::connection::requests::write::settle;
@@ -99,10 +99,10 @@ fn request(arguments: &Args) -> Result<Vec<u8>, Failure> {
     if bytes == b"-" {
         bytes.clear();
         let read = TextReader::new(std::io::stdin()).take(STDIN_BYTES_MAX).read_to_end(&mut bytes);
-        read.map_err(|error| files::unreadable("E0101", "the request from stdin", &error))?;
+        read.map_err(|error| files::unreadable(Code::Usage, "the request from stdin", &error))?;
     }
     let text = String::from_utf8(bytes).map_err(|_| {
-        Failure::new("E0101", "the request is not valid UTF-8")
+        Failure::new(Code::Usage, "the request is not valid UTF-8")
             .fix("encode bytes, for example as base64 in a JSON string")
     })?;
     Ok(if arguments.text { json_string(&text) } else { as_json(&text) })
@@ -140,14 +140,14 @@ fn print(context: &Context, given: Option<&ProgramAnswer>, index: Index, node: S
         (Some(answer), _) => printer.json_line(answer)?,
         (None, Some(because)) if is_skipped => {
             return Err(Failure::new(
-                "E0524",
+                Code::CallSkipped,
                 format!("call {index} was skipped, because it crashed the program on all nodes"),
             )
             .cause(because)
             .exit(Exit::Condition));
         }
         (None, Some(because)) => {
-            return Err(Failure::new("E0523", "the program answered with an error")
+            return Err(Failure::new(Code::CallFailed, "the program answered with an error")
                 .cause(because)
                 .exit(Exit::Condition));
         }

@@ -1,10 +1,10 @@
 //! `raftctl completions`: prints the script for the completion in a shell.
 
 use clap_complete::Shell;
+use raftctl_diagnostic::{Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::entry::{completions, help};
 
 /// Print the completion script for a shell

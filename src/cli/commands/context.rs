@@ -2,12 +2,12 @@
 //!
 //! This module has the commands; `contexts` has the files, and `selection` resolves a name for other commands.
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_transport::identity::Identity;
 
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{TemporaryDirectory, private_temporary_dir};
 use crate::targets::identity_secret;
 use crate::targets::saved_contexts::{self, SavedContext};
@@ -133,11 +133,9 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
 
 fn add(context: &Context, name: &str, force: bool) -> Result<(), Failure> {
     let endpoints = selection::endpoints_of(&context.global.endpoint);
-    let identity = context
-        .global
-        .identity
-        .as_deref()
-        .ok_or_else(|| Failure::new("E0301", "no identity given for this cluster").fix("add --identity DIR"))?;
+    let identity = context.global.identity.as_deref().ok_or_else(|| {
+        Failure::new(Code::NoIdentity, "no identity given for this cluster").fix("add --identity DIR")
+    })?;
     let unpacked = (identity.as_os_str() == "-").then(identity_from_stdin).transpose()?;
     let identity = unpacked.as_ref().map_or(identity, TemporaryDirectory::path);
     let saved = match saved_contexts::find(&saved_contexts::home(&context.environment)?, name)? {

@@ -7,13 +7,13 @@ use std::ffi::OsString;
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Client, ClientError, LockHolder, LockOptions, Watcher};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::Keys;
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments::{self, bytes};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::locks;
 use crate::connection::{remote, store};
 use crate::processes::signals::{Signals, until_ctrl_c};

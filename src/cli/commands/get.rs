@@ -1,8 +1,9 @@
 //! `raftctl get`: reads one value.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
 use crate::base::arguments::bytes;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::connection::requests::earlier::moment_in_logs;
 pub use crate::connection::requests::get::Args;

@@ -1,10 +1,10 @@
 //! `raftctl host`: the processes that commands start on a host over SSH. Users never start them.
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_hosts::{agent, tunnel};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 
 /// Serve the commands of another machine
 #[derive(Clone, Debug, clap::Args)]

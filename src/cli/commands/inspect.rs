@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::identify::{Finding, IdentifyError, identify};
 use raftctl_inspect::rescue::Sources;
-use raftctl_kv::api::advice::raftctl;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{AFTER_FAILED_READ, cannot_read};
 use crate::targets::log_source::AFTER_DAMAGE;
 use crate::targets::log_source::{archive_failure, without_link};
@@ -62,7 +62,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         context.printer.document("raftctl.inspection/v1", &object! { findings: findings.clone() })?;
     }
     if let Some(damaged) = findings.iter().find(|finding| finding.is_damaged()) {
-        let failure = Failure::new("E0401", format!("{} is damaged", damaged.path.display()))
+        let failure = Failure::new(Code::Damaged, format!("{} is damaged", damaged.path.display()))
             .cause(first_damage(damaged).unwrap_or_default());
         let paths: Vec<String> = arguments.paths.iter().map(|path| quoted_path(path)).collect();
         let rescue = raftctl("snapshot save").with(format_args!("rescued.db --from {}", paths.join(" ")));
@@ -72,7 +72,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         });
     }
     let unchecked = findings.iter().find_map(Finding::first_unreadable).map(|part| {
-        Failure::new("E0107", format!("{} was not checked", part.path.display()))
+        Failure::new(Code::Unreadable, format!("{} was not checked", part.path.display()))
             .cause(part.about.clone())
             .fix(AFTER_FAILED_READ)
     });
@@ -111,10 +111,13 @@ fn refusal(error: &IdentifyError) -> Failure {
         IdentifyError::Read { path, source } if source.kind() != std::io::ErrorKind::NotFound => {
             cannot_read(path, source)
         }
-        IdentifyError::Read { path, .. } => Failure::new("E0107", format!("cannot inspect {}", path.display()))
-            .because(error)
-            .fix(("specify a path, a node or a cluster; `", raftctl("cluster ls"), "` lists the clusters")),
-        IdentifyError::Foreign { .. } => Failure::new("E0404", error.to_string()),
+        IdentifyError::Read { path, .. } => Failure::new(
+            Code::Unreadable,
+            format!("cannot inspect {}", path.display()),
+        )
+        .because(error)
+        .fix(("specify a path, a node or a cluster; `", raftctl("cluster ls"), "` lists the clusters")),
+        IdentifyError::Foreign { .. } => Failure::new(Code::UnknownFormat, error.to_string()),
         IdentifyError::Archive(error) => archive_failure(error),
     }
 }

@@ -1,9 +1,10 @@
 //! `raftctl leader`: prints only the name of the leader, and transfers the leadership.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::leadership::{find, nobody, transfer_leadership};
 use crate::targets::selection;
 

@@ -1,7 +1,8 @@
 //! `raftctl leases`: manages leases, each with an id and any number of keys that are deleted together.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 pub use crate::connection::requests::leases::Command;
 use crate::connection::requests::leases::run_with_client;

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
+
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{check_output_file, unwritable};
 use crate::entry::help;
 use crate::terminal::output::object;
@@ -38,7 +39,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         let name = std::iter::once("raftctl").chain(arguments.words.iter().map(String::as_str)).collect::<Vec<_>>();
         let name = name.join("-");
         let page = pages.into_iter().find(|page| page.name == name).ok_or_else(|| {
-            Failure::new("E0102", format!("unknown command `{}`", arguments.words.join(" ")))
+            Failure::new(Code::UnknownCommand, format!("unknown command `{}`", arguments.words.join(" ")))
                 .fix("raftctl --help lists the commands")
         })?;
         context.printer.bytes(&page.text)?;

@@ -4,6 +4,7 @@
 //! HTTP may be off.
 
 use raftctl_client::{Aim, Endpoint, Reply};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::{Answer, RequestBody};
 use raftctl_observe::metrics::{self};
 use raftctl_raft::NodeId;
@@ -11,7 +12,6 @@ use raftctl_raft::NodeId;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::targets::selection::{self, Target};
 use crate::terminal::output::object;

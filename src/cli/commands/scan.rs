@@ -1,7 +1,8 @@
 //! `raftctl scan`: prints keys and values in order.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::connection::requests::earlier::moment_in_logs;
 pub use crate::connection::requests::scan::Args;

@@ -1,11 +1,10 @@
 //! `raftctl status`: shows the leader, the progress of all members, and problems.
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::ProblemKind;
-use raftctl_kv::api::problems::BACKUP_STALLED;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 pub use crate::connection::status_report::WaitFor;
 use crate::connection::status_report::{print, state_not_reached, watch};
@@ -59,10 +58,10 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     // The cluster works in spite of these.
     let dangers = [ProblemKind::FormerNodes, ProblemKind::BackupStalled, ProblemKind::BackupDamaged];
     if let Some(problem) = report.problems.iter().find(|problem| arguments.check && dangers.contains(&problem.kind())) {
-        return Err(Failure::new(problem.code, problem.message.clone()).fix(problem.fix.clone()));
+        return Err(problem.into());
     }
     if arguments.check && report.backup.as_ref().is_some_and(|backup| backup.complete_until.is_none()) {
-        return Err(Failure::new(BACKUP_STALLED, "the backup has no known restorable state").fix(
+        return Err(Failure::new(Code::BackupStalled, "the backup has no known restorable state").fix(
             "check again soon: a new leader must first list the archive, which takes longer the more objects it has",
         ));
     }

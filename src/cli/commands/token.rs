@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::MemberChange;
-use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
 use raftctl_raft::{InvitationId, TrustChange};
 
 use crate::Context;
 use crate::base::arguments::{are_on_one_machine, node_name, timeout};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::invitations::{InvitationRequest, invitations, invite, table};
 use crate::connection::members;
 use crate::connection::remote;
@@ -151,14 +151,16 @@ fn list(context: &Context) -> Result<Exit, Failure> {
 
 fn revoke(context: &Context, arguments: &RevokeArgs) -> Result<Exit, Failure> {
     let id = u64::from_str_radix(&arguments.id, 16).map(InvitationId).map_err(|error| {
-        Failure::new("E1003", format!("`{}` is not an invitation ID", arguments.id))
+        Failure::new(Code::InvalidChange, format!("`{}` is not an invitation ID", arguments.id))
             .because(&error)
             .fix(raftctl("token list"))
     })?;
     remote::request_with_client(context, None, "revoking the invitation", async |client| {
         let view = members::view(context, client).await?;
         if view.config.trust.invitation(id).is_none() {
-            return Err(Failure::new("E1003", format!("no open invitation {id}")).fix(raftctl("token list")));
+            return Err(
+                Failure::new(Code::InvalidChange, format!("no open invitation {id}")).fix(raftctl("token list"))
+            );
         }
         let change = MemberChange::Trust(TrustChange::Withdraw(id));
         members::change(context, client, "revoking the invitation", change).await?;

@@ -1,7 +1,8 @@
 //! `raftctl watch`: prints changes as they happen.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 pub use crate::connection::requests::watch::Args;
 use crate::connection::requests::watch::follow_until_finished;

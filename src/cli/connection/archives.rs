@@ -10,16 +10,16 @@ use raftctl_archive::rules::histories::{Fork, History};
 use raftctl_archive::rules::names::Name;
 use raftctl_archive::rules::restore::{Reader, Wanted};
 use raftctl_archive::rules::{ArchiveError, Head};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{Numbering, Target};
 use raftctl_kv::api::OldestState;
-use raftctl_kv::api::advice::{Advice, raftctl};
 use raftctl_raft::{ClusterId, Index};
 use raftctl_storage::layout::BackupConfig;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::TemporaryDirectory;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::quoted;
@@ -84,12 +84,12 @@ pub fn last_entry(section: &BackupConfig, cluster: &str, id: ClusterId) -> Resul
 
 pub fn unusable(error: ArchiveError) -> Failure {
     let code = match error {
-        ArchiveError::Unavailable { .. } | ArchiveError::Unreadable(..) => "E0443",
-        ArchiveError::Forked(_) | ArchiveError::NoHistory(_) => "E0442",
-        ArchiveError::WrongKey(Name::Head, _) => "E0444",
-        ArchiveError::Newer(_) => "E0407",
-        ArchiveError::NoSnapshot | ArchiveError::EndsEarlier => "E0406",
-        _ => "E0445",
+        ArchiveError::Unavailable { .. } | ArchiveError::Unreadable(..) => Code::ArchiveUnreachable,
+        ArchiveError::Forked(_) | ArchiveError::NoHistory(_) => Code::ForkedHistory,
+        ArchiveError::WrongKey(Name::Head, _) => Code::WrongArchiveKey,
+        ArchiveError::Newer(_) => Code::EntriesTooNew,
+        ArchiveError::NoSnapshot | ArchiveError::EndsEarlier => Code::NotInLog,
+        _ => Code::NotInArchive,
     };
     Failure::new(code, "cannot use the archive").because(&error).fix(error.fix().to_owned())
 }
@@ -110,11 +110,12 @@ impl Archive {
     ) -> Result<Option<Archive>, Failure> {
         match places.iter().find(|place| is_archive(place)) {
             None if key.history.is_some() => {
-                Err(Failure::new("E0101", "--history needs the archive of a continuous backup").fix("omit --history"))
+                Err(Failure::new(Code::Usage, "--history needs the archive of a continuous backup")
+                    .fix("omit --history"))
             }
             None => Ok(None),
             Some(place) if places.len() == 1 => Archive::open(&place.to_string_lossy(), key, section).map(Some),
-            Some(_) => Err(Failure::new("E0101", "an archive cannot be combined with other sources")
+            Some(_) => Err(Failure::new(Code::Usage, "an archive cannot be combined with other sources")
                 .fix("specify only the archive")),
         }
     }
@@ -261,13 +262,12 @@ fn only_cluster(access: &Access, root: &str, options: &str) -> Result<FolderName
     };
     match &folders[..] {
         [only] => Ok(only.clone()),
-        [] => {
-            Err(Failure::new("E0443", format!("there is no archive at {root}")).fix("use the address in `backup.to`"))
-        }
+        [] => Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))
+            .fix("use the address in `backup.to`")),
         _ => {
             let mut lines: Vec<(u64, String)> = folders.iter().map(describe).collect();
             lines.sort();
-            Err(Failure::new("E0446", format!("{root} has the archives of {} clusters", folders.len()))
+            Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", folders.len()))
                 .cause(lines.into_iter().rev().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
                 .fix("use one of these addresses; the newest comes first"))
         }

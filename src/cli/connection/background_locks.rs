@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftctl_client::{Client, ClientOptions, Lock, LockError, LockHolder, LockOptions};
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::text::printable;
 use raftctl_kv::api::Consistency;
 use raftctl_kv::state_machine::{Entry, KeyRange, LeaseId, Order, QueryResponse, RangeQuery, StoreQuery};
@@ -15,7 +16,6 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use crate::base::failure::Failure;
 use crate::base::threads;
 
 /// Maximum number of locks that are held or waited for at the same time.

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use raftctl_client::{Aim, Cause, Client, ClientError};
 use raftctl_cluster::make::Backup;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::api::{Answer, Consistency, NodeState, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::EtcdBackupError;
@@ -25,7 +26,6 @@ use raftctl_system::disk::sync;
 use raftctl_system::pipes::STDIN;
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{cannot_read, unwritable};
 use crate::base::private_file;
 use crate::connection::remote;
@@ -182,7 +182,7 @@ pub fn verify_received(path: &Path, id: SnapshotId) -> Result<String, Failure> {
 }
 
 pub fn not_as_announced(cause: String) -> Failure {
-    Failure::new("E0401", "the received snapshot is not the one that the node announced")
+    Failure::new(Code::Damaged, "the received snapshot is not the one that the node announced")
         .cause(cause)
         .fix("save it again from another node with --node")
 }
@@ -246,7 +246,7 @@ fn refuse_compressed(file: &Path) -> Result<(), Failure> {
     let mut start = [0; 8];
     RealDisk.open(file).and_then(|file| file.read_at(&mut start, 0)).map_err(|error| cannot_read(file, &error))?;
     match COMPRESSED_FORMATS.iter().find(|(first, _)| start.starts_with(first)) {
-        Some((_, program)) => Err(Failure::new("E0404", format!("{} is compressed", file.display())).fix(
+        Some((_, program)) => Err(Failure::new(Code::UnknownFormat, format!("{} is compressed", file.display())).fix(
             match file.is_file() && file != Path::new(STDIN) {
                 true => format!("unpack it first: {program} {}", quoted_path(file)),
                 false => format!("unpack it with {program} before you pass it to this command"),
@@ -260,7 +260,8 @@ fn refuse_compressed(file: &Path) -> Result<(), Failure> {
 pub fn file_or_stdin(argument: &Path) -> Result<&Path, Failure> {
     match argument == Path::new("-") {
         true if std::io::stdin().is_terminal() => {
-            Err(Failure::new("E0101", "stdin is a terminal").fix("pipe the backup into this command, or name its file"))
+            Err(Failure::new(Code::Usage, "stdin is a terminal")
+                .fix("pipe the backup into this command, or name its file"))
         }
         true => Ok(Path::new(STDIN)),
         false => Ok(argument),
@@ -269,7 +270,7 @@ pub fn file_or_stdin(argument: &Path) -> Result<&Path, Failure> {
 
 fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Settings) -> Result<Backup, Failure> {
     let damaged = |cause: String| {
-        Failure::new("E0401", format!("{} is a damaged etcd backup", path.display()))
+        Failure::new(Code::Damaged, format!("{} is a damaged etcd backup", path.display()))
             .cause(cause)
             .fix("copy it again from its source, or save it again with `etcdctl snapshot save`")
     };
@@ -286,11 +287,13 @@ fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Setting
     }
     let content = with_spinner(context, "reading the etcd backup", || file.load(digest, settings));
     let content = content.map_err(|error| match &error.source {
-        EtcdBackupError::OtherProgram => Failure::new("E0404", error.to_string())
+        EtcdBackupError::OtherProgram => Failure::new(Code::UnknownFormat, error.to_string())
             .fix(("use a file from `etcdctl snapshot save`, or from: ", raftctl("snapshot save"))),
-        EtcdBackupError::TooLong { .. } => Failure::new("E0505", format!("{} cannot be restored", path.display()))
-            .because(&error.source)
-            .fix("delete this key in etcd, then save the backup again"),
+        EtcdBackupError::TooLong { .. } => {
+            Failure::new(Code::TooLarge, format!("{} cannot be restored", path.display()))
+                .because(&error.source)
+                .fix("delete this key in etcd, then save the backup again")
+        }
         source if error.is_unreadable() => cannot_read(path, &std::io::Error::other(source.to_string())),
         source => damaged(source.to_string()),
     })?;
@@ -309,10 +312,12 @@ fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Setting
 pub fn refused(error: &SnapshotError) -> Failure {
     match error {
         SnapshotError::Io { path, source } => cannot_read(path, source),
-        SnapshotError::Version(_) => Failure::new("E0407", "the snapshot was written by a newer version of raftctl")
-            .because(error)
-            .fix("upgrade raftctl on this machine, then try again"),
-        _ => Failure::new("E0401", "the snapshot is damaged").because(error).fix(
+        SnapshotError::Version(_) => {
+            Failure::new(Code::EntriesTooNew, "the snapshot was written by a newer version of raftctl")
+                .because(error)
+                .fix("upgrade raftctl on this machine, then try again")
+        }
+        _ => Failure::new(Code::Damaged, "the snapshot is damaged").because(error).fix(
             "keep a copy of the damaged file, and look for an older one in the same directory; a running cluster can \
              save a new one",
         ),
@@ -331,14 +336,14 @@ mod tests {
         assert!(verify_received(&stored, id).is_ok());
         assert_eq!(
             verify_received(&stored, SnapshotId { digest: id.digest ^ 1, ..id }).expect_err("another one").code,
-            "E0401"
+            Code::Damaged
         );
         let received = tempfile::NamedTempFile::new().expect("it can be made");
         let mut bytes = std::fs::read(&stored).expect("it can be read");
         let middle = bytes.len() / 2;
         bytes[middle] ^= 1;
         std::fs::write(received.path(), bytes).expect("it can be written");
-        assert_eq!(verify_received(received.path(), id).expect_err("it is damaged").code, "E0401");
+        assert_eq!(verify_received(received.path(), id).expect_err("it is damaged").code, Code::Damaged);
     }
 
     #[test]
@@ -346,7 +351,7 @@ mod tests {
         let packed = tempfile::NamedTempFile::new().expect("it can be made");
         std::fs::write(packed.path(), b"\x1f\x8b\x08").expect("it can be written");
         let refused = refuse_compressed(packed.path()).expect_err("it is compressed");
-        assert!(refused.code == "E0404" && refused.fix_text().contains("gunzip "), "{refused:?}");
-        assert_eq!(refuse_compressed(Path::new("none")).expect_err("it is missing").code, "E0107");
+        assert!(refused.code == Code::UnknownFormat && refused.fix_text().contains("gunzip "), "{refused:?}");
+        assert_eq!(refuse_compressed(Path::new("none")).expect_err("it is missing").code, Code::Unreadable);
     }
 }

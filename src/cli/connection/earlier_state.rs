@@ -10,6 +10,8 @@ use raftctl_archive::rules::restore::Reader;
 use raftctl_client::{Aim, Client};
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::spec::Spec;
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::bundle;
 use raftctl_inspect::coverage::{Coverage, judge};
 use raftctl_inspect::entry::time_text;
@@ -18,7 +20,6 @@ use raftctl_inspect::moment::{
     EarlierState, FindError, NodeClock, Numbering, Search, Target, check_node_clocks, find_state, written_at,
 };
 use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
-use raftctl_kv::api::advice::{Advice, raftctl};
 use raftctl_kv::api::{Answer, Consistency, NodeState, NodeStatus, OldestState, Query, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::KeyRange;
@@ -29,7 +30,6 @@ use raftctl_storage::snapshot_file::label::BackupLabel;
 
 use crate::Context;
 use crate::base::arguments::past_instant;
-use crate::base::failure::Failure;
 use crate::base::files::check_readable;
 use crate::connection::archives::{Archive, KeyArgs};
 use crate::connection::backup::rescued::{may_have_members, read_as_backup};
@@ -125,8 +125,11 @@ pub fn backup_for_new(
         return read_as_backup(context, &places, earlier.moment.moment().unwrap_or(Target::End), settings);
     }
     if is_backup_file(place) && place.exists() && earlier.logs.is_empty() {
-        return Err(Failure::new("E0101", format!("{} contains the state of a single point in time", place.display()))
-            .fix("add the directory of a node whose log continues it: --logs DIR"));
+        return Err(Failure::new(
+            Code::Usage,
+            format!("{} contains the state of a single point in time", place.display()),
+        )
+        .fix("add the directory of a node whose log continues it: --logs DIR"));
     }
     let found = in_directories(context, &places, earlier.moment.moment(), ProgramUse::RunsCalls(program))?;
     Ok(announced(context, found))
@@ -434,7 +437,7 @@ fn search(
             }
         }
     }
-    let nobody = || Failure::new("E0502", "no node answers").fix(raftctl("status"));
+    let nobody = || Failure::new(Code::NoEffect, "no node answers").fix(raftctl("status"));
     Err(best.map_or_else(nobody, |(_, failure)| failure))
 }
 
@@ -446,7 +449,7 @@ pub fn index_in(context: &Context, source: &Source, target: Target) -> Result<u6
     match target {
         Target::Revision { number, numbering, .. } if numbering != Numbering::Etcd => return Ok(number),
         _ if source.is_of_etcd() => {
-            return Err(Failure::new("E0101", "in an etcd log, a point in time must be an entry index")
+            return Err(Failure::new(Code::Usage, "in an etcd log, a point in time must be an entry index")
                 .fix(("find the entry with ", raftctl("log show").with(quoted_path(&source.path)))));
         }
         _ => {}
@@ -475,12 +478,15 @@ pub fn in_directories(
     let (files, directories): (Vec<_>, Vec<_>) = places.iter().partition(|place| is_backup_file(place));
     files.iter().try_for_each(|file| check_readable(file))?;
     if let [one, other, ..] = files.as_slice() {
-        return Err(Failure::new("E0101", format!("{} and {} are both backups", one.display(), other.display()))
+        return Err(Failure::new(Code::Usage, format!("{} and {} are both backups", one.display(), other.display()))
             .fix("specify only one: the newest from before that point in time"));
     }
     if let ([file], []) = (files.as_slice(), directories.as_slice()) {
-        return Err(Failure::new("E0101", format!("{} contains the state of a single point in time", file.display()))
-            .fix("omit --at and --before, or add to --from the directory of a node whose log continues it"));
+        return Err(Failure::new(
+            Code::Usage,
+            format!("{} contains the state of a single point in time", file.display()),
+        )
+        .fix("omit --at and --before, or add to --from the directory of a node whose log continues it"));
     }
     let mut sources = Vec::new();
     for source in directories.iter().map(|place| logs_in(place)).collect::<Result<Vec<_>, _>>()?.concat() {
@@ -579,7 +585,7 @@ fn logs_in(place: &Path) -> Result<Vec<Source>, Failure> {
     }
     check_readable(place)?;
     Some(logs_at(place)).filter(|logs| !logs.is_empty()).ok_or_else(|| {
-        Failure::new("E0404", format!("there is no node log in {}", place.display()))
+        Failure::new(Code::UnknownFormat, format!("there is no node log in {}", place.display()))
             .fix("specify node directories, such as ~/.local/state/raftctl/demo/nodes/n1")
     })
 }
@@ -601,11 +607,11 @@ fn unusable_together(sources: &[Source], files: &[&PathBuf], error: &StoppedErro
                 places.join(" ")
             };
             let choices = groups.iter().map(places).collect::<Vec<_>>().join(", or only ");
-            Failure::new("E0442", "the directories and files do not share one history")
+            Failure::new(Code::ForkedHistory, "the directories and files do not share one history")
                 .because(error)
                 .fix(format!("specify only {choices}"))
         }
-        _ => Failure::new("E0416", "cannot restore from a redacted log")
+        _ => Failure::new(Code::Redacted, "cannot restore from a redacted log")
             .because(error)
             .fix("use the node's own directory, or a bundle created without --redact-values"),
     }
@@ -617,33 +623,33 @@ fn moment_failure(source: &Source, target: Target, error: &FindError) -> Failure
     match error {
         FindError::Replay(error) => replay_failure(source, error),
         FindError::TwoRevisions { number, .. } | FindError::UncheckedRevision { number } => {
-            Failure::new("E0440", format!("revision {number} is ambiguous")).because(error).fix(format!(
+            Failure::new(Code::AmbiguousRevision, format!("revision {number} is ambiguous")).because(error).fix(format!(
                 "use {flag} etcd:{number} if an etcd client printed it, or {flag} index:{number} if raftctl did"
             ))
         }
         FindError::TwoTimes { earliest, latest } => {
-            Failure::new("E0441", "the time is ambiguous").because(error).fix((
+            Failure::new(Code::AmbiguousTime, "the time is ambiguous").because(error).fix((
                 format!("use --at index:{earliest} or --at index:{latest}; with each, you see the keys in "),
                 raftctl("scan"),
             ))
         }
         FindError::BeginsLater { first, wall_ms } => {
             let time = time_text(*wall_ms).unwrap_or_default();
-            Failure::new("E0406", format!("the log of {name} does not reach back to that time"))
+            Failure::new(Code::NotInLog, format!("the log of {name} does not reach back to that time"))
                 .cause(format!("its oldest entry, {first}, was written at {time}"))
                 .fix(advice_for_earlier_time(&name, *first))
         }
         FindError::NoTimes { last } => {
-            Failure::new("E0406", format!("the log of {name} does not reach back to that time"))
+            Failure::new(Code::NotInLog, format!("the log of {name} does not reach back to that time"))
                 .because(error)
                 .fix(format!("use --at index:{last}, or the log of another node"))
         }
         FindError::Beyond { last } => {
-            Failure::new("E0406", format!("the log of {name} does not reach that point in time"))
+            Failure::new(Code::NotInLog, format!("the log of {name} does not reach that point in time"))
                 .because(error)
                 .fix(format!("use --at index:{last} or earlier"))
         }
-        _ => Failure::new("E0406", format!("{name} does not contain that state"))
+        _ => Failure::new(Code::NotInLog, format!("{name} does not contain that state"))
             .because(error)
             .fix("use a time or a later revision; for one from before a move from etcd, give `get` and `scan` the plain number, and `restore` --from BACKUP"),
     }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftctl_client::ClientError;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_story::{NodeEvent, Record, What};
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::live::{LiveRecords, Standing};
 use crate::connection::remote;
 
@@ -64,7 +64,7 @@ fn no_events_failure(standing: &BTreeMap<String, Standing>) -> Failure {
     });
     match refusal {
         Some(because) => remote::failure("the request for events", &ClientError::Forbidden { because }),
-        None => Failure::new("E0502", "no node answers")
+        None => Failure::new(Code::NoEffect, "no node answers")
             .cause("events are kept by the nodes, in memory")
             .fix((raftctl("cluster logs"), " shows what nodes that are down have logged")),
     }
@@ -103,7 +103,7 @@ mod tests {
     fn a_refusal_is_reported_although_other_nodes_are_silent() {
         let away = ("n1".to_owned(), Standing::Away("it does not answer".to_owned()));
         let refused = ("n2".to_owned(), Standing::Refused("it is not allowed to read".to_owned()));
-        assert_eq!(no_events_failure(&BTreeMap::from([away.clone()])).code, "E0502");
-        assert_eq!(no_events_failure(&BTreeMap::from([away, refused])).code, "E0304");
+        assert_eq!(no_events_failure(&BTreeMap::from([away.clone()])).code, Code::NoEffect);
+        assert_eq!(no_events_failure(&BTreeMap::from([away, refused])).code, Code::PermissionDenied);
     }
 }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use raftctl_client::Client;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::token::{SECRET_BYTES, Token};
 use raftctl_raft::{Config, Goal, Invitation, InvitationId, NodeId, TrustChange};
 use rand::RngExt as _;
@@ -14,7 +15,6 @@ use ring::digest::{SHA256, digest};
 use serde::Serialize;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::terminal::output::{Cell, Table};
@@ -84,7 +84,7 @@ fn goal(view: &View, wanted: &InvitationRequest<'_>) -> Result<Goal, Failure> {
         return Ok(Goal::InPlaceOf(id));
     };
     // A node in its place would leave the old member in the cluster, and could not have that member's address.
-    Err(Failure::new("E1003", format!("{name} is still joining, to replace {}", view.name(old)))
+    Err(Failure::new(Code::InvalidChange, format!("{name} is still joining, to replace {}", view.name(old)))
         .cause("the cluster promotes it when it has caught up")
         .fix((
             "wait; or, if it was interrupted while it joined: ",

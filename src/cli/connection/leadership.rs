@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, Client, ClientError, Endpoint, Reply};
 use raftctl_cluster::local::LocalCluster;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::judgement::standing;
 use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
 use raftctl_raft::NodeId;
 use serde::Serialize;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::{members, remote, status_report};
 use crate::targets::{joined, selection};
 
@@ -51,7 +51,7 @@ pub fn nobody(context: &Context) -> Failure {
     if let Some(cluster) = cluster.filter(is_stopped) {
         return remote::stopped(&cluster.name);
     }
-    Failure::new("E0502", "there is no leader").fix((
+    Failure::new(Code::NoEffect, "there is no leader").fix((
         raftctl("leader").with("--timeout 10s"),
         " waits for one; ",
         raftctl("status"),
@@ -98,10 +98,10 @@ pub fn transfer_leadership(context: &Context, to: Option<&str>) -> Result<Said, 
     })?;
     match new_leader {
         Some(report) if to.is_none_or(|to| to == report.leader) => Ok(report),
-        Some(report) => Err(Failure::new("E0502", format!("{} became the leader instead", report.leader))
+        Some(report) => Err(Failure::new(Code::NoEffect, format!("{} became the leader instead", report.leader))
             .cause("it won the election")
             .fix("try again")),
-        None => Err(Failure::new("E0502", format!("no node took over from {} in time", before.leader))
+        None => Err(Failure::new(Code::NoEffect, format!("no node took over from {} in time", before.leader))
             .cause("the next leader must be reachable and have the complete log")
             .fix(raftctl("status"))),
     }
@@ -127,7 +127,7 @@ async fn check_transferee(client: &mut Client, id: NodeId, name: &str, timeout: 
             return Ok(());
         }
         if Instant::now() >= deadline {
-            return Err(Failure::new("E0502", format!("{name} cannot become the leader now"))
+            return Err(Failure::new(Code::NoEffect, format!("{name} cannot become the leader now"))
                 .cause(format!("it is {}", standing.phrase()))
                 .fix(("run ", raftctl("leader transfer"), " without --to, which chooses the most up-to-date voter")));
         }

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use raftctl_client::story::{Closeness, Follower, News, NodeUpdate, since_boot_us};
 use raftctl_cluster::process;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, RunFile};
 use raftctl_story::{LostMessages, Merger, Record, State, What};
 use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::targets::selection::{self, LocalCluster};
 
@@ -110,7 +110,7 @@ impl LiveRecords {
         remote::refuse_other_processes(context).await?;
         let options = remote::options_even_stopped(context, node).await?;
         let follower = Follower::start(options, closeness)
-            .map_err(|error| Failure::new("E0512", "cannot open a UDP port").because(&error))?;
+            .map_err(|error| Failure::new(Code::ClientFailed, "cannot open a UDP port").because(&error))?;
         let mut tick = interval(CHECK_INTERVAL);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut live = LiveRecords {

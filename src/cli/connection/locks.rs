@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use raftctl_client::{ClientOptions, LOCK_TTL_MIN, Lock, LockError, LockOptions};
 use raftctl_cluster::spec::duration_text;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::LeaseId;
 use raftctl_raft::Index;
 use raftctl_system::process::{ProcessEntry, entry_of, variable_of};
@@ -12,7 +13,6 @@ use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::connection::background_locks::{Obstacle, held_within, obstacle};
 use crate::connection::{remote, store};
 use crate::processes::signals::Signals;
@@ -57,7 +57,7 @@ impl LockView {
 
 /// Whether the lock is lost already, so that there is nothing to release.
 pub fn is_lost(outcome: &Result<Exit, Failure>) -> bool {
-    matches!(outcome, Err(failure) if failure.kind() == FailureKind::LockLost)
+    matches!(outcome, Err(failure) if failure.code == Code::LockLost)
 }
 
 /// Waits for the lock; returns none if an interrupt came first.
@@ -98,7 +98,7 @@ pub async fn take(
         Err(error @ (LockError::Client(_) | LockError::Store(_) | LockError::Bind(_))) => {
             Err(failure("taking the lock", error))
         }
-        Err(lost) => Err(Failure::new("E0520", "the place in the lock's queue was lost, and nothing was run")
+        Err(lost) => Err(Failure::new(Code::LockLost, "the place in the lock's queue was lost, and nothing was run")
             .because(&lost)
             .fix("try again; with a longer --ttl, the place survives a longer outage")),
     }
@@ -167,7 +167,7 @@ pub fn not_free(obstacle: Option<Obstacle>) -> Failure {
     let fix = if matches!(obstacle, Some(Obstacle::PlainKey(_))) { OTHER_NAME } else { "use a longer --wait" };
     let cause =
         obstacle.map_or_else(|| "another client holds it, or has waited longer".to_owned(), |one| one.to_string());
-    Failure::new("E0521", "the lock was not free in time").cause(cause).fix(fix)
+    Failure::new(Code::LockTimeout, "the lock was not free in time").cause(cause).fix(fix)
 }
 
 pub fn print(context: &Context, view: &LockView) -> Result<(), Failure> {
@@ -199,7 +199,9 @@ pub fn failure(what: &str, error: LockError) -> Failure {
     match error {
         LockError::Client(error) => remote::failure(what, &error),
         LockError::Store(error) => store::refused(what, error),
-        LockError::Bind(error) => Failure::new("E0512", "cannot open a UDP port").because(&error),
-        lost => Failure::new("E0520", "the lock was lost").because(&lost).fix("check what was done, then try again"),
+        LockError::Bind(error) => Failure::new(Code::ClientFailed, "cannot open a UDP port").because(&error),
+        lost => {
+            Failure::new(Code::LockLost, "the lock was lost").because(&lost).fix("check what was done, then try again")
+        }
     }
 }

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::node_logs::{NodeLogs, NodeLogsError, rotated_by_others};
-use raftctl_kv::api::advice::raftctl;
 use raftctl_storage::layout;
 
-use crate::base::failure::Failure;
 use crate::targets::log_source::archive_failure;
 use crate::terminal::context::Context;
 use crate::text::words::quoted_path;
@@ -48,11 +48,9 @@ pub fn logs_failure(places: &[PathBuf], error: &NodeLogsError) -> Failure {
     let shown = places.iter().map(|place| place.display().to_string()).collect::<Vec<_>>().join(" ");
     match error {
         NodeLogsError::Archive(error) => archive_failure(error),
-        NodeLogsError::NoLogs => Failure::new("E0404", format!("{shown} contains no node logs")).because(error).fix((
-            "use a file that `",
-            raftctl("bundle"),
-            "` created, or node logs; unpack compressed logs first",
-        )),
-        _ => Failure::new("E0107", format!("cannot read {shown}")).because(error),
+        NodeLogsError::NoLogs => Failure::new(Code::UnknownFormat, format!("{shown} contains no node logs"))
+            .because(error)
+            .fix(("use a file that `", raftctl("bundle"), "` created, or node logs; unpack compressed logs first")),
+        _ => Failure::new(Code::Unreadable, format!("cannot read {shown}")).because(error),
     }
 }

@@ -2,12 +2,12 @@
 //! cluster, and change it.
 
 use raftctl_client::{Aim, Client, ClientError};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
 use raftctl_raft::{Config, LogId, Member, NodeId, TrustChange};
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 
 /// The configuration in force at the leader.
@@ -24,7 +24,7 @@ impl View {
     pub fn member(&self, name: &str) -> Result<&Member, Failure> {
         self.config.member_named(name).ok_or_else(|| {
             let names: Vec<&str> = self.config.members.iter().map(|member| member.name.as_str()).collect();
-            Failure::new("E0204", format!("member {name} not found"))
+            Failure::new(Code::UnknownNode, format!("member {name} not found"))
                 .cause(format!("the members are: {}", names.join(" ")))
                 .fix(raftctl("member list"))
         })

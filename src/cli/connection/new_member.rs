@@ -11,8 +11,10 @@ use std::time::Duration;
 
 use raftctl_client::join::{JoinRefusal, JoiningNode, Member, RefusedToJoin, join};
 use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::place;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{Config, NodeId, StorageId};
@@ -24,8 +26,7 @@ use rustix::process::Signal;
 
 use crate::Context;
 use crate::base::arguments::{advertised, are_on_one_machine};
-use crate::base::failure::Failure;
-use crate::base::files::{is_free, refuse_used, unusable};
+use crate::base::files::{is_free, refuse_used};
 use crate::connection::backup::{self, fetch_from, verify_received};
 use crate::connection::remote;
 use crate::connection::remote::clocks_differ;
@@ -81,7 +82,7 @@ pub fn check_joined(directory: &Path, token: Option<&Token>) -> Result<(), Failu
     let dir = directory.display();
     let advice = "use another directory with --data-dir, or move this one aside first";
     if layout::is_removed(directory) {
-        return Err(Failure::new("E0614", format!("the node in {dir} cannot join again"))
+        return Err(Failure::new(Code::CannotJoin, format!("the node in {dir} cannot join again"))
             .cause("it was removed from its cluster, and node IDs are never reused")
             .fix(advice));
     }
@@ -91,7 +92,7 @@ pub fn check_joined(directory: &Path, token: Option<&Token>) -> Result<(), Failu
     if identity.authorities().iter().any(knows) {
         return Ok(());
     }
-    Err(Failure::new("E0614", format!("the node in {dir} belongs to another cluster than this token"))
+    Err(Failure::new(Code::CannotJoin, format!("the node in {dir} belongs to another cluster than this token"))
         .cause(format!("it has joined the cluster with ID {}", identity.cluster()))
         .fix(advice))
 }
@@ -123,7 +124,7 @@ pub fn prepare(context: &Context, token: &Token, place: &Place, timeout: Duratio
     let made = remote::block_on(async {
         tokio::select! {
             made = make_directory(context, &prepared, &newcomer, &member, listen) => made,
-            _ = interrupted() => Err(Failure::new("E0513", "joining was interrupted")),
+            _ = interrupted() => Err(Failure::new(Code::Interrupted, "joining was interrupted")),
         }
     });
     let config = made.inspect_err(|_| {
@@ -148,7 +149,7 @@ fn check_place(context: &Context, prepared: &Prepared, member: &Member) -> Resul
     } else {
         return Ok(());
     };
-    Err(Failure::new("E0219", "cannot use the directory of the new node")
+    Err(Failure::new(Code::ClusterExists, "cannot use the directory of the new node")
         .cause(cause)
         .fix("create another token, and choose an empty directory with --data-dir"))
 }
@@ -157,7 +158,7 @@ fn describe(context: &Context, place: &Place, newcomer: &JoiningNode, member: &M
     let admitted = &member.admitted;
     let directory = match &place.directory {
         Some(directory) => std::path::absolute(directory)
-            .map_err(|error| Failure::new("E0206", "cannot resolve the directory").because(&error))?,
+            .map_err(|error| Failure::new(Code::StateDirectory, "cannot resolve the directory").because(&error))?,
         None => selection::home(&context.environment)?.join(&admitted.cluster).join("nodes").join(&admitted.name),
     };
     let endpoint = |(id, name, address): &(NodeId, String, String)| Endpoint {
@@ -302,7 +303,7 @@ fn record(context: &Context, prepared: &Prepared, member: &Member) {
 /// cluster.
 fn choose_address(token: &Token, wanted: Option<SocketAddr>) -> Result<SocketAddr, Failure> {
     let taken = |address: SocketAddr, error: &std::io::Error| {
-        Failure::new("E0210", format!("cannot use {address}"))
+        Failure::new(Code::AddressTaken, format!("cannot use {address}"))
             .because(error)
             .fix("choose another address with --listen")
     };
@@ -311,7 +312,7 @@ fn choose_address(token: &Token, wanted: Option<SocketAddr>) -> Result<SocketAdd
         return bound(address).map_err(|error| taken(address, &error));
     }
     let own = routes(token).next().map(|(own, _)| own).ok_or_else(|| {
-        Failure::new("E1005", "cannot reach any member of the cluster")
+        Failure::new(Code::NoMemberToJoin, "cannot reach any member of the cluster")
             .cause(format!("the token contains {}", token.addresses.join(" ")))
             .fix("check host names and routes, or set an address with --listen")
     })?;
@@ -333,7 +334,7 @@ fn routes(token: &Token) -> impl Iterator<Item = (IpAddr, IpAddr)> {
 /// cluster would have an unreachable member, and the token would be used up.
 fn choose_advertised(token: &Token, wanted: Option<&str>, listen: SocketAddr) -> Result<String, Failure> {
     let refused = |address: &str, cause: &str, fix: String| {
-        let failure = Failure::new("E0630", format!("other nodes cannot connect to {address}"));
+        let failure = Failure::new(Code::InvalidSettings, format!("other nodes cannot connect to {address}"));
         Err(failure.cause(format!("{cause}; the token is still valid")).fix(fix))
     };
     // It looks up host names, and DNS servers remember a name that does not exist yet.
@@ -365,7 +366,7 @@ fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
     match error {
         RefusedToJoin::Unreachable(cause) if cause.is_about_time() => clocks_differ(cause),
         RefusedToJoin::Unreachable(_) => {
-            let failure = Failure::new("E1005", "cannot reach any member of the cluster");
+            let failure = Failure::new(Code::NoMemberToJoin, "cannot reach any member of the cluster");
             match are_on_one_machine(&token.addresses) {
                 true => failure
                     .cause(format!(
@@ -379,23 +380,23 @@ fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
                 false => failure.because(error).fix("check that the nodes are running and reachable over UDP"),
             }
         }
-        RefusedToJoin::Impostor(_) => Failure::new("E1006", "this is not the cluster that the token is for")
-            .because(error)
-            .fix("the token was not sent; create one in the right cluster"),
+        RefusedToJoin::Impostor(_) => {
+            Failure::new(Code::WrongJoinAddress, "this is not the cluster that the token is for")
+                .because(error)
+                .fix("the token was not sent; create one in the right cluster")
+        }
         // The cause contains the command that replaces the member with the same name.
         RefusedToJoin::Refused { .. } if error.refusal() == Some(JoinRefusal::NameTaken) => {
-            Failure::new("E1007", "the cluster rejected this node")
+            Failure::new(Code::JoinRejected, "the cluster rejected this node")
                 .because(error)
                 .fix("run that on a machine with an admin identity, or use this token with another --name")
         }
-        RefusedToJoin::Refused { .. } => Failure::new("E1007", "the cluster rejected this node").because(error).fix((
-            "create a new token with ",
-            raftctl("token create"),
-            ", on a machine with an admin identity",
-        )),
-        RefusedToJoin::Late { .. } => Failure::new("E1008", "the cluster did not admit this node in time")
+        RefusedToJoin::Refused { .. } => Failure::new(Code::JoinRejected, "the cluster rejected this node")
+            .because(error)
+            .fix(("create a new token with ", raftctl("token create"), ", on a machine with an admin identity")),
+        RefusedToJoin::Late { .. } => Failure::new(Code::JoinTimeout, "the cluster did not admit this node in time")
             .because(error)
             .fix("try again with the same token, or with a new one if it is rejected"),
-        RefusedToJoin::Identity(_) => Failure::new("E0302", "cannot use the certificate").because(error),
+        RefusedToJoin::Identity(_) => Failure::new(Code::InvalidIdentity, "cannot use the certificate").because(error),
     }
 }

@@ -2,10 +2,10 @@
 
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
+use raftctl_diagnostic::Failure;
 use raftctl_hosts::old_witness;
 
 use super::remote;
-use crate::base::failure::Failure;
 
 pub fn read(witness: &NamedWitness) -> Result<(Route, WitnessContents), String> {
     let contents = remote::block_on(async { Ok(old_witness::read(witness).await) }).map_err(not_asked)??;
@@ -17,5 +17,5 @@ pub fn close(witness: &NamedWitness) -> Result<(), String> {
 }
 
 fn not_asked(failure: Failure) -> String {
-    format!("could not be asked: {}", failure.summary())
+    format!("could not be asked: {}", failure.to_string())
 }

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use raftctl_client::view::{ClusterView, MemberFault, MemberView};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::{NodeState, ProblemKind};
 
-use crate::base::failure::Failure;
 use crate::connection::{remote, status_report};
 use crate::targets::selection;
 use crate::terminal::context::Context;

@@ -5,12 +5,12 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use raftctl_client::story::Closeness;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_story::{Header, Record, Recorder, Story};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::{files, threads};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::remote;
@@ -94,11 +94,11 @@ pub(crate) fn start(context: Context, title: &str) -> Result<impl FnOnce() -> Re
     })?;
     let finish = move || {
         drop(end);
-        thread.join().unwrap_or_else(|_| Err(Failure::new("E0512", "the recording has failed")))
+        thread.join().unwrap_or_else(|_| Err(Failure::new(Code::ClientFailed, "the recording has failed")))
     };
     // If the thread fails, it ends before it is ready.
     match begun.recv() {
         Ok(()) => Ok(finish),
-        Err(_) => Err(finish().err().unwrap_or_else(|| Failure::new("E0512", "the recording has failed"))),
+        Err(_) => Err(finish().err().unwrap_or_else(|| Failure::new(Code::ClientFailed, "the recording has failed"))),
     }
 }

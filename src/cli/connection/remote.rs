@@ -14,7 +14,8 @@ use raftctl_client::{
 use raftctl_cluster::local::{LocalCluster, LocalNode, original};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
 use raftctl_cluster::{check, place, process, renew, supervisor};
-use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Answer, ChangeProblem, Consistency, Item, MemberStatus, RequestBody};
 use raftctl_kv::state_machine::{Command, Operation};
 use raftctl_peers::kubernetes::StatefulSet;
@@ -23,7 +24,6 @@ use raftctl_system::sockets::is_udp_address_used;
 use raftctl_transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
 use tokio::runtime::Runtime;
 
-use crate::base::failure::{Failure, FailureKind};
 use crate::connection::first_contact::{IDENTIFY_TIMEOUT, identify_until, with_addresses_of};
 use crate::connection::{renewal, store, tunnel};
 use crate::processes::interrupt::Interrupt;
@@ -74,7 +74,7 @@ pub fn block_on<'a, T: 'a>(work: impl Future<Output = Result<T, Failure>> + 'a) 
 /// A runtime, for work that continues next to other work.
 pub fn runtime() -> Result<Runtime, Failure> {
     let built = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    built.map_err(|error| Failure::new("E0512", "cannot start the client runtime").because(&error))
+    built.map_err(|error| Failure::new(Code::ClientFailed, "cannot start the client runtime").because(&error))
 }
 
 /// `block_on` for one request: Ctrl-C ends it with exit code 130, and the error says what is not known.
@@ -83,7 +83,7 @@ pub fn block_on_request<'a, T: 'a>(
     work: impl Future<Output = Result<T, Failure>> + 'a,
 ) -> Result<T, Failure> {
     block_unless_interrupted(work, move || {
-        Failure::new("E0513", format!("{what} was interrupted"))
+        Failure::new(Code::Interrupted, format!("{what} was interrupted"))
             .cause("a change that was already sent may or may not have been applied; reads have no effect")
             .fix(repeat_only_if_harmless())
     })
@@ -94,7 +94,7 @@ pub fn block_on_read<'a, T: 'a>(
     what: &'a str,
     work: impl Future<Output = Result<T, Failure>> + 'a,
 ) -> Result<T, Failure> {
-    block_unless_interrupted(work, move || Failure::new("E0513", format!("{what} was interrupted")))
+    block_unless_interrupted(work, move || Failure::new(Code::Interrupted, format!("{what} was interrupted")))
 }
 
 fn block_unless_interrupted<'a, T: 'a>(
@@ -299,7 +299,7 @@ fn identity_for(context: &Context, target: &Target) -> Result<Identity, Failure>
     }
     let identity = loaded.map_err(|error| {
         let what = format!("cannot use the identity in {}", target.identity.display());
-        let failure = Failure::new("E0302", what).because(&error);
+        let failure = Failure::new(Code::InvalidIdentity, what).because(&error);
         match error {
             IdentityError::Owner { owner, .. } => failure.fix(as_user(&check::user_name(owner))),
             IdentityError::Mode { .. } if !place::keeps_permissions(&target.identity) => {
@@ -375,9 +375,12 @@ fn renewed(context: &Context, target: &Target, identity: Identity) -> Result<Ide
         }
         Err(error) => {
             let place = target.identity.display();
-            Err(Failure::new("E0309", format!("the certificate in {place} has expired and cannot be renewed"))
-                .because(&error)
-                .fix("run the same command as the owner of the cluster's directory"))
+            Err(Failure::new(
+                Code::ClientExpired,
+                format!("the certificate in {place} has expired and cannot be renewed"),
+            )
+            .because(&error)
+            .fix("run the same command as the owner of the cluster's directory"))
         }
     }
 }
@@ -397,23 +400,26 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
     let left_s = seconds_left(identity);
     let is_of_node = matches!(identity.subject(), Subject::Node(_));
     if left_s <= 0 {
-        return Err(Failure::new("E0309", format!("the certificate in {} has expired", directory.display()))
-            .cause(format!(
-                "it was valid until {}, and the local clock says {}",
-                identity.expires(),
-                jiff::Timestamp::now()
-            ))
-            .fix(match is_of_node {
-                true if Authority::load(directory).is_ok() => {
-                    Advice::from("start the node: it gets a new one automatically")
-                }
-                // No other node accepts a request with this certificate.
-                true => {
-                    let token = raftctl("token create").with("--replace NODE");
-                    ("replace the node, with a token from an admin: ", token).into()
-                }
-                false => (raftctl("explain").with("E0309"), " explains how to get a new one").into(),
-            }));
+        return Err(Failure::new(
+            Code::ClientExpired,
+            format!("the certificate in {} has expired", directory.display()),
+        )
+        .cause(format!(
+            "it was valid until {}, and the local clock says {}",
+            identity.expires(),
+            jiff::Timestamp::now()
+        ))
+        .fix(match is_of_node {
+            true if Authority::load(directory).is_ok() => {
+                Advice::from("start the node: it gets a new one automatically")
+            }
+            // No other node accepts a request with this certificate.
+            true => {
+                let token = raftctl("token create").with("--replace NODE");
+                ("replace the node, with a token from an admin: ", token).into()
+            }
+            false => (raftctl("explain").with(Code::ClientExpired), " explains how to get a new one").into(),
+        }));
     }
     if left_s < CERTIFICATE_NOTED_S && !is_of_node && identity.facts().renewable_since_s.is_none() {
         let days = left_s / (24 * 3_600);
@@ -459,7 +465,7 @@ pub(crate) fn checked_options(
         let read = tokio::select! {
             read = client.get(key, consistency, Index(0), wait) => read,
             () = interrupt.wait() => {
-                return Err(Failure::new("E0513", "the first read was interrupted").cause("nothing else was sent"));
+                return Err(Failure::new(Code::Interrupted, "the first read was interrupted").cause("nothing else was sent"));
             }
         };
         client.close().await;
@@ -473,7 +479,7 @@ pub(crate) fn checked_options(
 /// # Errors
 /// The identity cannot be used for TLS.
 pub fn start(options: ClientOptions) -> Result<Client, Failure> {
-    Client::start(options).map_err(|error| Failure::new("E0512", "cannot start the client").because(&error))
+    Client::start(options).map_err(|error| Failure::new(Code::ClientFailed, "cannot start the client").because(&error))
 }
 
 async fn endpoints(context: &Context, target: &Target, identity: &Identity) -> Result<Vec<Endpoint>, Failure> {
@@ -521,9 +527,9 @@ async fn identify_on_hosts(
                 .alert(format_args!("cannot run raftctl on {destination} over SSH, so {node} may only seem down"));
         }
     }
-    identify_all(context, target, identity).await.map_err(|failure| match failure.kind() {
-        FailureKind::NoEffect => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
-        FailureKind::CertificateRefused if target.identity == saved.identity => failure.fix((
+    identify_all(context, target, identity).await.map_err(|failure| match failure.code {
+        Code::NoEffect => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
+        Code::CertificateRefused if target.identity == saved.identity => failure.fix((
             "for a new identity: ",
             raftctl("context rm").with(&saved.name),
             ", then ",
@@ -572,12 +578,12 @@ async fn identify_all(context: &Context, target: &Target, identity: &Identity) -
         Some(error) if error.is_about_time() => Err(clocks_differ(&error)),
         Some(error) if error.is_other_cluster() => Err(other_cluster(&error, target)),
         Some(error) if error.is_denied() => Err(not_accepted(&error)),
-        Some(error) => Err(Failure::new("E0502", "no endpoint is reachable").because(&error).fix((
+        Some(error) => Err(Failure::new(Code::NoEffect, "no endpoint is reachable").because(&error).fix((
             "check these addresses: ",
             target.endpoints.iter().map(|one| one.address.as_str()).collect::<Vec<_>>().join(" "),
             format!(", and {OPEN_THE_PORT}"),
         ))),
-        None => Err(Failure::new("E0502", "no endpoint is reachable")
+        None => Err(Failure::new(Code::NoEffect, "no endpoint is reachable")
             .cause("this machine knows no address of a member")
             .fix(endpoint_flags(target))),
     }
@@ -615,7 +621,8 @@ async fn with_all_members(answering: Vec<Endpoint>, identity: &Identity) -> Vec<
 pub fn node_named(endpoints: &[Endpoint], name: &str) -> Result<NodeId, Failure> {
     endpoints.iter().find(|endpoint| endpoint.name == name).map(|endpoint| endpoint.id).ok_or_else(|| {
         let names: Vec<&str> = endpoints.iter().map(|endpoint| endpoint.name.as_str()).collect();
-        Failure::new("E0204", format!("node {name} not found")).cause(format!("the nodes are: {}", names.join(", ")))
+        Failure::new(Code::UnknownNode, format!("node {name} not found"))
+            .cause(format!("the nodes are: {}", names.join(", ")))
     })
 }
 
@@ -641,12 +648,12 @@ fn if_lost() -> Advice {
 }
 
 fn unavailable(what: &str) -> Failure {
-    Failure::new("E0502", what)
+    Failure::new(Code::NoEffect, what)
 }
 
 /// The failure for an address at which a node of another cluster answers.
 fn other_cluster(error: &IdentifyError, target: &Target) -> Failure {
-    let failure = Failure::new("E0303", "another cluster answers at this address")
+    let failure = Failure::new(Code::CertificateRefused, "another cluster answers at this address")
         .cause(format!("{error}; the identity in {} belongs to a different cluster", target.identity.display()));
     let Some(name) = target.name.as_ref().filter(|_| target.cluster.is_none()) else {
         return failure.fix(new_identity());
@@ -661,9 +668,9 @@ fn new_identity() -> Advice {
 }
 
 fn not_accepted(error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new("E0303", "the cluster does not accept this client").because(error).fix((
+    Failure::new(Code::CertificateRefused, "the cluster does not accept this client").because(error).fix((
         "after a revocation or a rotation of the CA, it needs a new identity; see ",
-        raftctl("explain").with("E0303"),
+        raftctl("explain").with(Code::CertificateRefused),
     ))
 }
 
@@ -671,17 +678,17 @@ fn not_accepted(error: &(dyn std::error::Error + 'static)) -> Failure {
 pub fn failure(what: &str, error: &ClientError) -> Failure {
     match error {
         ClientError::Unavailable(Cause::DiskFull { .. }) => {
-            Failure::new("E0515", format!("{what} failed and had no effect"))
+            Failure::new(Code::LeaderDiskFull, format!("{what} failed and had no effect"))
                 .because(error)
                 .fix("free up space on that disk")
         }
         ClientError::Unavailable(_) if error.lacks_memory() => {
-            Failure::new("E0522", format!("{what} failed and had no effect"))
+            Failure::new(Code::MemoryFull, format!("{what} failed and had no effect"))
                 .because(error)
-                .fix(("give that node more memory, or delete keys: ", raftctl("explain").with("E0522")))
+                .fix(("give that node more memory, or delete keys: ", raftctl("explain").with(Code::MemoryFull)))
         }
         ClientError::Unavailable(cause) => {
-            let failure = Failure::new("E0502", format!("{what} failed and had no effect")).because(error);
+            let failure = Failure::new(Code::NoEffect, format!("{what} failed and had no effect")).because(error);
             match cause {
                 Cause::PinnedToFollower { .. } => failure.fix("omit --node, or use --node leader"),
                 Cause::Unreachable { source, .. } if source.is_silence() => failure
@@ -693,29 +700,37 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
                 _ => failure.fix(wait_for_writes()).for_lack_of_nodes(),
             }
         }
-        ClientError::Unknown(_) => Failure::new("E0503", format!("{what} may or may not have been applied"))
-            .because(error)
-            .fix(repeat_only_if_harmless())
-            .for_lack_of_nodes(),
-        ClientError::SessionExpired => Failure::new("E0514", format!("{what} failed and had no effect")).because(error),
+        ClientError::Unknown(_) => {
+            Failure::new(Code::OutcomeUnknown, format!("{what} may or may not have been applied"))
+                .because(error)
+                .fix(repeat_only_if_harmless())
+                .for_lack_of_nodes()
+        }
+        ClientError::SessionExpired => {
+            Failure::new(Code::SessionExpired, format!("{what} failed and had no effect")).because(error)
+        }
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_about_time() => clocks_differ(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_other_cluster() => {
-            Failure::new("E0303", "another cluster answers at this address").because(error).fix(new_identity())
+            Failure::new(Code::CertificateRefused, "another cluster answers at this address")
+                .because(error)
+                .fix(new_identity())
         }
         ClientError::Denied(_) => not_accepted(error),
         ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => {
-            Failure::new("E0505", format!("{what} is too large")).because(error)
+            Failure::new(Code::TooLarge, format!("{what} is too large")).because(error)
         }
         ClientError::Compacted { oldest } => {
-            Failure::new("E0516", format!("{what} needs changes that are no longer available"))
+            Failure::new(Code::Compacted, format!("{what} needs changes that are no longer available"))
                 .because(error)
                 .fix(format!("read the current keys, then continue with --from {oldest} or later"))
         }
-        ClientError::Invalid { .. } => Failure::new("E0506", format!("{what} was refused")).because(error),
-        ClientError::Forbidden { .. } => Failure::new("E0304", format!("{what} is not allowed")).because(error).fix((
-            "stay within the role and the prefixes of this identity, or use one with that right: ",
-            raftctl("explain").with("E0304"),
-        )),
+        ClientError::Invalid { .. } => Failure::new(Code::InvalidRequest, format!("{what} was refused")).because(error),
+        ClientError::Forbidden { .. } => {
+            Failure::new(Code::PermissionDenied, format!("{what} is not allowed")).because(error).fix((
+                "stay within the role and the prefixes of this identity, or use one with that right: ",
+                raftctl("explain").with(Code::PermissionDenied),
+            ))
+        }
         ClientError::Unchanged { problem, .. } => {
             let fix: Advice = match problem {
                 ChangeProblem::QuorumLost => {
@@ -727,7 +742,7 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
                 }
                 ChangeProblem::Impossible => (raftctl("member list"), " shows the members").into(),
             };
-            Failure::new(problem.code(), format!("{what} was refused")).because(error).fix(fix)
+            Failure::new(problem.error_code(), format!("{what} was refused")).because(error).fix(fix)
         }
     }
 }
@@ -742,7 +757,7 @@ pub fn not_done(what: &str, why: NotDone) -> Failure {
 
 /// The failure for an answer that does not belong to the request, which only a node of another version could send.
 pub fn unexpected_answer(what: &str) -> Failure {
-    Failure::new("E0506", format!("{what} got an unexpected response"))
+    Failure::new(Code::InvalidRequest, format!("{what} got an unexpected response"))
         .cause("the node runs a different version")
         .fix(("compare `", raftctl("version"), "` with the versions in `", raftctl("status").with("-v"), "`"))
 }
@@ -794,7 +809,7 @@ pub(crate) async fn delete_keys(
 
 /// The failure for a certificate that is valid except for its time.
 pub fn clocks_differ(because: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new("E0613", "the clocks of this machine and the cluster do not match")
+    Failure::new(Code::ClockSkew, "the clocks of this machine and the cluster do not match")
         .because(because)
         .fix("correct the clock that is wrong, then try again; `timedatectl` shows the clock of this machine")
 }
@@ -850,7 +865,7 @@ mod tests {
             (Refused::Denied { because: because.clone() }, ClientError::Forbidden { because: because.clone() }),
             (Refused::Unchanged { problem, because: because.clone() }, ClientError::Unchanged { problem, because }),
         ] {
-            assert_eq!(refused.code(), failure("it", &error).code, "{refused:?}");
+            assert_eq!(refused.code(), failure("it", &error).code.as_str(), "{refused:?}");
         }
     }
 }

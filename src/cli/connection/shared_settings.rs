@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use raftctl_client::{Client, ClientError, SettingsInForce};
 use raftctl_cluster::spec::{self, Source, WITNESS, shared_facts};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::WitnessFacts;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::Settings;
 use raftctl_raft::LogId;
 use raftctl_witness::{CHECK_PAUSE_MIN, failover_time};
 use serde::Serialize;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::{remote, status_report};
 use crate::targets::selection;
 
@@ -138,9 +138,9 @@ pub fn names_witness(setting: &str) -> bool {
 
 fn witness_failure(context: &Context, error: &ClientError) -> Failure {
     match error {
-        ClientError::Invalid { because } => Failure::new("E0737", "the cluster cannot use this witness")
+        ClientError::Invalid { because } => Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness")
             .cause(context.printer.lines().wording().of_text(because, raftctl("config set")))
-            .fix(("see the requirements for a witness: ", raftctl("explain").with("E0737"))),
+            .fix(("see the requirements for a witness: ", raftctl("explain").with(Code::WitnessUnusable))),
         error => remote::failure("the witness change", error),
     }
 }

@@ -10,14 +10,14 @@ use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, Evidence, LocalProcess, MemberView};
 use raftctl_client::{Client, Endpoint};
 use raftctl_cluster::process;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_raft::{ENTRY_VERSION_NEWEST, Index, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalNode, Target};
@@ -62,7 +62,7 @@ const CHECK_NOW_AND_THEN: WitnessCheck = WitnessCheck { age_max: Duration::from_
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub fn state_not_reached(state: WaitFor, view: &ClusterView) -> Failure {
-    let failure = Failure::new("E0711", format!("the cluster is not {}", state.word()));
+    let failure = Failure::new(Code::StateNotReached, format!("the cluster is not {}", state.word()));
     // A mere note, such as that about mixed versions, is never the cause.
     if let Some(problem) = view.problems.first().filter(|problem| problem.severity > Severity::Info) {
         return failure.cause(problem.message.clone()).fix(problem.fix.clone());
@@ -186,7 +186,13 @@ pub async fn watch(
     }
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for one in conflicts.filter(|one| target.cluster.as_ref().is_some_and(|cluster| cluster.name == one.cluster)) {
-        report.view.problems.push(Problem::new("E0631", Severity::Error, Some(&one.name), one.reason, CONFLICT_FIX));
+        report.view.problems.push(Problem::new(
+            Code::WaitsForPeers.as_str(),
+            Severity::Error,
+            Some(&one.name),
+            one.reason,
+            CONFLICT_FIX,
+        ));
     }
 
     report
@@ -202,8 +208,10 @@ fn explain_outdated(report: &mut ClusterReport, node: &LocalNode) {
     for problem in report.view.problems.iter_mut().filter(is_down) {
         let save = raftctl("snapshot save").with(format_args!("FILE --from {}", quoted_path(&node.directory)));
         problem.message = format!("{} is down, and must not start again: {because}", node.name);
-        problem.fix =
-            format!("save its state with `{save}`; `{}` says how to replace it", raftctl("explain").with("E0611"));
+        problem.fix = format!(
+            "save its state with `{save}`; `{}` says how to replace it",
+            raftctl("explain").with(Code::OutdatedCopy)
+        );
     }
 }
 

@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use raftctl_client::Client;
 use raftctl_client::view::ClusterReport;
 use raftctl_cluster::plan::safety::can_spare;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::judgement::MemberHealth;
 use raftctl_kv::api::{Consistency, MemberChange};
 use raftctl_kv::state_machine::{Branch, Command, Condition, Operation, Outcome, Step, Test, Transaction, Update};
@@ -18,7 +19,6 @@ use raftctl_raft::Index;
 use serde::{Deserialize, Serialize};
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::{members, remote, status_report};
 
 pub const KEY: &str = "raftctl/stop-permit";
@@ -184,7 +184,7 @@ async fn lacks_entry(
 }
 
 fn refused(node: &str) -> Failure {
-    Failure::new("E1009", format!("{node} may not be stopped now"))
+    Failure::new(Code::StopRefused, format!("{node} may not be stopped now"))
 }
 
 /// What keeps a voter of a pair from relying on the witness.
@@ -275,7 +275,7 @@ async fn read(context: &Context, client: &mut Client) -> Result<Option<(Permit, 
     let read = client.get(KEY, Consistency::Linearizable, Index(0), context.timeout_or(remote::REQUEST_TIMEOUT)).await;
     let Some(item) = read.map_err(|error| remote::failure(WHAT, &error))?.item else { return Ok(None) };
     let permit = serde_json::from_slice(&item.value).map_err(|_| {
-        Failure::new("E1009", format!("the key {KEY} is not a permit to stop a node"))
+        Failure::new(Code::StopRefused, format!("the key {KEY} is not a permit to stop a node"))
             .cause("a client has written it, but raftctl needs this name")
             .fix(("save its value under another key, then: ", raftctl("submit delete").with(KEY)))
     })?;
@@ -296,6 +296,6 @@ async fn write_if(
     let written = written.map_err(|error| remote::failure(WHAT, &error))?;
     match written.outcome {
         Outcome::Transaction(outcome) => Ok((outcome.branch == Branch::Then).then_some(written.revision)),
-        _ => Err(Failure::new("E0505", format!("{WHAT} is too large")).fix("raise `limits.max_value_size`")),
+        _ => Err(Failure::new(Code::TooLarge, format!("{WHAT} is too large")).fix("raise `limits.max_value_size`")),
     }
 }

@@ -1,10 +1,9 @@
 //! Functions for commands that send requests to the store: they parse ranges of keys and ids of leases, and turn the
 //! store's errors into failures.
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::{KeyRange, LeaseId, Order, StoreError};
-
-use crate::base::failure::{Exit, Failure};
 
 /// The keys from `from` on, up to the one before `to`.
 ///
@@ -58,17 +57,17 @@ pub(crate) const ORDERS: [&str; 5] = ["key", "revision", "created", "version", "
 pub(crate) fn refused(what: &str, error: StoreError) -> Failure {
     let failed = |code| Failure::new(code, format!("{what} failed and had no effect")).because(&error);
     match error {
-        StoreError::LeaseNotFound => failed("E0519").fix(raftctl("leases list")),
-        StoreError::Users(_) => failed("E0304")
+        StoreError::LeaseNotFound => failed(Code::UnknownLease).fix(raftctl("leases list")),
+        StoreError::Users(_) => failed(Code::PermissionDenied)
             .cause("the lease has keys outside the prefixes of this identity")
             .fix(("use a lease of your own: ", raftctl("leases grant").with("30s"))),
-        StoreError::LeaseExists => failed("E0504").fix("omit the ID to get a new one"),
+        StoreError::LeaseExists => failed(Code::ConditionFailed).fix("omit the ID to get a new one"),
         StoreError::Compacted { oldest } => {
-            failed("E0516").fix(format!("use revision {oldest} or a later one, or read the current state"))
+            failed(Code::Compacted).fix(format!("use revision {oldest} or a later one, or read the current state"))
         }
-        StoreError::FutureRevision { .. } => failed("E0101").fix("wait for a revision with --at-least"),
-        StoreError::ValueTooLarge { .. } => failed("E0505"),
-        _ => failed("E0507").exit(Exit::Failed),
+        StoreError::FutureRevision { .. } => failed(Code::Usage).fix("wait for a revision with --at-least"),
+        StoreError::ValueTooLarge { .. } => failed(Code::TooLarge),
+        _ => failed(Code::Inapplicable).exit(Exit::Failed),
     }
 }
 

@@ -2,10 +2,10 @@
 
 pub use raftctl_hosts::tunnel::{AGENT, Gateway};
 
+use raftctl_diagnostic::Failure;
 use raftctl_raft::ClusterId;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::targets::saved_hosts::SavedHost;
 
 /// Sends all later connections with this cluster through these hosts. Returns those that have not answered yet.

@@ -3,10 +3,11 @@
 use std::sync::LazyLock;
 
 use clap::CommandFactory as _;
+use raftctl_diagnostic::{Exit, Failure};
+use submit::Operation;
 
 use crate::base::arguments::{Environment, GlobalArguments};
 use crate::base::facts::{self, Facts, Place};
-use crate::base::failure::{Exit, Failure};
 use crate::commands::{
     self, bench, bundle, call, cert, check, cluster, config, context, doctor, elect, events, explain, generate, get,
     hunt, inspect, join, judge, leader, learn, leases, lock, log, man, member, metrics, node, pipe, program, recover,
@@ -14,7 +15,6 @@ use crate::commands::{
 };
 use crate::terminal::context::Context;
 use crate::terminal::lines::Lines;
-use submit::Operation;
 
 /// Run, operate, test and debug Raft clusters
 #[derive(Clone, Debug, clap::Parser)]

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use clap_complete::{CompleteEnv, CompletionCandidate, Shell};
 use raftctl_client::{Client, DataRequest};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::text;
 use raftctl_kv::api::Consistency;
 use raftctl_raft::Index;
 
 use crate::Context;
 use crate::base::arguments::{Environment, GlobalArguments};
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::targets::saved_contexts;
 use crate::targets::selection;
@@ -45,7 +45,7 @@ pub fn answer_shell() {
 /// The script that registers this binary for completion.
 pub fn dynamic_script(shell: Shell) -> Result<Vec<u8>, Failure> {
     let binary = std::env::current_exe()
-        .map_err(|error| Failure::new("E0107", "cannot determine the path of this binary").because(&error))?;
+        .map_err(|error| Failure::new(Code::Unreadable, "cannot determine the path of this binary").because(&error))?;
     let name = shell.to_string();
     let engine = shells::SHELLS.completer(&name).expect("every shell of the static scripts has a dynamic one");
     let mut script = Vec::new();
@@ -102,7 +102,7 @@ pub fn keys(current: &OsStr) -> Vec<CompletionCandidate> {
 /// The response of the selected cluster to `request`, or the default value if there is none in time.
 pub(crate) fn answer_or_default<T: Default>(request: impl AsyncFnOnce(&Context) -> Result<T, Failure>) -> T {
     let context = typed_context();
-    let timed_out = || Err(Failure::new("E0502", "the completion request timed out"));
+    let timed_out = || Err(Failure::new(Code::NoEffect, "the completion request timed out"));
     let found = remote::block_on(async {
         tokio::time::timeout(KEYS_TIMEOUT, request(&context)).await.unwrap_or_else(|_| timed_out())
     });

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::path::Path;
 
-use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts;

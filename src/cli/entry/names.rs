@@ -5,13 +5,12 @@ use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use clap::ArgMatches;
-use raftctl_kv::api::advice::raftctl;
-use raftctl_kv::api::problems::FORMER_NODES;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::Context;
 use crate::base::arguments::is_cluster_file;
 use crate::base::facts::{self, Facts, Place};
-use crate::base::failure::Failure;
 use crate::connection::leadership;
 use crate::connection::remote::LEADER;
 use crate::entry::help;
@@ -42,7 +41,7 @@ impl Line {
                 context.printer.alert(format_args!(
                     "the identity for {} was not renewed: {}",
                     saved.name,
-                    failure.summary()
+                    failure.to_string()
                 ));
             }
         }
@@ -67,7 +66,7 @@ impl Line {
         let is_check = matches!(command_in(&self.matches).1.try_get_one("check"), Ok(Some(true)));
         match visit::save_context(context, &spec) {
             Ok(old_nodes) if is_check && !old_nodes.is_empty() => {
-                Err(Failure::new(FORMER_NODES, "nodes of a replaced cluster run")
+                Err(Failure::new(Code::FormerNodes, "nodes of a replaced cluster run")
                     .cause(old_nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
                     .fix(("to stop them: ", raftctl("cluster up").with("FILE"))))
             }
@@ -75,7 +74,7 @@ impl Line {
             Err(failure) if has_context => {
                 context
                     .printer
-                    .alert(format_args!("the context was not compared with the hosts: {}", failure.summary()));
+                    .alert(format_args!("the context was not compared with the hosts: {}", failure.to_string()));
                 Ok(None)
             }
             Err(failure) => Err(failure),

@@ -4,10 +4,10 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::{FromArgMatches as _, ValueEnum as _};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::rust_program::{LinkedProgram, Program};
 
 use crate::base::arguments::{ColorWhen, Environment, GlobalArguments, OutputFormat};
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::connection::outage;
 use crate::entry::command_list::{Cli, Command, dispatch, logs_read_by, may_need_much_memory};
 use crate::entry::names::Line;
@@ -53,7 +53,7 @@ fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
                 Ok(None) => run_here_or_on_host(&context, cli.command, typed),
                 Err(failure) => Err(failure),
             };
-            if outcome.as_ref().is_err_and(|failure| failure.kind() == FailureKind::NoCluster)
+            if outcome.as_ref().is_err_and(|failure| failure.code == Code::NoCluster)
                 && let Some(words) = line.with_only_cluster(&context)
             {
                 return run(&words, context.program);

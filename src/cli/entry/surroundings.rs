@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::make::read_record;
 use raftctl_cluster::spec::{self, Source};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::Context;
 use crate::base::arguments::Environment;
-use crate::base::failure::Failure;
 use crate::entry::habits::{command_places, refusal_of};
 use crate::local::clusters::file_of;
 use crate::targets::joined::is_managed;
@@ -50,7 +50,7 @@ pub fn aimed(typed: &TypedLine, own: TypedLine, environment: &Environment) -> Re
         || typed.options().iter().any(|word| word.starts_with("-w"));
     let is_set = |name: &&&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     if let Some(variable) = ETCDCTL_VARIABLES.iter().find(is_set).filter(|_| is_etcdctl) {
-        return Err(Failure::new("E0101", format!("this is a line of etcdctl, and {variable} is set"))
+        return Err(Failure::new(Code::Usage, format!("this is a line of etcdctl, and {variable} is set"))
             .cause("raftctl does not read that variable, so it might use another cluster than etcdctl")
             .fix(format!("for the server of etcdctl, use etcdctl; for the cluster that raftctl has selected: {own}")));
     }
@@ -61,7 +61,7 @@ pub fn aimed(typed: &TypedLine, own: TypedLine, environment: &Environment) -> Re
     if command == "up" {
         if own.has(&["--nodes"]) {
             let name = cluster_in(FILE)?;
-            return Err(Failure::new("E0101", format!("--nodes cannot be used with ./{FILE}"))
+            return Err(Failure::new(Code::Usage, format!("--nodes cannot be used with ./{FILE}"))
                 .cause(format!("`up` uses that file, which sets the nodes of {name}"))
                 .fix("edit `nodes` in the file; for another cluster, add --name NAME"));
         }
@@ -101,13 +101,13 @@ fn refuse_other_file(typed: &TypedLine, environment: &Environment) -> Result<(),
         return Ok(());
     }
     if Path::new(OTHER).exists() {
-        return Err(Failure::new("E0101", format!("commands of docker compose read ./{FILE}, not ./{OTHER}"))
+        return Err(Failure::new(Code::Usage, format!("commands of docker compose read ./{FILE}, not ./{OTHER}"))
             .fix(format!("mv {OTHER} {FILE}")));
     }
     let here = std::env::current_dir().unwrap_or_default();
     if let Some(project) = here.ancestors().find(|folder| folder.join(FILE).exists()) {
         return Err(Failure::new(
-            "E0101",
+            Code::Usage,
             format!("commands of docker compose read {FILE} only in the current directory"),
         )
         .fix(format!("cd {}, or add --cluster NAME", quoted_path(project))));
@@ -127,14 +127,14 @@ pub fn cluster_of_file(own: &str, environment: &Environment) -> Result<String, F
         let is_listed =
             |host: &str| spec.nodes.iter().any(|node| node.host.as_ref().is_some_and(|own| own.destination == host));
         if let Some(other) = hosts.iter().find(|host| !is_listed(&host.destination)) {
-            return Err(Failure::new("E0208", format!("the cluster {name} was not started from {own}"))
+            return Err(Failure::new(Code::OtherFile, format!("the cluster {name} was not started from {own}"))
                 .cause(format!("it has a node on {}, which is not in that file", other.destination))
                 .fix("name the cluster with --cluster NAME"));
         }
     }
 
     let not_from_file = |cause: String| {
-        Failure::new("E0208", format!("the cluster {name} was not started from {own}")).cause(cause).fix((
+        Failure::new(Code::OtherFile, format!("the cluster {name} was not started from {own}")).cause(cause).fix((
             "name the cluster with --cluster NAME; `",
             raftctl("cluster ls"),
             "` lists them",
@@ -142,7 +142,7 @@ pub fn cluster_of_file(own: &str, environment: &Environment) -> Result<String, F
     };
     let Some(cluster) = selection::find(&home, &name) else { return Ok(name) };
     let record = read_record(&cluster.directory).map_err(|error| {
-        Failure::new("E0107", format!("cannot read which file {name} belongs to"))
+        Failure::new(Code::Unreadable, format!("cannot read which file {name} belongs to"))
             .because(&error)
             .fix("name the cluster with --cluster NAME")
     })?;

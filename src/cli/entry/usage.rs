@@ -7,11 +7,11 @@ use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use raftctl_kv::api::advice::{Advice, CommandLine, Wording, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, Wording, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::Cli;
 use crate::base::facts::{self, Facts, Offer, Place};
-use crate::base::failure::Failure;
 use crate::entry::{corrections, habits, help};
 use crate::text::hints::did_you_mean;
 use crate::text::typed_line::TypedLine;
@@ -83,7 +83,7 @@ fn general_failure(error: &clap::Error, line: &TypedLine) -> Failure {
     if words.last().is_some_and(|last| last == "lease")
         && let Some(command) = intended_leases_command(&arguments)
     {
-        return Failure::new("E0101", format!("`lease` has no command `{}`", arguments[0]))
+        return Failure::new(Code::Usage, format!("`lease` has no command `{}`", arguments[0]))
             .cause("`lease KEY DURATION` sets the TTL of a key, and `leases` manages leases")
             .fix(raftctl(command));
     }
@@ -110,7 +110,7 @@ fn down_with_volumes(arguments: &[String]) -> Option<Failure> {
     // Without the name that the user has typed, the command would stop another cluster.
     let name = if rest.iter().all(|word| word.starts_with('-')) { "" } else { "NAME" };
     let line = with_arguments("cluster down", "", &rest).unwrap_or_else(|| raftctl("cluster down").with(name));
-    let failure = Failure::new("E0102", format!("`down {option}` is not supported"));
+    let failure = Failure::new(Code::UnknownCommand, format!("`down {option}` is not supported"));
     Some(failure.cause("`cluster down` keeps the data; add --purge to delete it").fix(line))
 }
 
@@ -158,10 +158,10 @@ fn wrong_command(words: &[String], word: &str, arguments: &[String]) -> Failure 
     }
     let line = full.join(" ");
     if PLANNED_COMMANDS.contains(&full.as_slice()) {
-        return Failure::new("E0103", format!("`{line}` is not supported yet"))
+        return Failure::new(Code::Unsupported, format!("`{line}` is not supported yet"))
             .fix("raftctl --help lists the available commands");
     }
-    let failure = Failure::new("E0102", format!("unknown command `{line}`"));
+    let failure = Failure::new(Code::UnknownCommand, format!("unknown command `{line}`"));
     let root = Cli::command();
     let guessed = facts::commands(&root).into_iter().find_map(|(words, command)| {
         let guess = command.get::<Facts>()?.guessed(&line)?;
@@ -272,7 +272,7 @@ pub fn plain(error: &clap::Error) -> Failure {
             }
         }
     }
-    let failure = Failure::new("E0101", what.trim());
+    let failure = Failure::new(Code::Usage, what.trim());
     match tries.is_empty() {
         true => failure,
         false => failure.fix(tries.join("\n")),
@@ -317,41 +317,45 @@ mod tests {
     #[test]
     fn wrong_guesses_get_the_right_line() {
         for (line, code, fix) in [
-            ("raftctl apply -f shop.yaml", "E0102", "raftctl cluster up -d shop.yaml"),
-            ("raftctl apply", "E0102", "raftctl cluster up -d FILE"),
-            ("raftctl down -v", "E0102", "raftctl cluster down"),
-            ("raftctl down -v --cluster test", "E0102", "raftctl cluster down --cluster test"),
-            ("raftctl kill n2", "E0102", "raftctl cluster kill n2"),
-            ("raftctl history colour", "E0102", "raftctl log state n1 --key colour"),
-            ("raftctl scna user/ --json", "E0102", "raftctl scan user/ -o json"),
-            ("raftctl lease grant 60", "E0101", "raftctl leases grant 60s"),
-            ("raftctl lease timetolive 7f", "E0101", "raftctl leases show 7f"),
-            ("raftctl members", "E0102", "raftctl member list"),
-            ("raftctl member add n4", "E0102", "raftctl token create here, then raftctl join - on the new machine"),
-            ("raftctl submit get k", "E0102", "raftctl get k"),
-            ("raftctl statsu", "E0102", "raftctl status"),
-            ("raftctl endpoint status", "E0102", "raftctl status"),
-            ("raftctl cluster strat", "E0102", "raftctl cluster start --help"),
-            ("raftctl cluster rm demo", "E0102", "raftctl cluster down demo"),
-            ("raftctl cluster statsu", "E0102", "raftctl cluster status"),
-            ("raftctl cluster xy", "E0102", "raftctl cluster --help lists the commands"),
-            ("raftctl submit ptu k v", "E0102", "raftctl submit put --help"),
+            ("raftctl apply -f shop.yaml", Code::UnknownCommand, "raftctl cluster up -d shop.yaml"),
+            ("raftctl apply", Code::UnknownCommand, "raftctl cluster up -d FILE"),
+            ("raftctl down -v", Code::UnknownCommand, "raftctl cluster down"),
+            ("raftctl down -v --cluster test", Code::UnknownCommand, "raftctl cluster down --cluster test"),
+            ("raftctl kill n2", Code::UnknownCommand, "raftctl cluster kill n2"),
+            ("raftctl history colour", Code::UnknownCommand, "raftctl log state n1 --key colour"),
+            ("raftctl scna user/ --json", Code::UnknownCommand, "raftctl scan user/ -o json"),
+            ("raftctl lease grant 60", Code::Usage, "raftctl leases grant 60s"),
+            ("raftctl lease timetolive 7f", Code::Usage, "raftctl leases show 7f"),
+            ("raftctl members", Code::UnknownCommand, "raftctl member list"),
+            (
+                "raftctl member add n4",
+                Code::UnknownCommand,
+                "raftctl token create here, then raftctl join - on the new machine",
+            ),
+            ("raftctl submit get k", Code::UnknownCommand, "raftctl get k"),
+            ("raftctl statsu", Code::UnknownCommand, "raftctl status"),
+            ("raftctl endpoint status", Code::UnknownCommand, "raftctl status"),
+            ("raftctl cluster strat", Code::UnknownCommand, "raftctl cluster start --help"),
+            ("raftctl cluster rm demo", Code::UnknownCommand, "raftctl cluster down demo"),
+            ("raftctl cluster statsu", Code::UnknownCommand, "raftctl cluster status"),
+            ("raftctl cluster xy", Code::UnknownCommand, "raftctl cluster --help lists the commands"),
+            ("raftctl submit ptu k v", Code::UnknownCommand, "raftctl submit put --help"),
             (
                 "raftctl submit colour green",
-                "E0102",
+                Code::UnknownCommand,
                 "raftctl submit --help lists the commands\nif `colour` is the key to write: raftctl submit put colour green",
             ),
-            ("raftctl --cluster demo set a b", "E0102", "raftctl submit put a b --cluster demo"),
-            ("raftctl chaos", "E0103", "raftctl --help lists the available commands"),
-            ("raftctl lease list", "E0101", "raftctl leases list"),
-            ("raftctl lease revoke 32695410dcc0ca06", "E0101", "raftctl leases revoke 32695410dcc0ca06"),
-            ("raftctl leases shwo", "E0102", "raftctl leases show"),
+            ("raftctl --cluster demo set a b", Code::UnknownCommand, "raftctl submit put a b --cluster demo"),
+            ("raftctl chaos", Code::Unsupported, "raftctl --help lists the available commands"),
+            ("raftctl lease list", Code::Usage, "raftctl leases list"),
+            ("raftctl lease revoke 32695410dcc0ca06", Code::Usage, "raftctl leases revoke 32695410dcc0ca06"),
+            ("raftctl leases shwo", Code::UnknownCommand, "raftctl leases show"),
             (
                 "raftctl log n1",
-                "E0102",
+                Code::UnknownCommand,
                 "raftctl log --help lists the commands\nif `n1` is the node: raftctl log show n1",
             ),
-            ("raftctl cluster use demo", "E0102", "raftctl context use demo"),
+            ("raftctl cluster use demo", Code::UnknownCommand, "raftctl context use demo"),
         ] {
             let failure = failure(line);
             assert_eq!((failure.code, failure.fix_text().as_str(), failure.exit.code()), (code, fix, 2), "{line}");
@@ -390,7 +394,7 @@ mod tests {
     #[test]
     fn other_mistakes_keep_the_parsers_message_and_show_the_usage() {
         let failure = failure("raftctl submit put k");
-        assert_eq!(failure.code, "E0101");
+        assert_eq!(failure.code, Code::Usage);
         assert_eq!(
             failure.fix_text(),
             "raftctl submit put <KEY> <VALUE>\nto read the value from stdin, add -f -\nraftctl submit put --help has examples",

@@ -9,9 +9,10 @@ use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::plan::site::Site;
 use raftctl_cluster::spec::NodeConfig;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::fleet::{Fleet, on_own_host};
 use raftctl_hosts::scratch_directory;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_raft::ClusterId;
 use raftctl_transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
 use raftctl_transport::tunnel::is_set as has_tunnel;
@@ -20,7 +21,6 @@ use super::protocol::{Request, Signed};
 use super::wording::Words;
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
-use crate::base::failure::Failure;
 use crate::base::files::TemporaryDirectory;
 use crate::connection::tunnel::{self, Gateway};
 use crate::targets::saved_contexts::{self, SavedContext};
@@ -165,7 +165,7 @@ fn saved_host(site: &Site) -> SavedHost {
 }
 
 fn unusable(error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new("E0302", "cannot create an identity for this machine").because(error)
+    Failure::new(Code::InvalidIdentity, "cannot create an identity for this machine").because(error)
 }
 
 /// The name of a user's identity: `john-doe` for `John.Doe`.
@@ -191,9 +191,12 @@ fn identity(fleet: &Fleet, saved: Option<&SavedContext>) -> Result<Option<Identi
     }
     let Some((_, signer)) = signer else {
         let add = raftctl("context add").with(&fleet.hosts.cluster).with("--endpoint HOST:PORT --identity DIR");
-        return Err(Failure::new("E0302", format!("this machine has no admin identity for {}", fleet.hosts.cluster))
-            .cause("none of the hosts that answer has the CA key")
-            .fix(("if you keep that key offline, issue an identity with it, then: ", add)));
+        return Err(Failure::new(
+            Code::InvalidIdentity,
+            format!("this machine has no admin identity for {}", fleet.hosts.cluster),
+        )
+        .cause("none of the hosts that answer has the CA key")
+        .fix(("if you keep that key offline, issue an identity with it, then: ", add)));
     };
     let name = name_for(&std::env::var("USER").unwrap_or_default());
     let key = SigningRequest::create().map_err(|error| unusable(&error))?;

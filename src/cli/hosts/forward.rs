@@ -5,15 +5,15 @@ use std::io::Write as _;
 
 use clap::ValueEnum as _;
 use raftctl_cluster::plan::processes::named;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::protocol::{Invocation, Kind, Request};
 use raftctl_hosts::session::Sink;
-use raftctl_kv::api::advice::raftctl;
 
 use super::visit::{fleet_to_read, warn_of_former};
 use super::wording::Words;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::selection;
 
 /// Maximum number of bytes of a command's stderr that are kept for an error.
@@ -68,8 +68,11 @@ pub fn read(
     let text = String::from_utf8_lossy(&errors);
     let error = text.lines().find_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     let parts: Vec<&str> = ["message", "cause"].iter().filter_map(|key| error.as_ref()?[key].as_str()).collect();
-    Err(Failure::new("E0241", format!("{}: the command failed with exit code {code}", machine.session.name))
-        .cause(if parts.is_empty() { text.trim().to_owned() } else { parts.join(": ") }))
+    Err(Failure::new(
+        Code::HostUnsuitable,
+        format!("{}: the command failed with exit code {code}", machine.session.name),
+    )
+    .cause(if parts.is_empty() { text.trim().to_owned() } else { parts.join(": ") }))
 }
 
 /// Runs the typed command on the host of the node whose log it reads. Returns none if `sources` are not nodes on hosts.
@@ -81,7 +84,7 @@ pub fn offline_command(context: &Context, sources: &[OsString], typed: &[OsStrin
     let saved = if sources.iter().all(is_name) { selection::on_hosts(context)? } else { None };
     let Some(saved) = saved else { return Ok(None) };
     let [node] = sources else {
-        return Err(Failure::new("E0101", format!("the logs of {} are on different machines", saved.name)).fix((
+        return Err(Failure::new(Code::Usage, format!("the logs of {} are on different machines", saved.name)).fix((
             "name one node; or fetch all logs with `",
             raftctl("bundle").with("logs.tar --with-log"),
             "`, and name that file",

@@ -16,13 +16,13 @@ use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::plan::{Goal, Needs, Observed};
 use raftctl_cluster::spec::{MemberRole, Spec};
 use raftctl_cluster::work_error::WorkError;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::act::{Supplies, act};
 use raftctl_hosts::binaries::Binaries;
-use raftctl_hosts::error::{ErrorKind, HostError};
 use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT};
 use raftctl_hosts::session::Agent;
 use raftctl_hosts::{readiness, scratch_directory};
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::api::problems::Severity;
 use raftctl_raft::ClusterId;
 use raftctl_storage::layout::BackupConfig;
@@ -31,7 +31,6 @@ use super::access::{Access, saved_context};
 use super::visit::{self, LEADER_TIMEOUT};
 use super::wording::{self, Words};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::{Temporary, TemporaryDirectory, check_output_file, publish_new, unwritable};
 use crate::connection::invitations::{InvitationRequest, invite};
 use crate::connection::{backup, leadership, remote};
@@ -209,7 +208,7 @@ impl<'a> HostMachines<'a> {
         }
     }
 
-    fn on_hosts(&self, action: &Action, supplies: Supplies<'_>) -> Result<(), HostError> {
+    fn on_hosts(&self, action: &Action, supplies: Supplies<'_>) -> Result<(), Failure> {
         let notify = |notice: raftctl_hosts::fleet::Notice<'_>| wording::notice_for(self.context, &self.goal, notice);
         with_spinner(self.context, &wording::activity(action), || {
             act(&mut self.fleet.borrow_mut(), action, supplies, &notify)
@@ -220,7 +219,7 @@ impl<'a> HostMachines<'a> {
         match self.on_hosts(action, Supplies::default()) {
             Ok(()) => {}
             Err(error) if matches!(action, Action::TryStart(_)) => _ = self.start_failure.replace(Some(error.into())),
-            Err(error) if error.kind == ErrorKind::NotStarted => return Err(WorkError::NodeFailed(error.into())),
+            Err(error) if error.code == Code::ServiceFailed => return Err(WorkError::NodeFailed(error.into())),
             Err(error) => return Err(WorkError::RequestFailed(error.into())),
         }
         let mut configs = action.starts().iter().filter_map(|start| start.config.as_ref());
@@ -280,7 +279,7 @@ impl<'a> HostMachines<'a> {
             ),
             Err(failure) => format!(
                 "{route} has writes that the new cluster lacks, and only its host keeps them: {}",
-                failure.summary()
+                failure.to_string()
             ),
         };
         self.findings.add(self.context, Finding::warning("writes-lost", message));
@@ -289,7 +288,7 @@ impl<'a> HostMachines<'a> {
     fn compare_archive(&self, id: ClusterId, last: u64, refuses: bool) -> Result<(), Failure> {
         match ArchiveEnd::read(&self.backup_section(), &self.cluster.name, id, last) {
             ArchiveEnd::Later { address, last: archived } if refuses => {
-                Err(Failure::new("E0247", "the continuous backup is newer than all survivors")
+                Err(Failure::new(Code::NotRecovered, "the continuous backup is newer than all survivors")
                     .cause(format!("it ends at entry {archived}, and the newest survivor at entry {last}"))
                     .fix((
                         "restore it instead: ",

@@ -6,7 +6,8 @@ use std::process::Command;
 
 use raftctl_cluster::process;
 use raftctl_cluster::spec::Spec;
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::{Finished, NodeError, NodeOptions, Supervision};
 use raftctl_observe::Level;
 use raftctl_raft::Fault;
@@ -14,7 +15,6 @@ use raftctl_storage::OpenError;
 use raftctl_storage::layout::{self, NodeFile, ProgramCommand};
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::replace_outdated_advice;
 use crate::local::file_access::access_advice;
 use crate::processes::child_process::child_step;
@@ -105,7 +105,7 @@ fn save_own_program(context: &Context, dir: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     layout::set_program(dir, Some(&own))
-        .map_err(|error| Failure::new("E0108", "cannot save which program the node runs").because(&error))
+        .map_err(|error| Failure::new(Code::Unwritable, "cannot save which program the node runs").because(&error))
 }
 
 /// Writes changed settings into `node.yaml`. If the directory is damaged, the start of the node reports that.
@@ -146,7 +146,7 @@ pub fn remember_in(
         // A file without the section turns the backup off.
         .and_then(|()| file.map_or(Ok(()), |_| settings.backup.write(dir)))
         .and_then(|()| if new == known { Ok(()) } else { new.write(dir) });
-    saved.map_err(|error| Failure::new("E0108", "cannot save the settings").because(&error))
+    saved.map_err(|error| Failure::new(Code::Unwritable, "cannot save the settings").because(&error))
 }
 
 /// Stores the additional host names for the node's certificate, if the user has set them.
@@ -158,13 +158,14 @@ pub fn save_other_hosts(dir: &Path, hosts: Option<Vec<String>>) -> Result<(), Fa
         return Ok(());
     }
     layout::set_other_hosts(dir, &hosts)
-        .map_err(|error| Failure::new("E0108", "cannot save the settings").because(&error))
+        .map_err(|error| Failure::new(Code::Unwritable, "cannot save the settings").because(&error))
 }
 
 fn log_level(text: Option<&str>) -> Result<Level, Failure> {
     let Some(text) = text else { return Ok(Level::Info) };
     text.parse().map_err(|_| {
-        Failure::new("E0602", format!("invalid log level RAFTCTL_LOG={text}")).fix("use error, warn, info or debug")
+        Failure::new(Code::InvalidLogLevel, format!("invalid log level RAFTCTL_LOG={text}"))
+            .fix("use error, warn, info or debug")
     })
 }
 

@@ -7,12 +7,12 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::parent::signal_after_parent;
 use raftctl_system::process::present_program;
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::text::words::quoted;
 
 /// Longest time between the death of a command and the arrival of the SIGINT that this process has got with it.
@@ -33,7 +33,7 @@ pub fn child_step(command: &[OsString], subcommand: &str, operands: &[&str]) -> 
 /// gets `signal` when the parent dies.
 pub fn become_command(parent: u32, signal: Signal, command: &[OsString]) -> Result<Exit, Failure> {
     let (program, arguments) =
-        command.split_first().ok_or_else(|| Failure::new("E0101", "--child-of needs a command"))?;
+        command.split_first().ok_or_else(|| Failure::new(Code::Usage, "--child-of needs a command"))?;
     signal_after_parent(parent, signal).map_err(|error| cannot_run(program, &error))?;
     let error = std::process::Command::new(program).args(arguments).exec();
     Err(cannot_run(program, &error))
@@ -43,13 +43,13 @@ pub fn become_command(parent: u32, signal: Signal, command: &[OsString]) -> Resu
 pub fn limit_open_files(count: u64) -> Result<(), Failure> {
     let limit = Rlimit { current: Some(count), ..getrlimit(Resource::Nofile) };
     setrlimit(Resource::Nofile, limit)
-        .map_err(|error| Failure::new("E0220", "cannot set the open file limit").because(&error))
+        .map_err(|error| Failure::new(Code::CannotRun, "cannot set the open file limit").because(&error))
 }
 
 pub fn cannot_run(program: &OsString, error: &io::Error) -> Failure {
     let code = if error.kind() == ErrorKind::NotFound { 127 } else { 126 };
     let shown = program.to_string_lossy();
-    let failure = Failure::new("E0220", format!("cannot run {shown}")).because(error).exit(Exit::Of(code));
+    let failure = Failure::new(Code::CannotRun, format!("cannot run {shown}")).because(error).exit(Exit::Of(code));
     match error.kind() == ErrorKind::NotFound && shown.contains([' ', ';', '|', '&', '>']) {
         true => {
             failure.fix(format!("no shell reads the command; for one, end the line with: -- sh -c {}", quoted(&shown)))

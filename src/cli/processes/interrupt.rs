@@ -4,10 +4,10 @@
 use std::sync::mpsc;
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use rustix::process::Signal;
 use tokio::sync::watch;
 
-use crate::base::failure::{Exit, Failure};
 use crate::base::threads;
 use crate::processes::signals::Signals;
 
@@ -35,13 +35,6 @@ impl Interrupt {
 
     pub(crate) fn is_over(&self) -> bool {
         *self.0.borrow()
-    }
-
-    /// The failure of `what` after an interrupt between two of its steps.
-    pub(crate) fn interrupted(what: &str) -> Failure {
-        Failure::new("E0513", format!("{what} was interrupted"))
-            .cause("completed steps are kept")
-            .fix("run the same command again to finish")
     }
 
     /// Waits for an interrupt.
@@ -85,5 +78,5 @@ fn listen(sender: &watch::Sender<bool>, ready: &mpsc::Sender<Result<(), Failure>
 }
 
 pub(crate) fn no_handler(error: &std::io::Error) -> Failure {
-    Failure::new("E0512", "cannot install a signal handler").because(error)
+    Failure::new(Code::ClientFailed, "cannot install a signal handler").because(error)
 }

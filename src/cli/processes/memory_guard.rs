@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::memory::{MemoryLimit, MemoryLimits, MemoryUse};
 use raftctl_system::process::runs_own_program;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::threads;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
@@ -40,10 +40,13 @@ pub fn start(context: &Context) -> Result<(), Failure> {
         loop {
             std::thread::sleep(CHECK_INTERVAL);
             if let Some(limit) = endangered(&limits.look(), initial_bytes) {
-                let failure = Failure::new("E0113", "the command was stopped to protect the node in this container")
-                    .cause(format!("both share their memory, and only {limit}"))
-                    .also("if the command writes keys or files, it may have written only a part of them")
-                    .fix("raise the limit, or run it outside the container: docs/operate/kubernetes-from-a-laptop.md");
+                let failure = Failure::new(
+                    Code::CommandMemory,
+                    "the command was stopped to protect the node in this container",
+                )
+                .cause(format!("both share their memory, and only {limit}"))
+                .also("if the command writes keys or files, it may have written only a part of them")
+                .fix("raise the limit, or run it outside the container: docs/operate/kubernetes-from-a-laptop.md");
                 printer.failure(&failure);
                 std::process::exit(i32::from(failure.exit.code()));
             }

@@ -11,6 +11,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
 use raftctl_node::program::lines::{ENVIRONMENT, Id, Line, add_line, parse, versions_of};
@@ -21,7 +22,6 @@ use rustix::io::{Errno, ioctl_fionbio};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::TemporaryDirectory;
 use crate::processes::child_process::child_step;
 use crate::text::words::quoted_path;
@@ -83,11 +83,11 @@ pub fn command_of(context: &Context, source: &Source, named: Option<&str>) -> Re
     }
     let data = if source.is_bundled() { None } else { source.data_dir() };
     let known = data.as_deref().and_then(|data| data.parent()).map(layout::program).transpose();
-    let known =
-        known.map_err(|error| Failure::new("E0107", "cannot read which program the node runs").because(&error))?;
+    let known = known
+        .map_err(|error| Failure::new(Code::Unreadable, "cannot read which program the node runs").because(&error))?;
     let own = || own_command(context).map(|command| ProgramCommand::here(&command));
     known.flatten().or_else(own).ok_or_else(|| {
-        Failure::new("E0736", format!("it is not known which program {} has run", source.name()))
+        Failure::new(Code::UnknownProgram, format!("it is not known which program {} has run", source.name()))
             .fix("specify its command, for example --program 'python3 bank.py'")
     })
 }
@@ -101,7 +101,7 @@ pub fn place_for_copies() -> Result<TemporaryDirectory, Failure> {
 }
 
 fn unwritten(error: &std::io::Error) -> Failure {
-    Failure::new("E0108", "cannot write the state of the program").because(error)
+    Failure::new(Code::Unwritable, "cannot write the state of the program").because(error)
 }
 
 impl ProgramCopy {
@@ -129,7 +129,7 @@ impl ProgramCopy {
         let loaded = copy.ask(&Line { id, load: Some(&path), time: state.time_ms, ..Line::default() });
         match loaded.map_err(|trouble| trouble.failure("the request to load its state"))? {
             ProgramAnswer::Failed(because) => {
-                Err(Failure::new("E0732", "the program cannot load the state that a node has saved")
+                Err(Failure::new(Code::ProgramSilent, "the program cannot load the state that a node has saved")
                     .cause(because)
                     .fix("use the program that the nodes ran when they saved it"))
             }
@@ -277,7 +277,7 @@ impl Trouble {
 
     /// The error for the user. `at` is the line without an answer, such as `the call 17`.
     pub fn failure(self, at: &str) -> Failure {
-        let failed = |cause: String| Failure::new("E0732", "the program does not answer").cause(cause);
+        let failed = |cause: String| Failure::new(Code::ProgramSilent, "the program does not answer").cause(cause);
         match self {
             Trouble::CannotStart(because) => failed(format!("it cannot be started: {because}")),
             Trouble::Ended => failed(format!("it exited at {at}")),
@@ -306,7 +306,7 @@ mod tests {
         let call = to_raw_value(&"x".repeat(1 << 20)).expect("a text is JSON");
         let line = Line { id: Id::Call(1), call: Some(&call), ..Line::default() };
         let trouble = copy.ask(&line).expect_err("it does not answer");
-        assert_eq!((&trouble, trouble.clone().failure("the call").code), (&Trouble::Silent, "E0732"));
+        assert_eq!((&trouble, trouble.clone().failure("the call").code), (&Trouble::Silent, Code::ProgramSilent));
     }
 
     #[test]

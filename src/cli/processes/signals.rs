@@ -5,11 +5,10 @@ use std::future::{pending, poll_fn};
 use std::io;
 use std::task::Poll;
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::terminal::ignores;
 use rustix::process::Signal;
 use tokio::signal::unix::{Signal as Stream, SignalKind, signal};
-
-use crate::base::failure::Failure;
 
 /// Signals that `Signals::listen` handles; `raftctl lock` and `cluster run` pass them on to their commands.
 const HANDLED: [Signal; 6] = [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT, Signal::USR1, Signal::USR2];
@@ -41,7 +40,8 @@ impl Signals {
     /// # Errors
     /// As `listen`.
     pub fn and(mut self, one: Signal) -> Result<Signals, Failure> {
-        let failed = |error: io::Error| Failure::new("E0512", "cannot install a signal handler").because(&error);
+        let failed =
+            |error: io::Error| Failure::new(Code::ClientFailed, "cannot install a signal handler").because(&error);
         self.0.push((one, signal(SignalKind::from_raw(one.as_raw())).map_err(failed)?));
         Ok(self)
     }

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_transport::identity::{Identity, Subject};
 use serde_json::{Value, json};
 
-use crate::base::failure::Failure;
 use crate::base::files::{text_in, write_file};
 use crate::text::hints::issue_options;
 
@@ -34,7 +34,7 @@ pub fn encode(name: &str, identity: &Identity) -> Value {
 pub fn unpack(stdin: impl Read, directory: &Path) -> Result<(), Failure> {
     let invalid = |cause: &str| {
         let issue = raftctl("cert issue").with("--role ROLE --name NAME --out -");
-        Failure::new("E0302", "stdin has no identity").cause(cause).fix(("pipe in the output of ", issue))
+        Failure::new(Code::InvalidIdentity, "stdin has no identity").cause(cause).fix(("pipe in the output of ", issue))
     };
     let mut bytes = Vec::new();
     stdin.take(BYTES_MAX).read_to_end(&mut bytes).map_err(|error| invalid(&error.to_string()))?;

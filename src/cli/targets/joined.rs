@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::check::user_name;
 use raftctl_cluster::joined::{HOST_RECORDS, PROCESSES_MAX, paths_in};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::base::arguments::are_on_one_machine;
-use crate::base::failure::Failure;
 pub use raftctl_cluster::joined::{make_room, managed_clusters, record};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::process;
@@ -41,7 +41,7 @@ pub fn refuse_managed(cluster: &LocalCluster) -> Result<(), Failure> {
         return Ok(());
     }
     let name = &cluster.name;
-    Err(Failure::new("E0222", format!("this machine is a host of {name}, which is managed over SSH"))
+    Err(Failure::new(Code::RunByService, format!("this machine is a host of {name}, which is managed over SSH"))
         .cause("its node here is a service, and nothing was changed")
         .fix(format!(
             "for this node, use `systemctl` with {}; on the machine with the cluster file, `cluster` commands act on all nodes",
@@ -129,7 +129,7 @@ pub fn members_elsewhere(cluster: &LocalCluster) -> Vec<Endpoint> {
 /// The error for a cluster without an admin's or a node's identity, with a suggestion.
 pub fn no_identity(cluster: &LocalCluster) -> Failure {
     let name = &cluster.name;
-    let failure = Failure::new("E0302", format!("this machine has no identity for {name}"));
+    let failure = Failure::new(Code::InvalidIdentity, format!("this machine has no identity for {name}"));
     let elsewhere = ("to use its members on other machines: ", raftctl("context add").with("--help"));
     let purge = raftctl("cluster down").with(format_args!("{name} --purge"));
     let nodes = cluster.directory.join("nodes");
@@ -325,7 +325,10 @@ mod tests {
         let cluster = LocalCluster { name: "prod".to_owned(), directory: place("prod") };
         assert_eq!(identity(&cluster), place("prod/client"), "there is nothing else");
         let failure = no_identity(&cluster);
-        assert!(failure.code == "E0302" && failure.cause.as_ref().unwrap().contains(place("lost").to_str().unwrap()));
+        assert!(
+            failure.code == Code::InvalidIdentity
+                && failure.cause.as_ref().unwrap().contains(place("lost").to_str().unwrap())
+        );
         assert!(failure.fix_text().contains("--replace n2"));
 
         assert!(recorded(7, "n2", &made("rebuilt")));

@@ -7,17 +7,17 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{self, Bundle};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::unreadable::is_unreadable;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_storage::archive::ArchiveError;
 use raftctl_storage::reader::{Damage, DamageKind, WalkError};
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::base::files::{cannot_read, check_readable};
 use crate::targets::selection;
 
@@ -28,7 +28,7 @@ pub fn sources(context: &Context, arguments: &[OsString]) -> Result<Vec<Source>,
         let (cluster, _) = selection::local_cluster(context)?;
         let nodes = selection::nodes(&cluster)?;
         if nodes.is_empty() {
-            return Err(Failure::new("E0204", format!("{} has no nodes on this machine", cluster.name))
+            return Err(Failure::new(Code::UnknownNode, format!("{} has no nodes on this machine", cluster.name))
                 .fix("specify the directory of a node, or a bundle"));
         }
         return Ok(nodes.into_iter().map(|node| Source::of_node(node.name, node.directory)).collect());
@@ -49,9 +49,12 @@ pub fn source(context: &Context, argument: &OsString) -> Result<Source, Failure>
             let mut logs = logs_in_bundle(&bundle)?;
             if logs.len() > 1 {
                 let names: Vec<String> = logs.iter().map(Source::name).collect();
-                return Err(Failure::new("E0415", format!("{} contains several logs", bundle.path().display()))
-                    .cause("this command needs a single log")
-                    .fix(format!("choose one of: {}", names.join(", "))));
+                return Err(Failure::new(
+                    Code::NotInBundle,
+                    format!("{} contains several logs", bundle.path().display()),
+                )
+                .cause("this command needs a single log")
+                .fix(format!("choose one of: {}", names.join(", "))));
             }
             logs.remove(0)
         }
@@ -59,7 +62,7 @@ pub fn source(context: &Context, argument: &OsString) -> Result<Source, Failure>
             let mut logs = members_below(node_or_directory(context, argument)?);
             if logs.len() > 1 {
                 let names: Vec<String> = logs.iter().map(Source::name).collect();
-                return Err(Failure::new("E0101", format!("{} contains several etcd members", argument.display()))
+                return Err(Failure::new(Code::Usage, format!("{} contains several etcd members", argument.display()))
                     .cause("this command needs a single log")
                     .fix(format!("choose one of: {}", names.join(", "))));
             }
@@ -95,7 +98,7 @@ pub fn logs_in_bundle(bundle: &Bundle) -> Result<Vec<Source>, Failure> {
         let known: Vec<String> = bundle.nodes().iter().map(|node| bundle.name_of(node)).collect();
         return match is_there {
             true => Ok(vec![named]),
-            false => Err(Failure::new("E0415", format!("{} not found", named.name()))
+            false => Err(Failure::new(Code::NotInBundle, format!("{} not found", named.name()))
                 .cause(format!("{file} does not contain it"))
                 .fix(format!("choose one of {}", known.join(", ")))),
         };
@@ -103,7 +106,7 @@ pub fn logs_in_bundle(bundle: &Bundle) -> Result<Vec<Source>, Failure> {
     let logs = bundle.logs();
     match logs.is_empty() {
         false => Ok(logs),
-        true => Err(Failure::new("E0415", format!("{file} contains no logs"))
+        true => Err(Failure::new(Code::NotInBundle, format!("{file} contains no logs"))
             .cause("it was created without --with-log")
             .fix((
                 raftctl("inspect").with(file),
@@ -161,8 +164,8 @@ fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, F
 
 fn node_named(context: &Context, name: &str) -> Result<Source, Failure> {
     let (cluster, _) = selection::local_cluster(context)?;
-    let node = selection::node_named(&cluster, name).map_err(|failure| match failure.kind() {
-        FailureKind::UnknownNode => failure.fix(format!("use one of these names, or a path such as ./{name}")),
+    let node = selection::node_named(&cluster, name).map_err(|failure| match failure.code {
+        Code::UnknownNode => failure.fix(format!("use one of these names, or a path such as ./{name}")),
         _ => failure,
     })?;
     Ok(Source::of_node(node.name, without_link(node.directory)))
@@ -176,12 +179,11 @@ pub fn without_link(directory: PathBuf) -> PathBuf {
 pub fn archive_failure(error: &ArchiveError) -> Failure {
     match error {
         ArchiveError::Io { path, .. } => {
-            Failure::new("E0107", format!("cannot read {}", path.display())).because(error)
+            Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(error)
         }
-        ArchiveError::Foreign { .. } => {
-            Failure::new("E0404", error.to_string()).fix("unpack it with tar, and specify the directory of a node")
-        }
-        ArchiveError::Damaged { path, .. } => Failure::new("E0401", format!("{} is damaged", path.display()))
+        ArchiveError::Foreign { .. } => Failure::new(Code::UnknownFormat, error.to_string())
+            .fix("unpack it with tar, and specify the directory of a node"),
+        ArchiveError::Damaged { path, .. } => Failure::new(Code::Damaged, format!("{} is damaged", path.display()))
             .because(error)
             .fix("copy it again from its source"),
     }
@@ -189,9 +191,11 @@ pub fn archive_failure(error: &ArchiveError) -> Failure {
 
 pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
     match error {
-        WalkError::NotALog { .. } => Failure::new("E0404", format!("{} does not contain a log", source.name()))
-            .because(error)
-            .fix("specify a node, its data directory or a segment"),
+        WalkError::NotALog { .. } => {
+            Failure::new(Code::UnknownFormat, format!("{} does not contain a log", source.name()))
+                .because(error)
+                .fix("specify a node, its data directory or a segment")
+        }
         WalkError::Io { path, source } => cannot_read(path, source),
     }
 }
@@ -216,7 +220,7 @@ pub fn damaged(first: &Damage) -> Failure {
         let cause = format!("at byte {}: {}", first.offset, first.explanation);
         return cannot_read(&first.file, &std::io::Error::other(cause));
     }
-    Failure::new("E0401", format!("damaged data in {}", first.file.display()))
+    Failure::new(Code::Damaged, format!("damaged data in {}", first.file.display()))
         .cause(first.to_string())
         .fix(AFTER_DAMAGE)
 }
@@ -234,19 +238,19 @@ pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {
             .also(&format!("the states after entry {} depend on it", reached.index))
             .fix("fix the cause, or use the log of another node; keep this one, which may be intact"),
         ReplayError::Damaged { damage, .. } if damage.kind == DamageKind::Snapshot => {
-            Failure::new("E0401", format!("the snapshot that {name} needs for that state is damaged"))
+            Failure::new(Code::Damaged, format!("the snapshot that {name} needs for that state is damaged"))
                 .cause(damage.to_string())
                 .fix("use the log of another node")
         }
         ReplayError::Damaged { damage, reached } => {
-            let failure = Failure::new("E0401", format!("the log of {name} is damaged after entry {reached}"));
+            let failure = Failure::new(Code::Damaged, format!("the log of {name} is damaged after entry {reached}"));
             failure.cause(damage.to_string()).fix(format!(
                 "add the log of another node, or give up all later writes with --at index:{}",
                 reached.index
             ))
         }
         ReplayError::BeginsLater { .. } if source.is_redacted() => {
-            Failure::new("E0416", format!("{name} does not contain that state"))
+            Failure::new(Code::Redacted, format!("{name} does not contain that state"))
                 .cause(format!("{error}: snapshots contain values and were omitted"))
                 .fix((
                     "print the remaining entries with ",
@@ -254,17 +258,21 @@ pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {
                     ", or create a bundle without --redact-values",
                 ))
         }
-        ReplayError::BeginsLater { .. } => Failure::new("E0406", format!("{name} no longer contains that state"))
-            .because(error)
-            .fix("the log of another node may start earlier"),
-        ReplayError::Forgotten { oldest } => Failure::new("E0406", format!("{name} no longer contains that state"))
-            .because(error)
-            .fix(format!("use --at {} or later; the log of another node may start earlier", oldest.index)),
-        ReplayError::Ends { last } => Failure::new("E0406", format!("{name} does not contain that entry"))
+        ReplayError::BeginsLater { .. } => {
+            Failure::new(Code::NotInLog, format!("{name} no longer contains that state"))
+                .because(error)
+                .fix("the log of another node may start earlier")
+        }
+        ReplayError::Forgotten { oldest } => {
+            Failure::new(Code::NotInLog, format!("{name} no longer contains that state"))
+                .because(error)
+                .fix(format!("use --at {} or later; the log of another node may start earlier", oldest.index))
+        }
+        ReplayError::Ends { last } => Failure::new(Code::NotInLog, format!("{name} does not contain that entry"))
             .because(error)
             .fix(format!("use --at {} or earlier", last.index)),
         ReplayError::NotUnderstood { id, .. } => {
-            Failure::new("E0407", format!("{name} contains entries that this version does not support"))
+            Failure::new(Code::EntriesTooNew, format!("{name} contains entries that this version does not support"))
                 .because(error)
                 .fix(format!("use --at {} or earlier, or a newer raftctl", id.index.prev()))
         }

@@ -6,18 +6,19 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::local::{LocalCluster, free_name};
 use raftctl_cluster::make::{self, Backup, MakeError, NewCluster};
 use raftctl_cluster::spec::{self, NodeConfig, Source};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source as LogSource;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::Settings;
 use raftctl_node::wall_ms;
 use raftctl_raft::Index;
 use raftctl_storage::layout;
 
-use crate::base::failure::Failure;
-use crate::base::files::{create_home, refuse_used, unusable};
+use crate::base::files::{create_home, refuse_used};
 use crate::targets::node_settings::NodeSettings;
 use crate::targets::saved_contexts;
 use crate::targets::selection;
@@ -65,7 +66,7 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
         return Err(match wanted.backup {
             Some(backup) => exists(wanted.cluster, &directory, backup)
                 .fix(format!("choose another name: {}", line.omit("--new-cluster").with(&["--new-cluster", &free]))),
-            None => Failure::new("E0230", format!("the name `{}` is already in use", wanted.cluster))
+            None => Failure::new(Code::NameTaken, format!("the name `{}` is already in use", wanted.cluster))
                 .cause(format!("{} contains a cluster with this name", home.display()))
                 .fix((
                     format!("for a second cluster: {}\nto start the existing one: ", line.for_cluster(&free)),
@@ -120,11 +121,14 @@ pub(crate) fn exists(cluster: &str, directory: &Path, backup: &Backup) -> Failur
         Index(0) => String::new(),
         index => format!("; its nodes have committed entries up to {index}"),
     };
-    Failure::new("E0219", format!("{cluster} already exists, and a backup can only be restored to a new cluster"))
-        .cause(match backup.is_of_etcd() {
-            true => format!("the backup ends at etcd revision {}{own}", backup.loaded.meta.last.index),
-            false => format!("the backup ends at entry {}{own}", backup.loaded.meta.last),
-        })
+    Failure::new(
+        Code::ClusterExists,
+        format!("{cluster} already exists, and a backup can only be restored to a new cluster"),
+    )
+    .cause(match backup.is_of_etcd() {
+        true => format!("the backup ends at etcd revision {}{own}", backup.loaded.meta.last.index),
+        false => format!("the backup ends at entry {}{own}", backup.loaded.meta.last),
+    })
 }
 
 /// The last entry that a node of the cluster knows to be committed; zero when no node knows one.
@@ -152,26 +156,30 @@ pub(crate) fn creation_failure(cluster: &str, error: &MakeError) -> Failure {
     let what = format!("cannot create {cluster}");
     match error {
         MakeError::Bind { source, .. } if source.kind() == ErrorKind::AddrNotAvailable => {
-            Failure::new("E0210", what).because(error).fix("use an address of this machine, as `ip address` lists them")
+            Failure::new(Code::AddressTaken, what)
+                .because(error)
+                .fix("use an address of this machine, as `ip address` lists them")
         }
-        MakeError::PortTaken { .. } | MakeError::Bind { .. } => {
-            Failure::new("E0210", what).because(error).fix("choose another port, or omit `listen` to use a free one")
-        }
+        MakeError::PortTaken { .. } | MakeError::Bind { .. } => Failure::new(Code::AddressTaken, what)
+            .because(error)
+            .fix("choose another port, or omit `listen` to use a free one"),
         MakeError::HttpShared { address, .. } => {
-            Failure::new("E0210", what).because(error).fix(shared_port_advice(*address))
+            Failure::new(Code::AddressTaken, what).because(error).fix(shared_port_advice(*address))
         }
         MakeError::Io { source, .. } if source.kind() == ErrorKind::Unsupported => {
-            Failure::new("E0211", what).because(error).fix(
+            Failure::new(Code::NotCreated, what).because(error).fix(
                 "use a directory on a local file system, such as RAFTCTL_HOME=$HOME/.local/state/raftctl, or \
                 --data-dir for a single node",
             )
         }
-        MakeError::Io { source, .. } if source.kind() == ErrorKind::StorageFull => Failure::new("E0211", what)
+        MakeError::Io { source, .. } if source.kind() == ErrorKind::StorageFull => Failure::new(Code::NotCreated, what)
             .because(error)
             .fix("free up space, or set RAFTCTL_HOME to a directory on another disk"),
         MakeError::Io { source, .. } if source.kind() == ErrorKind::DirectoryNotEmpty => {
-            Failure::new("E0211", what).because(error).fix("move these files elsewhere, or choose another name")
+            Failure::new(Code::NotCreated, what)
+                .because(error)
+                .fix("move these files elsewhere, or choose another name")
         }
-        _ => Failure::new("E0211", what).because(error),
+        _ => Failure::new(Code::NotCreated, what).because(error),
     }
 }

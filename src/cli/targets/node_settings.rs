@@ -10,11 +10,11 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use raftctl_cluster::spec::{self, NodeConfig, NodeSpec, OF_NODE, Source, Spec};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{BackupConfig, EtcdAddress, NodeFile, ProgramCommand, StorageSection};
 use serde::Serialize;
 
 use crate::base::arguments::{self, Environment};
-use crate::base::failure::Failure;
 use crate::terminal::context::Context;
 
 /// Default address to listen on: a free port that only this machine can reach.
@@ -187,7 +187,7 @@ fn listen(sources: &Sources<'_>) -> Result<(SocketAddr, Origin), Failure> {
 
 fn address(text: &str, origin: Origin) -> Result<SocketAddr, Failure> {
     text.parse().map_err(|_| {
-        Failure::new("E0630", format!("cannot listen on `{text}` ({origin})"))
+        Failure::new(Code::InvalidSettings, format!("cannot listen on `{text}` ({origin})"))
             .cause("it is not an IP address and port")
             .fix("for example 0.0.0.0:7101; host names belong in --advertise")
     })
@@ -206,7 +206,7 @@ fn advertise(sources: &Sources<'_>, listen: SocketAddr, listen_origin: Origin) -
     ];
     if let Some((text, origin)) = given.into_iter().find_map(|(text, origin)| Some((text?, origin))) {
         let wrong = |cause| {
-            Failure::new("E0630", format!("cannot advertise `{text}` ({origin})"))
+            Failure::new(Code::InvalidSettings, format!("cannot advertise `{text}` ({origin})"))
                 .cause(cause)
                 .fix("for example --advertise n1.example:7101")
         };
@@ -215,7 +215,7 @@ fn advertise(sources: &Sources<'_>, listen: SocketAddr, listen_origin: Origin) -
         return check(text).map(|text| (text, origin)).map_err(wrong);
     }
     if listen.ip().is_unspecified() {
-        return Err(Failure::new("E0630", format!("other nodes cannot connect to {listen}"))
+        return Err(Failure::new(Code::InvalidSettings, format!("other nodes cannot connect to {listen}"))
             .cause("it is a wildcard address")
             .fix("add --advertise HOST:PORT with an address that other nodes can reach"));
     }
@@ -276,7 +276,7 @@ fn table_settings(sources: &Sources<'_>, origins: &mut BTreeMap<&'static str, Or
 /// Reads the value of `--http`, `--etcd` or `--program` into a configuration.
 fn service_config(key: &str, text: &str, origin: Origin) -> Result<NodeConfig, Failure> {
     let refused = |what: &str, cause: &str, example: &str| {
-        Failure::new("E0630", format!("cannot serve {what} on `{text}` ({origin})"))
+        Failure::new(Code::InvalidSettings, format!("cannot serve {what} on `{text}` ({origin})"))
             .cause(cause)
             .fix(format!("for example --{key} {example}, or --{key} off"))
     };
@@ -304,7 +304,7 @@ pub fn other_hosts(flags: &NodeFlags, environment: &NodeFlags) -> Result<Option<
     let Some((hosts, origin)) = given.into_iter().find(|(hosts, _)| !hosts.is_empty()) else { return Ok(None) };
     let host = |text: &String| {
         spec::certificate_host(text).ok_or_else(|| {
-            Failure::new("E0630", format!("invalid host `{text}` ({origin})"))
+            Failure::new(Code::InvalidSettings, format!("invalid host `{text}` ({origin})"))
                 .cause("a certificate contains host names and IP addresses, without ports")
                 .fix("for example --etcd-name etcd.example, or --etcd-name off")
         })
@@ -349,7 +349,7 @@ pub(crate) fn named_addresses(texts: &[String], origin: Origin) -> Result<BTreeM
     let texts = texts.iter().flat_map(|text| text.split(',')).map(str::trim).filter(|text| !text.is_empty());
     let read = |text: &str| {
         named_address(text).map_err(|cause| {
-            Failure::new("E0630", format!("invalid peer `{text}` ({origin})"))
+            Failure::new(Code::InvalidSettings, format!("invalid peer `{text}` ({origin})"))
                 .cause(cause)
                 .fix("for example --peer n2=10.0.0.2:7101")
         })
@@ -448,14 +448,14 @@ pub fn of_node_in(
     remembered: Option<&NodeFile>,
 ) -> Result<NodeSettings, Failure> {
     if let (Some(name), Some(known)) = (name, remembered.filter(|known| name != Some(known.name.as_str()))) {
-        return Err(Failure::new("E0630", format!("this directory does not belong to {name}"))
+        return Err(Failure::new(Code::InvalidSettings, format!("this directory does not belong to {name}"))
             .cause(format!("node.yaml says that it belongs to {} of cluster {}", known.name, known.cluster))
             .fix("omit --name, or choose another --data-dir"));
     }
     if let (Some(spec), Some(known)) = (spec, remembered)
         && spec.cluster != known.cluster
     {
-        return Err(Failure::new("E0630", "the cluster file does not match this node")
+        return Err(Failure::new(Code::InvalidSettings, "the cluster file does not match this node")
             .cause(format!("the file describes {}, the directory belongs to {}", spec.cluster, known.cluster))
             .fix("use the file and the directory of the same cluster"));
     }
@@ -463,7 +463,9 @@ pub fn of_node_in(
     let file = match (spec, name) {
         (Some(spec), Some(name)) => Some((spec, node_in(spec, name)?)),
         (Some(_), None) => {
-            return Err(Failure::new("E0630", "ambiguous node: the cluster file lists several").fix("add --name"));
+            return Err(
+                Failure::new(Code::InvalidSettings, "ambiguous node: the cluster file lists several").fix("add --name")
+            );
         }
         (None, _) => None,
     };
@@ -473,7 +475,7 @@ pub fn of_node_in(
 fn node_in<'a>(spec: &'a Spec, name: &str) -> Result<&'a NodeSpec, Failure> {
     spec.nodes.iter().find(|node| node.name == name).ok_or_else(|| {
         let names: Vec<&str> = spec.nodes.iter().map(|node| node.name.as_str()).collect();
-        Failure::new("E0630", format!("the cluster file has no node `{name}`"))
+        Failure::new(Code::InvalidSettings, format!("the cluster file has no node `{name}`"))
             .cause(format!("the nodes in it are: {}", names.join(" ")))
             .fix("use --name with one of these")
     })
@@ -586,7 +588,7 @@ mod tests {
         assert_eq!(of(None, None, Some(&known)).unwrap(), picked);
         assert_eq!(of(None, None, None).unwrap(), Some(HTTP_DEFAULT));
         assert_eq!(of(Some("off"), file, Some(&known)).unwrap(), None);
-        assert_eq!(of(Some("7180"), None, None).unwrap_err().code, "E0630");
+        assert_eq!(of(Some("7180"), None, None).unwrap_err().code, Code::InvalidSettings);
     }
 
     /// Reported for Kubespray: https://github.com/kubernetes-sigs/kubespray/issues/2231
@@ -605,7 +607,7 @@ mod tests {
         assert_eq!(of(&[], &["other"]), hosts(&["other"]));
         assert_eq!(of(&["off"], &["other"]), hosts(&[]));
         for wrong in ["etcd.example:2379", "https://etcd.example", "*.example", ""] {
-            assert_eq!(of(&[wrong], &[]), Err("E0630"), "{wrong}");
+            assert_eq!(of(&[wrong], &[]), Err(Code::InvalidSettings), "{wrong}");
         }
     }
 
@@ -633,7 +635,7 @@ mod tests {
         assert_eq!([by_file(0), by_file(1)], [(picked.etcd, Origin::ClusterRecord), (None, Origin::File)]);
         assert!(of(Some("https://127.0.0.1:0"), &picked).unwrap().etcd.is_some_and(|address| address.port() == 0));
         for refused in ["http://10.0.0.1:2379", "localhost:2379", "2379", ""] {
-            assert_eq!(of(Some(refused), &plain).unwrap_err().code, "E0630", "{refused}");
+            assert_eq!(of(Some(refused), &plain).unwrap_err().code, Code::InvalidSettings, "{refused}");
         }
         let plainly = of(Some("http://10.0.0.1:2379"), &plain).unwrap_err();
         assert!(plainly.fix_text().contains("--etcd https://10.0.0.1:2379"));
@@ -666,7 +668,7 @@ mod tests {
             let flags = peers(&[wrong]);
             let refused =
                 resolve(&Sources { flags: &flags, environment: &nothing, file: None, remembered: Some(&known) });
-            assert_eq!(refused.unwrap_err().code, "E0630", "{wrong}");
+            assert_eq!(refused.unwrap_err().code, Code::InvalidSettings, "{wrong}");
         }
     }
 
@@ -693,8 +695,8 @@ mod tests {
         );
         let everywhere = given(Some("0.0.0.0:7101"), None);
         assert_eq!(of(&chosen, &everywhere).unwrap(), "n1.example:7101");
-        assert_eq!(of(&plain, &everywhere).unwrap_err().code, "E0630");
-        assert_eq!(of(&plain, &given(Some("localhost:7101"), None)).unwrap_err().code, "E0630");
-        assert_eq!(of(&plain, &given(None, Some("n1"))).unwrap_err().code, "E0630");
+        assert_eq!(of(&plain, &everywhere).unwrap_err().code, Code::InvalidSettings);
+        assert_eq!(of(&plain, &given(Some("localhost:7101"), None)).unwrap_err().code, Code::InvalidSettings);
+        assert_eq!(of(&plain, &given(None, Some("n1"))).unwrap_err().code, Code::InvalidSettings);
     }
 }

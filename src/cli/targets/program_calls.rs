@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::calls::{Calls, call_in};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::replay::{Begin, Replay, ReplayError};
@@ -15,7 +16,6 @@ use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::snapshot_file::Loaded;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::processes::program_copy::{ProgramCopy, command_of, place_for_copies};
 use crate::targets::log_source::{replay_failure, walk_failure};
 use crate::terminal::progress::Progress;
@@ -100,7 +100,7 @@ fn save(copy: &mut ProgramCopy, time: u64) -> Result<Bytes, Failure> {
         _ => disk::read_whole(&RealDisk, &path, STATE_BYTES_MAX).map_err(|error| format!("its file: {error}")),
     };
     saved.map(Bytes::from).map_err(|because| {
-        Failure::new("E0735", "the program does not save its state, which the new cluster would lack")
+        Failure::new(Code::SnapshotUnwritten, "the program does not save its state, which the new cluster would lack")
             .cause(because)
             .fix("make it answer `save`, or specify a version of it that does: --program COMMAND")
     })

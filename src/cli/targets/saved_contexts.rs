@@ -15,14 +15,14 @@ use std::path::{Path, PathBuf};
 
 use etcetera::BaseStrategy as _;
 use raftctl_cluster::local;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text;
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_transport::identity::{self, Identity};
 use serde::{Deserialize, Serialize};
 
 use crate::base::arguments::{Environment, cluster_name, endpoint};
-use crate::base::failure::Failure;
 use crate::base::files::{TemporaryDirectory, publish, write_file};
 use crate::targets::local_clusters;
 use crate::text::hints;
@@ -68,7 +68,9 @@ pub fn home(environment: &Environment) -> Result<PathBuf, Failure> {
         return Ok(local_clusters::home(environment)?.join(".contexts"));
     }
     let strategy = etcetera::choose_base_strategy().map_err(|error| {
-        Failure::new("E0206", "cannot determine the directory for contexts").because(&error).fix("set RAFTCTL_HOME")
+        Failure::new(Code::StateDirectory, "cannot determine the directory for contexts")
+            .because(&error)
+            .fix("set RAFTCTL_HOME")
     })?;
     Ok(strategy.config_dir().join("raftctl"))
 }
@@ -90,7 +92,7 @@ pub fn save(
     let home = home(environment)?;
     let place = home.join(name);
     let unwritable = |error: &(dyn std::error::Error + 'static)| {
-        Failure::new("E0108", format!("cannot write {}", place.display())).because(error)
+        Failure::new(Code::Unwritable, format!("cannot write {}", place.display())).because(error)
     };
     RealDisk.create_directory(&home).map_err(|error| unwritable(&error))?;
     let made = TemporaryDirectory::beside(&place).map_err(|error| unwritable(&error))?;
@@ -100,16 +102,16 @@ pub fn save(
     write_file(&made.path().join(CONTEXT_FILE), text.as_bytes())?;
     publish(made.path(), &place).map_err(|error| unwritable(&error))?;
     find(&home, name)?.ok_or_else(|| {
-        Failure::new("E0108", format!("{} disappeared while the context was being saved", place.display()))
+        Failure::new(Code::Unwritable, format!("{} disappeared while the context was being saved", place.display()))
     })
 }
 
 fn check_endpoints(endpoints: &[String]) -> Result<(), Failure> {
     for address in endpoints {
-        endpoint(address).map_err(|wrong| Failure::new("E0101", wrong).fix("for example n1.example:7101"))?;
+        endpoint(address).map_err(|wrong| Failure::new(Code::Usage, wrong).fix("for example n1.example:7101"))?;
     }
     if !(1..=ENDPOINTS_MAX).contains(&endpoints.len()) {
-        return Err(Failure::new("E0101", format!("a context has 1 to {ENDPOINTS_MAX} endpoints"))
+        return Err(Failure::new(Code::Usage, format!("a context has 1 to {ENDPOINTS_MAX} endpoints"))
             .fix("use --endpoint HOST:PORT, with commas between several"));
     }
     Ok(())
@@ -122,17 +124,20 @@ fn check_endpoints(endpoints: &[String]) -> Result<(), Failure> {
 pub fn replace(saved: &SavedContext, endpoints: &[String], identity_dir: &Path) -> Result<(), Failure> {
     let identity = read_identity(identity_dir)?;
     if identity.cluster().to_string() != saved.cluster_id {
-        return Err(Failure::new("E0302", format!("this identity is not for the cluster of {}", saved.name))
-            .cause(format!("it belongs to the cluster with ID {}", identity.cluster()))
-            .fix(("choose another name, or first run ", raftctl("context rm").with(&saved.name))));
+        return Err(Failure::new(
+            Code::InvalidIdentity,
+            format!("this identity is not for the cluster of {}", saved.name),
+        )
+        .cause(format!("it belongs to the cluster with ID {}", identity.cluster()))
+        .fix(("choose another name, or first run ", raftctl("context rm").with(&saved.name))));
     }
     if !endpoints.is_empty() {
         check_endpoints(endpoints)?;
         set_endpoints(saved, endpoints.to_vec())?;
     }
-    identity
-        .save(&saved.identity)
-        .map_err(|error| Failure::new("E0108", format!("cannot write {}", saved.identity.display())).because(&error))
+    identity.save(&saved.identity).map_err(|error| {
+        Failure::new(Code::Unwritable, format!("cannot write {}", saved.identity.display())).because(&error)
+    })
 }
 
 /// Replaces the endpoints of a context.
@@ -164,7 +169,8 @@ pub fn refuse_taken(environment: &Environment, name: &str) -> Result<(), Failure
 /// # Errors
 /// There is such a context, or the name is invalid.
 pub fn refuse_context(environment: &Environment, name: &str) -> Result<(), Failure> {
-    cluster_name(name).map_err(|error| Failure::new("E0112", format!("`{name}` is not a valid name")).cause(error))?;
+    cluster_name(name)
+        .map_err(|error| Failure::new(Code::InvalidName, format!("`{name}` is not a valid name")).cause(error))?;
     match home(environment)?.join(name).join(CONTEXT_FILE).exists() {
         true => Err(name_taken_failure(name, "a context already uses it, for a remote cluster")),
         false => Ok(()),
@@ -174,7 +180,7 @@ pub fn refuse_context(environment: &Environment, name: &str) -> Result<(), Failu
 fn name_taken_failure(name: &str, cause: &str) -> Failure {
     let removal = raftctl("context rm").with(name);
     let fix = ("choose another name, or remove the context with `", removal, "` if it is no longer needed");
-    Failure::new("E0230", format!("the name `{name}` is already in use")).cause(cause).fix(fix)
+    Failure::new(Code::NameTaken, format!("the name `{name}` is already in use")).cause(cause).fix(fix)
 }
 
 /// All contexts below `home`, by name.
@@ -215,7 +221,7 @@ pub fn named(home: &Path, name: &str) -> Result<SavedContext, Failure> {
         return Ok(context);
     }
     let all = all(home)?;
-    let failure = Failure::new("E0201", format!("context `{name}` not found"));
+    let failure = Failure::new(Code::UnknownCluster, format!("context `{name}` not found"));
     Err(match all.is_empty() {
         true => {
             failure.cause(format!("{} contains no contexts", home.display())).fix(raftctl("context add").with("--help"))
@@ -253,7 +259,7 @@ pub fn choose(home: &Path, name: Option<&str>) -> Result<(), Failure> {
     };
     RealDisk
         .create_directory(home)
-        .map_err(|error| Failure::new("E0108", format!("cannot write {}", home.display())).because(&error))?;
+        .map_err(|error| Failure::new(Code::Unwritable, format!("cannot write {}", home.display())).because(&error))?;
     write_file(&path, format!("{name}\n").as_bytes())
 }
 
@@ -274,7 +280,8 @@ pub fn deselect(home: &Path, name: &str) -> Result<bool, Failure> {
 /// # Errors
 /// There is none, or it cannot be removed.
 pub fn remove(home: &Path, name: &str) -> Result<(), Failure> {
-    cluster_name(name).map_err(|error| Failure::new("E0112", format!("`{name}` is not a context")).cause(error))?;
+    cluster_name(name)
+        .map_err(|error| Failure::new(Code::InvalidName, format!("`{name}` is not a context")).cause(error))?;
     let directory = home.join(name);
     if !directory.join(CONTEXT_FILE).exists() {
         return named(home, name).map(drop);
@@ -290,7 +297,8 @@ pub(crate) fn delete(directory: &Path) -> Result<(), Failure> {
 
 /// Reads an identity and verifies that its authorities belong to its own cluster.
 fn read_identity(directory: &Path) -> Result<Identity, Failure> {
-    let unusable = || Failure::new("E0302", format!("cannot use the identity in {}", directory.display()));
+    let unusable =
+        || Failure::new(Code::InvalidIdentity, format!("cannot use the identity in {}", directory.display()));
     let identity = Identity::load(directory).map_err(|error| unusable().because(&error))?;
     for authority in identity.authorities() {
         let name = identity::name_in(&authority).map_err(|error| unusable().because(&error))?;
@@ -312,11 +320,11 @@ pub(super) fn read_small(path: &Path) -> io::Result<String> {
 }
 
 pub(super) fn unreadable(path: &Path, error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new("E0205", format!("cannot read {}", path.display())).because(error)
+    Failure::new(Code::ClusterFiles, format!("cannot read {}", path.display())).because(error)
 }
 
 fn not_removed(path: &Path, error: &io::Error) -> Failure {
-    Failure::new("E0108", format!("cannot remove {}", path.display())).because(error)
+    Failure::new(Code::Unwritable, format!("cannot remove {}", path.display())).because(error)
 }
 
 #[cfg(test)]
@@ -361,7 +369,7 @@ mod tests {
         assert_eq!(named(&home, "prd").unwrap_err().fix_text(), "did you mean prod?");
         remove(&home, "prod").unwrap();
         assert_eq!((used(&home).unwrap(), all(&home).unwrap()), (None, Vec::new()));
-        assert_eq!(remove(&home, "prod").unwrap_err().code, "E0201");
+        assert_eq!(remove(&home, "prod").unwrap_err().code, Code::UnknownCluster);
     }
 
     #[test]
@@ -372,12 +380,12 @@ mod tests {
         let code = |name: &str, endpoints: &[String], source: &Path| {
             save(&environment, name, endpoints, source).unwrap_err().code
         };
-        assert_eq!(code("Prod", &endpoints(), &source), "E0112");
-        assert_eq!(code("prod", &[], &source), "E0101");
+        assert_eq!(code("Prod", &endpoints(), &source), Code::InvalidName);
+        assert_eq!(code("prod", &[], &source), Code::Usage);
         for wrong in ["n1", ":7101", "n1:0", "n1:x", "n 1:7101"] {
-            assert_eq!(code("prod", &[wrong.to_owned()], &source), "E0101", "{wrong}");
+            assert_eq!(code("prod", &[wrong.to_owned()], &source), Code::Usage, "{wrong}");
         }
-        assert_eq!(code("prod", &endpoints(), &folder.path().join("nothing")), "E0302");
+        assert_eq!(code("prod", &endpoints(), &folder.path().join("nothing")), Code::InvalidIdentity);
 
         let mixed = identity(&folder.path().join("mixed"), 8);
         fs::copy(source.join("ca.pem"), mixed.join("ca.pem")).unwrap();
@@ -386,10 +394,10 @@ mod tests {
 
         fs::create_dir_all(folder.path().join("local")).unwrap();
         fs::write(folder.path().join("local/cluster.yaml"), "cluster: local\n").unwrap();
-        assert_eq!(code("local", &endpoints(), &source), "E0230");
+        assert_eq!(code("local", &endpoints(), &source), Code::NameTaken);
         assert!(all(&home(&environment).unwrap()).unwrap().is_empty());
         save(&environment, "prod", &endpoints(), &source).unwrap();
-        assert_eq!(code("prod", &endpoints(), &source), "E0230");
-        assert_eq!(refuse_context(&environment, "prod").unwrap_err().code, "E0230");
+        assert_eq!(code("prod", &endpoints(), &source), Code::NameTaken);
+        assert_eq!(refuse_context(&environment, "prod").unwrap_err().code, Code::NameTaken);
     }
 }

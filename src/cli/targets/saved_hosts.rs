@@ -9,11 +9,11 @@ use std::io;
 use std::path::PathBuf;
 
 use raftctl_cluster::place::is_scratch;
+use raftctl_diagnostic::Failure;
 pub use raftctl_hosts::tunnel::SavedHost;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::base::failure::Failure;
 use crate::base::files::write_file;
 use crate::targets::saved_contexts::{CONTEXT_FILE, IDENTITY_DIRECTORY, SavedContext, read_small, unreadable};
 

@@ -11,11 +11,12 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_cluster::failures::unreadable;
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts::Place;
-use crate::base::failure::{Failure, FailureKind};
 pub use raftctl_cluster::local::{
     LocalCluster, LocalNode, clusters, find, is_node_running, is_running, is_stopped, nodes, nodes_with_removed,
     readable_nodes, temporary_word,
@@ -25,7 +26,6 @@ use raftctl_cluster::slow_disks;
 use raftctl_storage::layout;
 
 use crate::targets::joined;
-use crate::targets::local_clusters::unreadable;
 pub use crate::targets::local_clusters::{Endpoint, home};
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::terminal::context::Context;
@@ -114,7 +114,7 @@ pub fn target(context: &Context) -> Result<Target, Failure> {
 fn select(context: &Context) -> Result<Target, Failure> {
     if let Some((addresses, how)) = endpoints_given(Naming::of(context))? {
         let identity = context.global.identity.clone().ok_or_else(|| {
-            Failure::new("E0301", "no identity given for these endpoints")
+            Failure::new(Code::NoIdentity, "no identity given for these endpoints")
                 .cause("nodes accept only clients with a certificate of their cluster")
                 .fix(("add --identity DIR, or save both with `", raftctl("context add"), "`"))
         })?;
@@ -140,13 +140,13 @@ fn select(context: &Context) -> Result<Target, Failure> {
 
 /// The failure of a command that could also use a context: if there is no local cluster, the contexts are listed.
 fn with_contexts(environment: &Environment, failure: Failure, is_usable: fn(&SavedContext) -> bool) -> Failure {
-    if failure.kind() != FailureKind::NoCluster {
+    if failure.code != Code::NoCluster {
         return failure;
     }
     let saved = saved_contexts::home(environment).and_then(|home| saved_contexts::all(&home)).unwrap_or_default();
     let Some(first) = saved.iter().find(|saved| is_usable(saved)) else { return failure };
     let names: Vec<&str> = saved.iter().map(|one| one.name.as_str()).collect();
-    Failure::new("E0203", "no cluster selected")
+    Failure::new(Code::NoCluster, "no cluster selected")
         .cause(format!("no cluster is on this machine; the contexts are: {}", names.join(" ")))
         .fix((
             format!("--cluster {}; or select it for all commands: ", first.name),
@@ -228,9 +228,9 @@ pub enum Used {
 pub fn used(environment: &Environment) -> Result<Option<Used>, Failure> {
     let contexts = saved_contexts::home(environment)?;
     let Some(name) = saved_contexts::used(&contexts)? else { return Ok(None) };
-    selectable(environment, &name).map(Some).map_err(|failure| match failure.kind() {
-        FailureKind::UnknownCluster | FailureKind::InvalidName => {
-            Failure::new("E0201", format!("`{name}`, selected with `context use`, no longer exists"))
+    selectable(environment, &name).map(Some).map_err(|failure| match failure.code {
+        Code::UnknownCluster | Code::InvalidName => {
+            Failure::new(Code::UnknownCluster, format!("`{name}`, selected with `context use`, no longer exists"))
                 .cause("no context or local cluster has that name")
                 .fix((raftctl("context use").with("--none"), ", or select another one"))
         }
@@ -261,7 +261,7 @@ pub fn selectable(environment: &Environment, name: &str) -> Result<Used, Failure
     let contexts = saved_contexts::all(&contexts)?;
     let known = contexts.iter().map(|saved| saved.name.as_str()).chain(clusters.iter().map(|one| one.name.as_str()));
     let known: Vec<&str> = known.collect();
-    let failure = Failure::new("E0201", format!("no context or cluster `{name}` found"));
+    let failure = Failure::new(Code::UnknownCluster, format!("no context or cluster `{name}` found"));
     Err(match known.is_empty() {
         true => failure.cause("there are no contexts and no clusters").fix((
             raftctl("context add").with("--help"),
@@ -317,11 +317,11 @@ fn require_local(naming: Naming<'_>) -> Result<(), Failure> {
     const ON_THEIR_MACHINES: &str = "run it on the nodes' own machines";
     let failure = if let Some((addresses, how)) = endpoints_given(naming)? {
         let source = if how == How::Flag { "--endpoint" } else { "RAFTCTL_ENDPOINT" };
-        Failure::new("E0203", format!("this command cannot use the cluster at {}", addresses.join(",")))
+        Failure::new(Code::NoCluster, format!("this command cannot use the cluster at {}", addresses.join(",")))
             .cause(format!("{NEEDS}, and {source} gives only addresses"))
             .fix(format!("{ON_THEIR_MACHINES}, without {source}"))
     } else if let Some((saved, how)) = remote_cluster(naming)? {
-        let code = if how == How::Used { "E0203" } else { "E0201" };
+        let code = if how == How::Used { Code::NoCluster } else { Code::UnknownCluster };
         if saved.has_hosts() {
             runs_on_hosts(code, &saved.name)
         } else {
@@ -351,7 +351,7 @@ pub fn local_cluster_to_change(context: &Context) -> Result<(LocalCluster, How),
     Ok((cluster, how))
 }
 
-fn runs_on_hosts(code: &'static str, name: &str) -> Failure {
+fn runs_on_hosts(code: Code, name: &str) -> Failure {
     Failure::new(code, format!("`{name}` is not a local cluster"))
         .cause("its nodes run on hosts, and this command works only with nodes on this machine")
         .fix(("to change its members or settings, edit its file and run ", raftctl("cluster up").with("FILE")))
@@ -375,7 +375,7 @@ fn choose_local(naming: Naming<'_>) -> Result<(LocalCluster, How), Failure> {
         ([], []) => Err(with_contexts(naming.environment, no_cluster_failure(&home), SavedContext::has_hosts)),
         (several, _) => {
             let state = if several.is_empty() { "none is running" } else { "several are running" };
-            Err(Failure::new("E0202", "ambiguous cluster")
+            Err(Failure::new(Code::AmbiguousCluster, "ambiguous cluster")
                 .cause(format!("{state}; the clusters are: {}", names(&all)))
                 .fix((
                     format!("add --cluster NAME, such as --cluster {}; or select one for all commands: ", all[0].name),
@@ -416,7 +416,7 @@ fn with_running_node(failure: Failure, home: &Path) -> Failure {
 
 /// Why no cluster below `home` can be chosen automatically.
 pub fn no_cluster_failure(home: &Path) -> Failure {
-    let failure = Failure::new("E0203", "no cluster found");
+    let failure = Failure::new(Code::NoCluster, "no cluster found");
     match clusters(home).unwrap_or_default().as_slice() {
         [] => with_running_node(failure, home),
         temporary => failure
@@ -432,15 +432,16 @@ pub fn is_named(context: &Context) -> bool {
 
 /// The cluster called `name` below `home`.
 pub fn named(home: &Path, name: &str) -> Result<LocalCluster, Failure> {
-    cluster_name(name)
-        .map_err(|error| Failure::new("E0112", format!("`{name}` is not a valid cluster name")).cause(error))?;
+    cluster_name(name).map_err(|error| {
+        Failure::new(Code::InvalidName, format!("`{name}` is not a valid cluster name")).cause(error)
+    })?;
     super::waiting::Waiting::refuse_damaged(home, name)?;
     if let Some(cluster) = find(home, name) {
         return Ok(cluster);
     }
     super::waiting::Waiting::refuse(home, name)?;
     let all = clusters(home)?;
-    let failure = Failure::new("E0201", format!("cluster `{name}` not found"));
+    let failure = Failure::new(Code::UnknownCluster, format!("cluster `{name}` not found"));
     Err(match all.is_empty() {
         true => with_running_node(failure, home),
         false => {
@@ -477,7 +478,7 @@ pub fn node_named(cluster: &LocalCluster, name: &str) -> Result<LocalNode, Failu
         return Ok(node.clone());
     }
     let list = all.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(" ");
-    Err(Failure::new("E0204", format!("cluster `{}` has no node `{name}`", cluster.name))
+    Err(Failure::new(Code::UnknownNode, format!("cluster `{}` has no node `{name}`", cluster.name))
         .cause(format!("the nodes are: {list}"))
         .fix("use one of these names"))
 }
@@ -495,7 +496,7 @@ fn endpoints_given(naming: Naming<'_>) -> Result<Option<(Vec<String>, How)>, Fai
     }
     let Some(list) = environment.endpoint.as_ref().filter(|_| global.cluster.is_none()) else { return Ok(None) };
     if environment.cluster.is_some() {
-        return Err(Failure::new("E0104", "RAFTCTL_CLUSTER and RAFTCTL_ENDPOINT cannot be used together")
+        return Err(Failure::new(Code::TwoTargets, "RAFTCTL_CLUSTER and RAFTCTL_ENDPOINT cannot be used together")
             .fix("unset one of them, or name the cluster with --cluster"));
     }
     Ok(Some((endpoints_of(std::slice::from_ref(list)), How::Environment)))
@@ -529,7 +530,7 @@ fn endpoints(context: &Context, cluster: &LocalCluster) -> Result<Vec<Endpoint>,
             }
             None => {
                 let place = node.directory.display();
-                let failure = Failure::new("E0205", format!("cannot read {place}"));
+                let failure = Failure::new(Code::ClusterFiles, format!("cannot read {place}"));
                 let failure = failure.cause(format!("the disk of {place} does not answer")).fix("check this disk");
                 unknown.push((node, failure));
             }
@@ -609,7 +610,7 @@ mod tests {
     fn the_only_cluster_is_chosen_and_of_several_the_only_running_one() {
         let home = tempfile::tempdir().unwrap();
         let context = context(home.path());
-        assert_eq!(local_cluster(&context).unwrap_err().code, "E0203");
+        assert_eq!(local_cluster(&context).unwrap_err().code, Code::NoCluster);
 
         make(home.path(), "a", &["n1"]);
         fs::create_dir(home.path().join("not-a-cluster")).unwrap();
@@ -617,7 +618,7 @@ mod tests {
 
         make(home.path(), "b", &["n1"]);
         let failure = local_cluster(&context).unwrap_err();
-        assert_eq!((failure.code, failure.exit.code()), ("E0202", 2));
+        assert_eq!((failure.code, failure.exit.code()), (Code::AmbiguousCluster, 2));
         assert!(failure.fix_text().ends_with("raftctl context use a"), "{}", failure.fix_text());
         assert!(failure.cause.unwrap().contains("a b"));
 
@@ -639,7 +640,7 @@ mod tests {
         make(home.path(), "run-3fa91c", &["n1"]);
         let _temporary = run_here(&home.path().join("run-3fa91c/nodes/n1"));
         let failure = local_cluster(&context).unwrap_err();
-        assert_eq!((failure.code, failure.cause.unwrap().contains("run-3fa91c")), ("E0203", true));
+        assert_eq!((failure.code, failure.cause.unwrap().contains("run-3fa91c")), (Code::NoCluster, true));
         assert_eq!(default_cluster(&context.environment, true), None);
 
         // This cluster is not temporary: generated names begin with `run` or another word for a command.
@@ -662,7 +663,7 @@ mod tests {
         let names: Vec<_> = target(&context).unwrap().endpoints.into_iter().filter_map(|one| one.name).collect();
         assert_eq!(names, ["n1", "n3"]);
         ["n1", "n3"].into_iter().for_each(spoil);
-        assert_eq!(target(&context).unwrap_err().code, "E0205");
+        assert_eq!(target(&context).unwrap_err().code, Code::ClusterFiles);
     }
 
     #[test]
@@ -677,9 +678,12 @@ mod tests {
         assert_eq!(local_cluster(&context).unwrap().0.name, "b");
         context.global.cluster = Some("bb".to_owned());
         let failure = local_cluster(&context).unwrap_err();
-        assert_eq!((failure.code, failure.fix_text().as_str()), ("E0201", "raftctl cluster ls lists the clusters"));
+        assert_eq!(
+            (failure.code, failure.fix_text().as_str()),
+            (Code::UnknownCluster, "raftctl cluster ls lists the clusters")
+        );
         context.global.cluster = Some("../b".to_owned());
-        assert_eq!(local_cluster(&context).unwrap_err().code, "E0112");
+        assert_eq!(local_cluster(&context).unwrap_err().code, Code::InvalidName);
     }
 
     #[test]
@@ -694,13 +698,13 @@ mod tests {
         assert!(found.identity.ends_with("a/client"));
 
         context.environment.endpoint = Some("h:1, h:2,".to_owned());
-        assert_eq!(target(&context).unwrap_err().code, "E0301");
+        assert_eq!(target(&context).unwrap_err().code, Code::NoIdentity);
         context.global.identity = Some(PathBuf::from("/id"));
         let given = target(&context).unwrap();
         let addresses: Vec<&str> = given.endpoints.iter().map(|one| one.address.as_str()).collect();
         assert_eq!((addresses, given.how), (vec!["h:1", "h:2"], How::Environment));
         context.environment.cluster = Some("a".to_owned());
-        assert_eq!(target(&context).unwrap_err().code, "E0104");
+        assert_eq!(target(&context).unwrap_err().code, Code::TwoTargets);
         context.global.cluster = Some("a".to_owned());
         assert_eq!(
             target(&context).unwrap().how,
@@ -723,13 +727,17 @@ mod tests {
 
         saved_contexts::choose(&saved_contexts::home(&context.environment).unwrap(), Some("prod")).unwrap();
         assert_eq!(chosen(&context), ("prod".to_owned(), How::Used));
-        assert_eq!(local_cluster(&context).unwrap_err().code, "E0203", "no local cluster stands in for the context");
+        assert_eq!(
+            local_cluster(&context).unwrap_err().code,
+            Code::NoCluster,
+            "no local cluster stands in for the context"
+        );
         context.environment.cluster = Some("a".to_owned());
         assert_eq!(chosen(&context), ("a".to_owned(), How::Environment));
         context.global.cluster = Some("prod".to_owned());
         assert_eq!(chosen(&context), ("prod".to_owned(), How::Flag));
         let failure = local_cluster(&context).unwrap_err();
-        assert_eq!(failure.code, "E0201");
+        assert_eq!(failure.code, Code::UnknownCluster);
         assert!(failure.cause.unwrap().contains("it is a context"));
     }
 
@@ -743,7 +751,7 @@ mod tests {
         authority.issue_client(ClientRole::Client, "ops").unwrap().save(&source).unwrap();
         saved_contexts::save(&context.environment, "prod", &["h:1".to_owned()], &source).unwrap();
         let failure = target(&context).unwrap_err();
-        assert_eq!(failure.code, "E0203");
+        assert_eq!(failure.code, Code::NoCluster);
         assert!(failure.fix_text().ends_with("raftctl context use prod"), "{}", failure.fix_text());
         let failure = local_cluster(&context).unwrap_err();
         assert!(failure.fix_text().contains("raftctl cluster up"), "it needs a node on this machine");
@@ -762,15 +770,19 @@ mod tests {
         assert_eq!(default_cluster(&context.environment, true).as_deref(), Some("b"));
 
         fs::remove_dir_all(home.path().join("b")).unwrap();
-        assert_eq!(target(&context).unwrap_err().code, "E0201", "a running command takes no other cluster");
+        assert_eq!(
+            target(&context).unwrap_err().code,
+            Code::UnknownCluster,
+            "a running command takes no other cluster"
+        );
         for failure in [local_cluster(&context).unwrap_err(), select(&context).unwrap_err()] {
-            assert!(failure.code == "E0201" && failure.fix_text().contains("context use --none"));
+            assert!(failure.code == Code::UnknownCluster && failure.fix_text().contains("context use --none"));
         }
         assert!(
             saved_contexts::deselect(&contexts, "b").unwrap() && !saved_contexts::deselect(&contexts, "b").unwrap()
         );
         assert_eq!(local_cluster(&context).unwrap().0.name, "a");
         let failure = selectable(&context.environment, "aa").err().unwrap();
-        assert_eq!((failure.code, failure.fix_text().as_str()), ("E0201", "use one of these names"));
+        assert_eq!((failure.code, failure.fix_text().as_str()), (Code::UnknownCluster, "use one of these names"));
     }
 }

@@ -4,12 +4,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::process::start_of;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::base::failure::Failure;
 use crate::base::files::{Temporary, unwritable, write_file};
 
 const PREFIX: &str = ".waiting-";
@@ -104,10 +104,10 @@ impl Waiting {
     pub fn failure(&self) -> Failure {
         if self.is_damaged {
             let what = format!("{} has damaged data, so the state of {} is unknown here", self.name, self.cluster);
-            return Failure::new("E0631", what).cause(self.reason.clone()).fix(DAMAGE_FIX);
+            return Failure::new(Code::WaitsForPeers, what).cause(self.reason.clone()).fix(DAMAGE_FIX);
         }
-        Failure::new("E0631", format!("{} of {} has no data, and waits", self.name, self.cluster))
+        Failure::new(Code::WaitsForPeers, format!("{} of {} has no data, and waits", self.name, self.cluster))
             .cause(self.reason.clone())
-            .fix(raftctl("explain").with("E0631"))
+            .fix(raftctl("explain").with(Code::WaitsForPeers))
     }
 }

@@ -2,11 +2,11 @@
 
 use std::io::{BufRead as _, IsTerminal as _};
 
+use raftctl_diagnostic::{Code, Failure};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::plan::Line;
 
 /// Asks the user to confirm, unless `yes` is set. Then it prints what is confirmed with that.
@@ -19,7 +19,7 @@ pub fn confirm(context: &Context, yes: bool, question: &str) -> Result<(), Failu
         return Ok(());
     }
     if !std::io::stdin().is_terminal() {
-        return Err(Failure::new("E0214", format!("not confirmed: {question}"))
+        return Err(Failure::new(Code::NotConfirmed, format!("not confirmed: {question}"))
             .cause("there is no terminal to prompt on")
             .fix("use --yes"));
     }
@@ -29,12 +29,14 @@ pub fn confirm(context: &Context, yes: bool, question: &str) -> Result<(), Failu
     // If an earlier request has installed a handler for Ctrl-C, only `poll` returns after that signal: `read_line`
     // would continue to wait.
     if poll(&mut [PollFd::new(&stdin, PollFlags::IN)], None) == Err(Errno::INTR) {
-        return Err(Failure::new("E0513", "the question was interrupted").cause(format!("not confirmed: {question}")));
+        return Err(
+            Failure::new(Code::Interrupted, "the question was interrupted").cause(format!("not confirmed: {question}"))
+        );
     }
     let mut answer = String::new();
     match stdin.read_line(&mut answer) {
         Ok(_) if matches!(answer.trim(), "y" | "Y" | "yes") => Ok(()),
-        _ => Err(Failure::new("E0214", format!("not confirmed: {question}"))),
+        _ => Err(Failure::new(Code::NotConfirmed, format!("not confirmed: {question}"))),
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
+use raftctl_diagnostic::{Code, Failure};
 use serde::Serialize;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::{write_file, write_open_file};
 use crate::terminal::output::object;
 
@@ -70,12 +70,13 @@ fn write(
     };
     let has_other_text = |file: &&Generated| directory.join(&file.name).exists() && !is_same(file);
     if let Some(file) = files.iter().find(has_other_text).filter(|_| !force) {
-        return Err(Failure::new("E0108", format!("{} already exists", directory.join(&file.name).display()))
+        return Err(Failure::new(Code::Unwritable, format!("{} already exists", directory.join(&file.name).display()))
             .cause("nothing was written")
             .fix("choose another directory, or use --force"));
     }
-    std::fs::create_dir_all(directory)
-        .map_err(|error| Failure::new("E0108", format!("cannot create {}", directory.display())).because(&error))?;
+    std::fs::create_dir_all(directory).map_err(|error| {
+        Failure::new(Code::Unwritable, format!("cannot create {}", directory.display())).because(&error)
+    })?;
     let mut written = Vec::new();
     for file in files {
         let path = directory.join(&file.name);

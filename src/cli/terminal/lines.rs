@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use raftctl_kv::api::advice::{CommandLine, Wording, raftctl};
+use raftctl_diagnostic::advice::{CommandLine, Wording, raftctl};
 
 use crate::base::facts::Place;
 
@@ -69,6 +69,8 @@ fn names_cluster(line: &CommandLine) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_diagnostic::Code;
+
     use super::*;
 
     fn lines() -> Lines {
@@ -92,7 +94,7 @@ mod tests {
             (raftctl("cluster down").with("--purge"), "raftctl cluster down --cluster shop --purge"),
             (raftctl("cert issue").with("--help"), "raftctl cert issue --help"),
             (raftctl("cluster up").with("--fresh"), "raftctl cluster up --fresh"),
-            (raftctl("explain").with("E0201"), "raftctl explain E0201"),
+            (raftctl("explain").with(Code::UnknownCluster), "raftctl explain E0201"),
         ] {
             assert_eq!(lines.wording().of(line), written);
         }

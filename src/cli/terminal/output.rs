@@ -15,13 +15,14 @@ use std::time::Duration;
 use anstream::AutoStream;
 use anstream::adapter::strip_str;
 use anstyle::Style;
-use raftctl_kv::api::advice::Advice;
+use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::advice::Advice;
 use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::base::arguments::{ColorWhen, OutputFormat, SpanEnd};
-use crate::base::failure::Failure;
+use crate::base::failure::{to_json, to_text};
 pub use raftctl_inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
 use raftctl_system::terminal::is_reader_gone;
 
@@ -307,8 +308,8 @@ impl Printer {
         let mut failure = failure.clone();
         failure.fix = failure.fix.map(|fix| self.lines.wording().of(fix).into());
         match self.format {
-            OutputFormat::Json => self.write_stderr(&format!("{}\n", failure.to_json())),
-            OutputFormat::Table | OutputFormat::Yaml => self.write_stderr(&failure.to_text()),
+            OutputFormat::Json => self.write_stderr(&format!("{}\n", to_json(&failure))),
+            OutputFormat::Table | OutputFormat::Yaml => self.write_stderr(&to_text(&failure)),
         }
     }
 
@@ -583,6 +584,8 @@ fn folded(front: &str, text: &str, room: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_diagnostic::Code;
+
     use super::*;
     use crate::Context;
     use crate::base::arguments::{Environment, GlobalArguments};
@@ -672,7 +675,8 @@ ab          1  x
     #[test]
     fn the_first_failure_is_the_outcome() {
         let printer = Context::new(GlobalArguments::default(), Environment::default()).printer;
-        let (one, other) = (Failure::new("E0513", "interrupted"), Failure::new("E0221", "n1 cannot be started"));
+        let (one, other) =
+            (Failure::new(Code::Interrupted, "interrupted"), Failure::new(Code::CannotStart, "n1 cannot be started"));
         assert_eq!(printer.combined(Ok(1), None), Ok(1));
         assert_eq!(printer.combined(Ok(1), Some(other.clone())), Err(other.clone()));
         assert_eq!(printer.combined::<u8>(Err(one.clone()), Some(other.clone())), Err(one));

@@ -4,13 +4,13 @@
 
 use std::fmt;
 
-use raftctl_kv::api::advice::Advice;
+use raftctl_diagnostic::advice::Advice;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::judgement::spare;
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{Config, NodeId};
 use serde::Serialize;
 
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::context::Context;
 use crate::terminal::output::{Cell, Table};
 use crate::text::setting::Setting;
@@ -39,7 +39,7 @@ pub(crate) struct Plan {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Refusal {
-    pub code: &'static str,
+    pub code: Code,
     pub because: String,
 }
 
@@ -98,7 +98,7 @@ impl Finding {
 impl Plan {
     pub fn of(cluster: &str, lines: Vec<Line>, warnings: Vec<Finding>, refused: Option<&Failure>) -> Plan {
         let deletions = lines.iter().filter(|line| line.deletes).map(|line| line.text.clone()).collect();
-        let refused = refused.map(|failure| Refusal { code: failure.code, because: failure.summary() });
+        let refused = refused.map(|failure| Refusal { code: failure.code, because: failure.to_string() });
         let steps = lines.into_iter().map(|line| line.text).collect();
         Plan { cluster: cluster.to_owned(), steps, deletions, warnings, refused, ..Plan::default() }
     }

@@ -1,7 +1,8 @@
 //! Parts of hints: the word that the user probably meant, the options that repeat an identity, and when to repeat a
 //! change.
 
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use strsim::osa_distance;
 
 use super::words::quoted;
@@ -32,5 +33,5 @@ pub fn issue_options(role: &str, name: &str, prefixes: &[String], backups: bool)
 /// Advice for a change with an unknown outcome that cannot be settled.
 pub fn repeat_only_if_harmless() -> Advice {
     let rule = "it can still be applied, so repeat it only if a second effect does no harm: ";
-    (rule, raftctl("explain").with("E0503")).into()
+    (rule, raftctl("explain").with(Code::OutcomeUnknown)).into()
 }

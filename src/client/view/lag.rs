@@ -8,6 +8,7 @@
 
 use core::time::Duration;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::standing;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{MemberHealth, NodeFacts, NodeStatus, ProblemKind};
@@ -85,7 +86,13 @@ pub(super) fn far_behind(member: &MemberView, leader: &NodeStatus, evidence: &Ev
         return None;
     }
     let message = format!("{} is {lag} entries behind", member.name);
-    Some(Problem::new("E0705", Severity::Warning, Some(&member.name), message, "wait, or check its disk and its log"))
+    Some(Problem::new(
+        Code::MemberBehind.as_str(),
+        Severity::Warning,
+        Some(&member.name),
+        message,
+        "wait, or check its disk and its log",
+    ))
 }
 
 #[cfg(test)]

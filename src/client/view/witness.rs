@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::Voter;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{Judgement, NodeFacts, NodeStatus, WitnessFacts};
@@ -114,7 +115,7 @@ pub(super) fn split_problem(answers: &Answers, facts: &BTreeMap<NodeId, NodeFact
     let message = format!("{one} and {other} both work alone, and each accepts writes that the other does not have");
     let fix =
         "stop both nodes, and copy their directories before they reach each other: the witness was copied or restored";
-    Some(Problem::new("E0737", Severity::Error, None, message, fix))
+    Some(Problem::new(Code::WitnessUnusable.as_str(), Severity::Error, None, message, fix))
 }
 
 /// Why a voter cannot be relied on to use the witness, by its own report.

@@ -2,6 +2,8 @@
 
 use core::fmt;
 
+use raftctl_diagnostic::{Code, Failure};
+
 use super::locate::Place;
 
 /// Maximum length of the part of a source line that is shown, in characters.
@@ -106,6 +108,22 @@ fn shorten(line: &str, place: Place) -> (String, Place) {
     let end = (column + half).min(plain.len());
     let tail = if end < plain.len() { "…" } else { "" };
     (format!("…{}{tail}", plain[from..end].iter().collect::<String>()), place)
+}
+
+/// A cluster file that cannot be used, with its place, its source line and a hint.
+impl From<&SpecError> for Failure {
+    fn from(error: &SpecError) -> Failure {
+        let mut cause = error.what.clone();
+        let excerpt = error.excerpt();
+        if !excerpt.is_empty() {
+            cause = format!("{cause}\n{excerpt}");
+        }
+        let failure = Failure::new(Code::InvalidFile, format!("cannot use {}", error.location())).cause(cause);
+        match &error.hint {
+            Some(hint) => failure.fix(hint.clone()),
+            None => failure,
+        }
+    }
 }
 
 #[cfg(test)]

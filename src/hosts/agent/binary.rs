@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::host_record::Binary;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 
 use super::owner::User;
@@ -13,7 +14,6 @@ use super::store::{self, Store};
 use super::wire::failed_at;
 use super::{systemd, trust};
 use crate::binaries::{hash_of, hash_of_file};
-use crate::error::{ErrorKind, HostError};
 
 /// The places where an operator installs raftctl.
 const INSTALLED: [&str; 2] = [store::COMMAND, "/usr/bin/raftctl"];
@@ -27,7 +27,7 @@ pub(super) fn of_node(
     directory: &Path,
     service: Option<&str>,
     running: Option<PathBuf>,
-) -> Result<Binary, HostError> {
+) -> Result<Binary, Failure> {
     // A removed node never starts again, so any binary will do.
     if layout::is_removed(directory) {
         let agent = store.agent().to_path_buf();
@@ -66,24 +66,24 @@ fn has_protected_copy(store: &Store, hash: &str) -> bool {
     store::has(hash) || installed.chain([store.agent()]).any(|path| hash_of(path).is_ok_and(|found| found == hash))
 }
 
-fn refuse_capabilities(file: &File) -> Result<(), HostError> {
+fn refuse_capabilities(file: &File) -> Result<(), Failure> {
     if rustix::fs::fgetxattr(file, "security.capability", &mut [0; 64]).is_err() {
         return Ok(());
     }
-    Err(HostError::new(ErrorKind::Conflict, "the binary of its node has file capabilities, which a copy would lose")
+    Err(Failure::new(Code::HostConflict, "the binary of its node has file capabilities, which a copy would lose")
         .fix("give them to its service with `AmbientCapabilities=`, and remove them from the file with `setcap -r`"))
 }
 
-fn not_found(directory: &Path) -> HostError {
-    HostError::new(ErrorKind::Unsuitable, format!("cannot tell which binary runs the node in {}", directory.display()))
+fn not_found(directory: &Path) -> Failure {
+    Failure::new(Code::HostUnsuitable, format!("cannot tell which binary runs the node in {}", directory.display()))
         .fix(format!(
             "copy the raftctl that it ran to {} on that host, then run the same command again",
             store::COMMAND
         ))
 }
 
-fn untrusted(directory: &Path, path: &Path, source: &Path) -> HostError {
-    HostError::new(ErrorKind::Conflict, format!("cannot trust the binary of the node in {}", directory.display()))
+fn untrusted(directory: &Path, path: &Path, source: &Path) -> Failure {
+    Failure::new(Code::HostConflict, format!("cannot trust the binary of the node in {}", directory.display()))
         .cause(format!("a user other than root can change {path:?}, and no unit of root runs that file"))
         .fix(format!(
             "new members would run it, too, so compare {} with your release of raftctl\n\

@@ -10,6 +10,7 @@ use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
 use raftctl_cluster::place::{self, NODE_FILE};
 use raftctl_cluster::plan::readiness::Demand;
 use raftctl_cluster::spec::is_same_port;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 
 use super::owner::{SERVICE_USER, User};
@@ -17,7 +18,6 @@ use super::paths::resolved;
 use super::systemd::{self, UNITS};
 use super::wire::{failed, failed_at};
 use super::{records, trust};
-use crate::error::{ErrorKind, HostError};
 use crate::protocol::DAMAGE_FIX;
 use crate::tunnel::any_port_for;
 use crate::unit::is_temporary;
@@ -38,13 +38,13 @@ pub(super) struct Listener {
     tags: BTreeSet<u64>,
 }
 
-pub(super) fn check(needs: &Demand) -> Result<Option<Listener>, HostError> {
+pub(super) fn check(needs: &Demand) -> Result<Option<Listener>, Failure> {
     if let Some((directory, unit, bytes)) = &needs.place {
         let former = needs.former_directory.as_deref().map(resolved);
         check_directory(directory, *bytes, former == Some(resolved(directory)))?;
         let (is_former, unit) = (needs.former_unit.as_ref() == Some(unit), Path::new(UNITS).join(unit));
         if unit.is_file() && !is_former {
-            return Err(HostError::new(ErrorKind::Unsuitable, format!("{} belongs to another node", unit.display()))
+            return Err(Failure::new(Code::HostUnsuitable, format!("{} belongs to another node", unit.display()))
                 .fix("if that node has lost its data, disable and delete the unit; otherwise choose another name"));
         }
     }
@@ -67,7 +67,7 @@ pub(super) fn check(needs: &Demand) -> Result<Option<Listener>, HostError> {
 }
 
 /// The node of another cluster may be stopped now, and takes its port again when the host boots.
-fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) -> Result<(), HostError> {
+fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) -> Result<(), Failure> {
     let has_it = |record: &HostRecord| {
         let listen = trust::node_file(&record.data_dir).ok().and_then(|file| file.listen.parse().ok());
         Some(&record.unit) != own_unit
@@ -75,7 +75,7 @@ fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) 
             && systemd::is_enabled(&record.unit)
     };
     let Some(other) = records::all()?.into_iter().find(has_it) else { return Ok(()) };
-    Err(HostError::new(ErrorKind::Unsuitable, format!("cannot use {address} (UDP)"))
+    Err(Failure::new(Code::HostUnsuitable, format!("cannot use {address} (UDP)"))
         .cause(format!("it belongs to {} of the cluster {}, which starts at each boot", other.node, other.cluster))
         .fix(format!(
             "check `cluster` in the file, or set `listen` with another port; if that cluster is retired, disable {}",
@@ -83,9 +83,9 @@ fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) 
         )))
 }
 
-fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Result<(), HostError> {
+fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Result<(), Failure> {
     let refused = |cause: String, fix: &str| {
-        Err(HostError::new(ErrorKind::Unsuitable, format!("cannot use {} for its node", directory.display()))
+        Err(Failure::new(Code::HostUnsuitable, format!("cannot use {} for its node", directory.display()))
             .cause(cause)
             .fix(fix.to_owned()))
     };
@@ -155,7 +155,7 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
 }
 
 /// Sends the probes from the node's address if possible: a firewall may let answers only reach that port.
-pub(super) fn probe(listener: &mut Option<Listener>, targets: &[(String, u64)]) -> Result<(), HostError> {
+pub(super) fn probe(listener: &mut Option<Listener>, targets: &[(String, u64)]) -> Result<(), Failure> {
     for (address, tag) in targets {
         let found = address.to_socket_addrs().map_err(failed(format!("cannot resolve {address}")))?;
         // The tag is both connection ids, so a node's answer has it at the same place as the probe.
@@ -181,7 +181,7 @@ impl Listener {
         socket.set_nonblocking(true).map(|()| Listener { socket, tags: BTreeSet::new() })
     }
 
-    pub(super) fn heard(&mut self) -> Result<Vec<u64>, HostError> {
+    pub(super) fn heard(&mut self) -> Result<Vec<u64>, Failure> {
         let mut packet = [0; PROBE_BYTES];
         for _ in 0..PACKETS_MAX {
             let length = match self.socket.recv(&mut packet) {

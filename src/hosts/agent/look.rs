@@ -15,7 +15,8 @@ use raftctl_cluster::make::CLIENT_DIRECTORY;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_cluster::{place, process};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile, RunFile};
 use raftctl_transport::identity::{CertificateFacts, read_certificates};
 
@@ -26,7 +27,6 @@ use super::units::{self, Unit};
 use super::wire::{failed_at, output_of};
 use super::{binary, records, service, set_aside, trust};
 use crate::binaries::hash_of;
-use crate::error::{ErrorKind, HostError};
 use crate::protocol::{DISK_FIX, HostState, NodeState, Process};
 use crate::unit::is_temporary;
 
@@ -34,7 +34,7 @@ use crate::unit::is_temporary;
 const ROOT_STATE: &str = "/root/.local/state/raftctl";
 
 // Long because each finding about the node depends on the ones before it.
-pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, HostError> {
+pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> Result<HostState, Failure> {
     let (saved, units) = (records::read(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), boot: boot(), ..HostState::default() };
     state.read_only = saved.iter().map(|one| one.data_dir.clone()).chain([UNITS.into()]).find(|one| is_read_only(one));
@@ -129,7 +129,7 @@ pub(super) fn with_users_unit(mut state: HostState) -> HostState {
 }
 
 /// Notes what a takeover keeps, and what it changes.
-fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -> Result<(), HostError> {
+fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -> Result<(), Failure> {
     let directory = &record.data_dir;
     let mut command =
         trust::node_process(directory).map(|run| process::arguments_of(&run).join(" ")).unwrap_or_default();
@@ -172,7 +172,7 @@ fn places(
     saved: Option<&HostRecord>,
     units: &[Unit],
     in_file: Option<&Path>,
-) -> Result<(Vec<PathBuf>, BTreeSet<PathBuf>), HostError> {
+) -> Result<(Vec<PathBuf>, BTreeSet<PathBuf>), Failure> {
     let mut places: Vec<PathBuf> = saved.iter().map(|record| record.data_dir.clone()).collect();
     places.extend(units.iter().map(|unit| unit.data_dir.clone()));
     places.extend(in_file.map(Path::to_path_buf).into_iter().chain([Path::new(DATA_HOME).join(cluster)]));
@@ -198,7 +198,7 @@ fn places(
     Ok((places, strangers))
 }
 
-fn is_set_up_by_root(directory: &Path) -> Result<bool, HostError> {
+fn is_set_up_by_root(directory: &Path) -> Result<bool, Failure> {
     if trust::is_protected(&layout::node_file(directory)) {
         return Ok(true);
     }
@@ -207,10 +207,10 @@ fn is_set_up_by_root(directory: &Path) -> Result<bool, HostError> {
 
 /// Refuses to call a host empty while it runs a node that may be the real one: the result would be a second cluster.
 /// A node in a temporary directory is only an experiment.
-fn refuse_strangers(cluster: &str, strangers: &BTreeSet<PathBuf>) -> Result<(), HostError> {
+fn refuse_strangers(cluster: &str, strangers: &BTreeSet<PathBuf>) -> Result<(), Failure> {
     let Some(directory) = strangers.iter().find(|directory| !is_temporary(directory)) else { return Ok(()) };
     let owner = user_name(User::owning(directory)?.uid);
-    Err(HostError::new(ErrorKind::Conflict, format!("{owner} has a running node of a cluster called {cluster} in {directory:?}"))
+    Err(Failure::new(Code::HostConflict, format!("{owner} has a running node of a cluster called {cluster} in {directory:?}"))
         .cause("a user other than root can change it, and neither a unit of root nor the cluster file names it")
         .fix(
             "if it is not your node, have it stopped, or give your cluster another name\n\
@@ -219,14 +219,14 @@ fn refuse_strangers(cluster: &str, strangers: &BTreeSet<PathBuf>) -> Result<(), 
 }
 
 /// A reinstalled host has lost the user of the files on its data disk. systemd starts no service without the group.
-fn without_owner(directory: &Path) -> HostError {
-    HostError::new(ErrorKind::Unsuitable, format!("the user or the group of {} does not exist", directory.display())).fix(format!(
+fn without_owner(directory: &Path) -> Failure {
+    Failure::new(Code::HostUnsuitable, format!("the user or the group of {} does not exist", directory.display())).fix(format!(
         "on that host: groupadd --force --system {SERVICE_USER}; useradd --system --gid {SERVICE_USER} --home-dir {SERVICE_HOME} {SERVICE_USER}; chown -R {SERVICE_USER}:{SERVICE_USER} {}\nif that user exists: usermod --gid {SERVICE_USER} {SERVICE_USER}",
         quoted_path(directory)
     ))
 }
 
-fn process_of(store: &mut Store, run: &RunFile, program: &Path) -> Result<Process, HostError> {
+fn process_of(store: &mut Store, run: &RunFile, program: &Path) -> Result<Process, Failure> {
     let arguments = process::arguments_of(run);
     let hold = arguments.windows(2).find(|two| two[0] == "--speaks").and_then(|two| two[1].parse().ok());
     let known = fs::read_link(program).ok().and_then(|file| store::known_hash(&file));
@@ -235,10 +235,9 @@ fn process_of(store: &mut Store, run: &RunFile, program: &Path) -> Result<Proces
 
 /// Refuses to take over a stopped node unless its directory and its service are certain. The directory may have an old
 /// copy of its data, and a second service would compete with the first. `is_named`: the cluster file means this directory.
-fn refuse_guess(directory: &Path, is_named: bool, unit: Option<&Unit>, units: &[Unit]) -> Result<(), HostError> {
-    let refused = |what: String, fix: &str| {
-        HostError::new(ErrorKind::Conflict, format!("cannot tell {what}")).fix(fix.to_owned())
-    };
+fn refuse_guess(directory: &Path, is_named: bool, unit: Option<&Unit>, units: &[Unit]) -> Result<(), Failure> {
+    let refused =
+        |what: String, fix: &str| Failure::new(Code::HostConflict, format!("cannot tell {what}")).fix(fix.to_owned());
     let (shown, start) =
         (directory.display(), "start the node, with its service if it has one, and run the same command again");
     let or_name = "start the node, or set its `data_dir` in the cluster file";
@@ -280,7 +279,7 @@ fn is_same(one: &Path, other: &Path) -> bool {
 }
 
 /// The node of this cluster in one of these directories. A removed node counts only if there is no other.
-fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, NodeFile)>, HostError> {
+fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, NodeFile)>, Failure> {
     let mut found: Vec<(PathBuf, NodeFile)> = Vec::new();
     for place in places {
         // A disk that fails is not an empty one.
@@ -299,7 +298,7 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
     found.sort_by_key(|(place, _)| layout::is_removed(place));
     match &found[..] {
         [(one, _), (other, _), ..] if !layout::is_removed(other) => {
-            Err(HostError::new(ErrorKind::Conflict, format!("it has several nodes of {cluster}"))
+            Err(Failure::new(Code::HostConflict, format!("it has several nodes of {cluster}"))
                 .cause(format!("they are in {} and {}", one.display(), other.display()))
                 .fix("each host can have one; keep the one that its service uses (`systemctl cat`), and rename the other directory"))
         }
@@ -311,13 +310,13 @@ fn only_node(cluster: &str, places: Vec<PathBuf>) -> Result<Option<(PathBuf, Nod
 ///
 /// # Errors
 /// The service runs a script. A new command would drop what that does, and a second service would compete with it.
-fn service_of(run: &RunFile) -> Result<Option<String>, HostError> {
+fn service_of(run: &RunFile) -> Result<Option<String>, Failure> {
     let is_login = |unit: &String| unit.starts_with("ssh") || unit.contains("getty");
     let Some(unit) = raftctl_system::process::enclosing_service(run.pid).filter(|unit| !is_login(unit)) else {
         return Ok(None);
     };
     if raftctl_system::process::is_in_user_service(run.pid) && !service::has_drop_in(&unit) {
-        return Err(HostError::new(ErrorKind::Conflict, format!("{unit} is a service of `systemd --user`, which cannot be taken over"))
+        return Err(Failure::new(Code::HostConflict, format!("{unit} is a service of `systemd --user`, which cannot be taken over"))
             .fix("set the node's `data_dir` in the cluster file, end that service with `systemctl --user disable --now`, and try again"));
     }
     let properties =
@@ -338,7 +337,7 @@ fn service_of(run: &RunFile) -> Result<Option<String>, HostError> {
     if run.is_alive().is_ok_and(|is_alive| !is_alive) {
         return Ok(None);
     }
-    Err(HostError::new(ErrorKind::Conflict, format!("{unit} starts its node through another program"))
+    Err(Failure::new(Code::HostConflict, format!("{unit} starts its node through another program"))
         .cause("only a service that runs raftctl itself can be taken over")
         .fix((
             "stop the node, make sure that nothing starts it again, and set its `data_dir` in the cluster file\n\
@@ -348,7 +347,7 @@ fn service_of(run: &RunFile) -> Result<Option<String>, HostError> {
 }
 
 /// Names the unit of a node that is taken over. A file that a user wrote is never replaced.
-fn with_unit(record: HostRecord, found: Option<String>) -> Result<HostRecord, HostError> {
+fn with_unit(record: HostRecord, found: Option<String>) -> Result<HostRecord, Failure> {
     let is_found = found.is_some();
     let unit = found.unwrap_or(record.unit);
     let path = Path::new(UNITS).join(&unit);
@@ -360,7 +359,7 @@ fn with_unit(record: HostRecord, found: Option<String>) -> Result<HostRecord, Ho
 }
 
 /// Removes the links by which root's own commands find the node in `directory`. They would find its successor there.
-pub(super) fn unlink(cluster: &str, directory: &Path) -> Result<(), HostError> {
+pub(super) fn unlink(cluster: &str, directory: &Path) -> Result<(), Failure> {
     let links = fs::read_dir(Path::new(ROOT_STATE).join(cluster).join("nodes")).into_iter().flatten().flatten();
     let mut links = links
         .map(|entry| entry.path())

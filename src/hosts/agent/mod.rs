@@ -33,8 +33,9 @@ pub use self::look::unit_of_node;
 pub use self::owner::serve as serve_as_owner;
 use self::store::Store;
 pub use self::survivor::examine;
+use raftctl_diagnostic::Failure;
+
 use self::wire::{Wire, failed};
-use crate::error::HostError;
 use crate::protocol::{Locked, Request};
 
 /// The file that a command locks while it changes this host. It has the id of that command's session.
@@ -48,7 +49,7 @@ struct Agent {
 }
 
 /// Answers the requests on stdin until it closes.
-pub fn serve() -> Result<(), HostError> {
+pub fn serve() -> Result<(), Failure> {
     raftctl_system::pipes::refuse();
     let store = Store::new()?;
     let mut agent = Agent { wire: Wire::open(store.agent())?, store, lock: None, listener: None };
@@ -60,12 +61,12 @@ pub fn serve() -> Result<(), HostError> {
     Ok(())
 }
 
-fn value(result: Result<impl Serialize, HostError>) -> Result<Value, HostError> {
+fn value(result: Result<impl Serialize, Failure>) -> Result<Value, Failure> {
     serde_json::to_value(result?).map_err(failed("cannot write the answer"))
 }
 
 impl Agent {
-    fn answer(&mut self, request: Request) -> Result<Value, HostError> {
+    fn answer(&mut self, request: Request) -> Result<Value, Failure> {
         if matches!(request, Request::Prepare(_) | Request::Start { .. }) {
             // The node needs the address now.
             self.listener = None;
@@ -115,7 +116,7 @@ impl Agent {
         }
     }
 
-    fn lock(&mut self, session: u64) -> Result<Locked, HostError> {
+    fn lock(&mut self, session: u64) -> Result<Locked, Failure> {
         let (id, mut holder) = (session.to_string(), String::new());
         let mut try_lock = || -> std::io::Result<Locked> {
             // Other users must not be able to open it, and so to hold it.

@@ -10,17 +10,17 @@ use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
 use raftctl_cluster::place;
 use raftctl_cluster::spec::NodeConfig;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 
 use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
 use super::wire::{Wire, failed, failed_at, output_of};
 use super::{look, records, service, set_aside, trust, units};
-use crate::error::{ErrorKind, HostError};
 use crate::protocol::{NewNode, Origin};
 
 /// Creates the node's directory with the binary that the cluster runs, which may be older than this agent.
-pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, HostError> {
+pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, Failure> {
     let NewNode { mut record, config, origin } = new;
     let (user, directory) = (service_user()?, record.data_dir.clone());
     let (backup, mut token) = (backup_file(), String::new());
@@ -77,14 +77,14 @@ fn backup_file() -> Temporary {
 }
 
 /// Saves the backup in a file of the service user, and returns that user.
-fn receive(wire: &Wire, path: &Path) -> Result<User, HostError> {
+fn receive(wire: &Wire, path: &Path) -> Result<User, Failure> {
     let created = fs::create_dir_all(DATA_HOME).and_then(|()| raftctl_cluster::private_file::create(path));
     let (mut file, user) = (created.map_err(failed_at("write", path))?, service_user()?);
     wire.receive(&mut file).and_then(|()| user.give(&file)).map_err(failed_at("write", path))?;
     Ok(user)
 }
 
-pub(super) fn read_backup(wire: &Wire, hash: &str) -> Result<(), HostError> {
+pub(super) fn read_backup(wire: &Wire, hash: &str) -> Result<(), Failure> {
     let backup = backup_file();
     let mut command = receive(wire, backup.path())?.command(&store::path(hash)?);
     command.args(["snapshot", "show", "-o", "json"]).arg(backup.path());
@@ -94,14 +94,14 @@ pub(super) fn read_backup(wire: &Wire, hash: &str) -> Result<(), HostError> {
     })
 }
 
-pub(super) fn service_user() -> Result<User, HostError> {
+pub(super) fn service_user() -> Result<User, Failure> {
     if User::find(SERVICE_USER).is_none() {
         let group = if has_group() { format!("--gid={SERVICE_USER}") } else { "--user-group".to_owned() };
         let options = ["--system", &group, "--no-create-home", "--shell", "/usr/sbin/nologin", "--home-dir"];
         output_of(Command::new("useradd").args(options).args([SERVICE_HOME, SERVICE_USER]), &[])?;
     }
     let user = User::find(SERVICE_USER)
-        .ok_or_else(|| HostError::new(ErrorKind::Unsuitable, format!("there is no user {SERVICE_USER}")))?;
+        .ok_or_else(|| Failure::new(Code::HostUnsuitable, format!("there is no user {SERVICE_USER}")))?;
     create_for(&user, Path::new(SERVICE_HOME))?;
     Ok(user)
 }
@@ -110,7 +110,7 @@ fn has_group() -> bool {
     output_of(Command::new("getent").args(["group", SERVICE_USER]), &[]).is_ok()
 }
 
-fn create_for(user: &User, directory: &Path) -> Result<(), HostError> {
+fn create_for(user: &User, directory: &Path) -> Result<(), Failure> {
     let create = || {
         // The target of a broken link is not created, because its disk may not be mounted.
         trust::resolve(directory).and_then(|_| fs::create_dir_all(directory))?;
@@ -142,29 +142,29 @@ fn delete(directory: &Path) -> io::Result<()> {
     }
 }
 
-fn is_command_shared() -> Result<bool, HostError> {
+fn is_command_shared() -> Result<bool, Failure> {
     units::runs_other_nodes(Path::new(store::COMMAND))
 }
 
 /// A recovery has disabled the service of such a node on purpose.
-fn refuse_superseded(directory: &Path) -> Result<(), HostError> {
+fn refuse_superseded(directory: &Path) -> Result<(), Failure> {
     trust::refuse_special(&layout::superseded_file(directory)).map_err(failed_at("read", directory))?;
     let Some(note) = layout::superseded(directory).map_err(failed_at("read", directory))? else { return Ok(()) };
-    Err(HostError::new(ErrorKind::Superseded, "its node must not run again").cause(note).fix(format!(
+    Err(Failure::new(Code::Superseded, "its node must not run again").cause(note).fix(format!(
         "give the cluster file the name of that cluster; only if the recovery was a mistake, delete {}",
         layout::superseded_file(directory).display()
     )))
 }
 
-pub(super) fn save(store: &mut Store, record: &HostRecord) -> Result<(), HostError> {
+pub(super) fn save(store: &mut Store, record: &HostRecord) -> Result<(), Failure> {
     service::refuse_unusable(record)?;
     service::refuse_other_owner(record)?;
     refuse_superseded(&record.data_dir)?;
     for binary in record.release.former.iter().chain([&record.release.binary]) {
         if !store.keep(&binary.hash)? {
             let path = store::path(&binary.hash)?;
-            return Err(HostError::new(
-                ErrorKind::Unsuitable,
+            return Err(Failure::new(
+                Code::HostUnsuitable,
                 format!("{} is missing, or was overwritten", path.display()),
             )
             .fix(format!(
@@ -197,7 +197,7 @@ pub(super) fn start(
     record: &HostRecord,
     config: Option<Box<NodeConfig>>,
     restart: bool,
-) -> Result<(), HostError> {
+) -> Result<(), Failure> {
     // If this fails, as on a full disk, the node still runs.
     save(store, record)?;
     let bound = service::running_bound(record);
@@ -218,7 +218,7 @@ pub(super) fn start(
     })
 }
 
-pub(super) fn disable(store: &Store, record: &HostRecord) -> Result<(), HostError> {
+pub(super) fn disable(store: &Store, record: &HostRecord) -> Result<(), Failure> {
     let data_dir = record.data_dir.clone();
     service::uninstall(record, false)?;
     look::unlink(&record.cluster, &data_dir)?;
@@ -228,15 +228,15 @@ pub(super) fn disable(store: &Store, record: &HostRecord) -> Result<(), HostErro
     Ok(())
 }
 
-pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Result<(), HostError> {
+pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Result<(), Failure> {
     if !purge {
         return disable(store, &record).and_then(|()| records::remove(&record));
     }
     let directory = record.data_dir.clone();
     let is_inside = |other: &HostRecord| other.cluster != record.cluster && other.data_dir.starts_with(&directory);
     if let Some(other) = records::all()?.into_iter().find(is_inside) {
-        return Err(HostError::new(
-            ErrorKind::Conflict,
+        return Err(Failure::new(
+            Code::HostConflict,
             format!("{} contains a node of {}", directory.display(), other.cluster),
         )
         .fix("remove that node from this host first"));
@@ -263,7 +263,7 @@ pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Resu
     records::remove(&record)
 }
 
-pub(super) fn clean(store: &Store) -> Result<(), HostError> {
+pub(super) fn clean(store: &Store) -> Result<(), Failure> {
     let records = records::all()?;
     if records.is_empty() && (store::was_command_installed() || units::is_used_by_others(Path::new(store::COMMAND))?) {
         store::detach_command()?;

@@ -16,6 +16,7 @@ use raftctl_cluster::place::{NODE_FILE, Place, publish_staged};
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_cluster::{carry_out, make};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::former_nodes::running_old_nodes;
 use raftctl_storage::layout::{self, NodeFile, OldNode};
 use raftctl_transport::identity::{Authority, ClientRole, LEAF_VALID_DAYS, RENEWABLE, Subject};
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use super::wire::{failed, failed_at, output_of};
 use super::{survivor, trust};
-use crate::error::{ErrorKind, HostError};
+use crate::backup::archive_failure;
 use crate::old_witness;
 use crate::protocol::{Examined, Signed, StoreTrial};
 
@@ -123,7 +124,7 @@ impl User {
     }
 
     /// The user of the node in `directory`, which itself may belong to root.
-    pub(super) fn owning(directory: &Path) -> Result<User, HostError> {
+    pub(super) fn owning(directory: &Path) -> Result<User, Failure> {
         let facts_of = |path: &Path| trust::inside(path, |here| fs::metadata(here));
         let facts = facts_of(directory).map_err(failed_at("read", directory))?;
         let facts = match facts_of(&layout::data_dir(directory)) {
@@ -177,7 +178,7 @@ impl User {
         command
     }
 
-    pub(super) fn work(&self, agent: &Path, job: &Job) -> Result<String, HostError> {
+    pub(super) fn work(&self, agent: &Path, job: &Job) -> Result<String, Failure> {
         let job = serde_json::to_vec(job).map_err(failed("cannot describe the work"))?;
         output_of(self.command(agent).args(["host", "owner"]), &job).map_err(|mut failure| {
             failure.what = "cannot work in the directory of its node".to_owned();
@@ -191,40 +192,40 @@ impl User {
     }
 }
 
-pub(super) fn sign(agent: &Path, data_dir: PathBuf, name: String, request: Vec<u8>) -> Result<Signed, HostError> {
+pub(super) fn sign(agent: &Path, data_dir: PathBuf, name: String, request: Vec<u8>) -> Result<Signed, Failure> {
     let said = User::owning(&data_dir)?.work(agent, &Job::Sign { data_dir, name, request })?;
     serde_json::from_str(&said).map_err(failed("cannot read the certificate"))
 }
 
-pub(super) fn read_names(agent: &Path, directory: &Path) -> Result<Vec<String>, HostError> {
+pub(super) fn read_names(agent: &Path, directory: &Path) -> Result<Vec<String>, Failure> {
     let said = User::owning(directory)?.work(agent, &Job::ReadNames { data_dir: directory.to_path_buf() })?;
     serde_json::from_str(&said).map_err(failed("cannot read the names"))
 }
 
-pub(super) fn examine(agent: &Path, directory: &Path) -> Result<Examined, HostError> {
+pub(super) fn examine(agent: &Path, directory: &Path) -> Result<Examined, Failure> {
     let said = User::owning(directory)?.work(agent, &Job::Examine { data_dir: directory.to_path_buf() });
     let said =
-        said.map_err(|error| HostError { what: format!("cannot use the data in {}", directory.display()), ..error })?;
+        said.map_err(|error| Failure { what: format!("cannot use the data in {}", directory.display()), ..error })?;
     serde_json::from_str(&said).map_err(failed("cannot read the position of its node"))
 }
 
 /// The user of the node in `directory`, or else that of new nodes. A check creates no user, so until the service user
 /// exists, it has the rights of nobody.
-fn node_user(directory: Option<&Path>) -> Result<User, HostError> {
+fn node_user(directory: Option<&Path>) -> Result<User, Failure> {
     let user = directory.map(User::owning).transpose()?.or_else(|| User::find(SERVICE_USER));
     Ok(user.unwrap_or_else(User::nobody))
 }
 
-pub(super) fn try_store(agent: &Path, directory: Option<&Path>, trial: Box<StoreTrial>) -> Result<(), HostError> {
+pub(super) fn try_store(agent: &Path, directory: Option<&Path>, trial: Box<StoreTrial>) -> Result<(), Failure> {
     let tried = node_user(directory)?.work(agent, &Job::TryStore(trial));
-    tried.map(drop).map_err(|error| HostError { what: "the check of the backup has failed".to_owned(), ..error })
+    tried.map(drop).map_err(|error| Failure { what: "the check of the backup has failed".to_owned(), ..error })
 }
 
 pub(super) fn read_witness(
     agent: &Path,
     directory: Option<&Path>,
     witness: NamedWitness,
-) -> Result<Result<WitnessContents, String>, HostError> {
+) -> Result<Result<WitnessContents, String>, Failure> {
     let answer = node_user(directory)?.work(agent, &Job::ReadWitness(witness))?;
     serde_json::from_str(&answer).map_err(failed("cannot read the contents of the witness"))
 }
@@ -233,35 +234,34 @@ pub(super) fn close_witness(
     agent: &Path,
     directory: Option<&Path>,
     witness: NamedWitness,
-) -> Result<Result<(), String>, HostError> {
+) -> Result<Result<(), String>, Failure> {
     let answer = node_user(directory)?.work(agent, &Job::CloseWitness(witness))?;
     serde_json::from_str(&answer).map_err(failed("cannot read whether the witness is closed"))
 }
 
-pub(super) fn note_successor(agent: &Path, data_dir: PathBuf, note: String) -> Result<(), HostError> {
+pub(super) fn note_successor(agent: &Path, data_dir: PathBuf, note: String) -> Result<(), Failure> {
     User::owning(&data_dir)?.work(agent, &Job::NoteSuccessor { data_dir, note }).map(drop)
 }
 
-pub(super) fn save_secrets(agent: &Path, data_dir: PathBuf, secrets: Secrets) -> Result<(), HostError> {
+pub(super) fn save_secrets(agent: &Path, data_dir: PathBuf, secrets: Secrets) -> Result<(), Failure> {
     User::owning(&data_dir)?.work(agent, &Job::SaveSecrets { data_dir, secrets }).map(drop)
 }
 
 /// Root does not talk to addresses that may belong to somebody else by now.
-pub(super) fn find_old_nodes(agent: &Path, nodes: Vec<OldNode>) -> Result<Vec<OldNode>, HostError> {
+pub(super) fn find_old_nodes(agent: &Path, nodes: Vec<OldNode>) -> Result<Vec<OldNode>, Failure> {
     let said = User::nobody().work(agent, &Job::FindOldNodes(nodes));
     let said =
-        said.map_err(|error| HostError { what: "cannot look for nodes of the replaced cluster".to_owned(), ..error })?;
+        said.map_err(|error| Failure { what: "cannot look for nodes of the replaced cluster".to_owned(), ..error })?;
     serde_json::from_str(&said).map_err(failed("cannot read the list of old nodes"))
 }
 
 /// Does the job on stdin.
-pub fn serve() -> Result<(), HostError> {
+pub fn serve() -> Result<(), Failure> {
     let home = PathBuf::from(std::env::var_os("RAFTCTL_HOME").unwrap_or_default());
     match serde_json::from_reader(io::stdin().lock()).map_err(failed("cannot read the job"))? {
         Job::Configure { data_dir, config } => {
-            carry_out::write(&LocalNode { name: String::new(), directory: data_dir }, &config).map_err(|error| {
-                HostError::new(ErrorKind::Unwritable, "cannot save the settings").because(&*error.source)
-            })
+            carry_out::write(&LocalNode { name: String::new(), directory: data_dir }, &config)
+                .map_err(|error| Failure::new(Code::Unwritable, "cannot save the settings").because(&*error.source))
         }
         Job::Sign { data_dir, name, request } => {
             let authority = Authority::load(&layout::identity_dir(&data_dir)).map_err(failed("cannot use the CA"))?;
@@ -272,10 +272,13 @@ pub fn serve() -> Result<(), HostError> {
         }
         Job::TryStore(store) => {
             let scratch = crate::scratch_directory()?;
-            store.secrets.save(scratch.path())?;
-            Ok(Access::of(&store.config, Some(scratch.path()))?.try_out(&store.trial)?)
+            store.secrets.save(scratch.path()).map_err(archive_failure)?;
+            Ok(Access::of(&store.config, Some(scratch.path()))
+                .map_err(archive_failure)?
+                .try_out(&store.trial)
+                .map_err(archive_failure)?)
         }
-        Job::SaveSecrets { data_dir, secrets } => Ok(secrets.deliver(&data_dir)?),
+        Job::SaveSecrets { data_dir, secrets } => secrets.deliver(&data_dir).map_err(archive_failure),
         Job::SaveOldNodes { data_dir, nodes } => {
             layout::set_old_nodes(&data_dir, &nodes).map_err(failed("cannot save the old nodes"))
         }
@@ -312,6 +315,6 @@ pub fn serve() -> Result<(), HostError> {
     }
 }
 
-fn print_answer(answer: &impl Serialize) -> Result<(), HostError> {
+fn print_answer(answer: &impl Serialize) -> Result<(), Failure> {
     serde_json::to_writer(io::stdout().lock(), answer).map_err(failed("cannot answer"))
 }

@@ -4,9 +4,10 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::Failure;
+
 use super::systemd::UNITS;
 use super::wire::failed_at;
-use crate::error::HostError;
 
 /// Maximum length of a chain of links, which may be a loop.
 pub(super) const LINKS_MAX: usize = 40;
@@ -24,7 +25,7 @@ pub(super) fn resolved(path: &Path) -> PathBuf {
 }
 
 /// Removes a file, and its directory if that is empty then.
-pub(super) fn remove_file(path: &Path) -> Result<(), HostError> {
+pub(super) fn remove_file(path: &Path) -> Result<(), Failure> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed_at("remove", path)(error)),
         _ => {}
@@ -34,7 +35,7 @@ pub(super) fn remove_file(path: &Path) -> Result<(), HostError> {
 }
 
 /// The error for a record or a unit that cannot be written.
-pub(super) fn not_written(path: &Path, error: &std::io::Error) -> HostError {
+pub(super) fn not_written(path: &Path, error: &std::io::Error) -> Failure {
     crate::error::unwritable(path, error)
         .fix("free up space on that host, or repair its disk, and run the same command again")
 }

@@ -7,11 +7,11 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::ProgramCommand;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::owner::User;
-use crate::error::{ErrorKind, HostError};
 
 /// Time for which the program must keep running. One that lacks a file or its interpreter ends sooner.
 const RUN_TIME: Duration = Duration::from_secs(1);
@@ -19,7 +19,7 @@ const RUN_TIME: Duration = Duration::from_secs(1);
 /// Pause between two checks whether it has ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-pub(super) fn try_out(user: &User, program: &ProgramCommand) -> Result<(), HostError> {
+pub(super) fn try_out(user: &User, program: &ProgramCommand) -> Result<(), Failure> {
     let cause = match early_end(user, program) {
         Ok(None) => return Ok(()),
         Ok(Some(output)) => {
@@ -29,7 +29,7 @@ pub(super) fn try_out(user: &User, program: &ProgramCommand) -> Result<(), HostE
         }
         Err(error) => error.to_string(),
     };
-    Err(HostError::new(ErrorKind::Unsuitable, format!("the program does not start in {}", program.directory.display()))
+    Err(Failure::new(Code::HostUnsuitable, format!("the program does not start in {}", program.directory.display()))
         .cause(cause))
 }
 

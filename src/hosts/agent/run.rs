@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::joined;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::NodeFile;
 use rustix::fs::OFlags;
 use serde::Deserialize;
@@ -16,7 +17,6 @@ use serde::Deserialize;
 use super::owner::{self, User};
 use super::trust;
 use super::wire::{self, Wire, failed, failed_at};
-use crate::error::{ErrorKind, HostError};
 use crate::parallel;
 use crate::protocol::{Examined, Invocation, Kind, in_pieces};
 
@@ -27,13 +27,13 @@ const SCRATCH: &str = "/var/tmp";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the exit code. The command finds the node as the only one of a local cluster.
-pub(super) fn run(agent: &Path, wire: &Wire, invocation: &Invocation) -> Result<u8, HostError> {
+pub(super) fn run(agent: &Path, wire: &Wire, invocation: &Invocation) -> Result<u8, Failure> {
     let Invocation { data_dir, arguments, output, file } = invocation;
     let (user, node) = (User::owning(data_dir)?, trust::node_file(data_dir).map_err(failed_at("read", data_dir))?);
     // The command would find no node, and some would print nothing.
     if wire::output_of(user.command(Path::new("test")).arg("-x").arg(data_dir), &[]).is_err() {
-        return Err(HostError::new(
-            ErrorKind::Unsuitable,
+        return Err(Failure::new(
+            Code::HostUnsuitable,
             format!("the owner of {} may not enter it", data_dir.display()),
         )
         .fix("check its permissions, and those of the directories above it"));
@@ -74,7 +74,7 @@ pub(super) fn run(agent: &Path, wire: &Wire, invocation: &Invocation) -> Result<
 }
 
 /// Sends a backup of the stopped node in `data_dir`, and returns the warnings about it.
-pub(super) fn save_state(agent: &Path, wire: &Wire, data_dir: &Path) -> Result<Vec<String>, HostError> {
+pub(super) fn save_state(agent: &Path, wire: &Wire, data_dir: &Path) -> Result<Vec<String>, Failure> {
     const NAME: &str = "state.snap";
     #[derive(Deserialize)]
     struct Saved {
@@ -86,7 +86,7 @@ pub(super) fn save_state(agent: &Path, wire: &Wire, data_dir: &Path) -> Result<V
         let mut command = user.command(agent);
         command.args(["snapshot", "save"]).arg(home.path().join(NAME)).args(moment).arg("--from").arg(data_dir);
         let said = wire::output_of(command.env("RAFTCTL_HOME", home.path()), &[])
-            .map_err(|error| HostError { what: format!("cannot save the data in {}", data_dir.display()), ..error })?;
+            .map_err(|error| Failure { what: format!("cannot save the data in {}", data_dir.display()), ..error })?;
         serde_json::from_str(&said).map(|Saved { warnings }| warnings).map_err(failed("cannot read the warnings"))
     };
     // The command leaves out the entries after damage only if it is told where to end.
@@ -100,7 +100,7 @@ pub(super) fn save_state(agent: &Path, wire: &Wire, data_dir: &Path) -> Result<V
 }
 
 /// A temporary state directory of `user` below `parent`, which has only this node.
-fn home_for(user: &User, node: &NodeFile, data_dir: &Path, parent: &Path) -> Result<TemporaryDirectory, HostError> {
+fn home_for(user: &User, node: &NodeFile, data_dir: &Path, parent: &Path) -> Result<TemporaryDirectory, Failure> {
     let place = parent.join(format!("raftctl-{:016x}", rand::random::<u64>()));
     let home = TemporaryDirectory::beside(&place).map_err(failed_at("create", &place))?;
     joined::record(home.path(), &node.cluster, node.cluster_id, &node.name, data_dir)
@@ -114,7 +114,7 @@ fn home_for(user: &User, node: &NodeFile, data_dir: &Path, parent: &Path) -> Res
 }
 
 /// Sends a file that a command has written. Its user may have put a link or a pipe in its place.
-fn send_result(wire: &Wire, home: &TemporaryDirectory, name: &str) -> Result<(), HostError> {
+fn send_result(wire: &Wire, home: &TemporaryDirectory, name: &str) -> Result<(), Failure> {
     let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
     let result =
         trust::inside(home.path(), |here| File::options().read(true).custom_flags(flags).open(here.join(name)));
@@ -124,6 +124,6 @@ fn send_result(wire: &Wire, home: &TemporaryDirectory, name: &str) -> Result<(),
 fn forward(
     source: impl Read + Send + 'static,
     kind: Kind,
-) -> Result<std::thread::JoinHandle<std::io::Result<()>>, HostError> {
+) -> Result<std::thread::JoinHandle<std::io::Result<()>>, Failure> {
     parallel::start(move || in_pieces(source, |piece| wire::send(kind, piece)))
 }

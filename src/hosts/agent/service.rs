@@ -11,7 +11,8 @@ use raftctl_cluster::atomic_file::write_public;
 use raftctl_cluster::host_record::{HostRecord, unit_name};
 use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 use rustix::process::Signal;
 
@@ -22,7 +23,6 @@ use super::systemd::{
 };
 use super::wire::{failed_at, output_of};
 use super::{store, trust};
-use crate::error::{ErrorKind, HostError};
 use crate::unit;
 
 /// First line of the files that are written again at each change.
@@ -52,7 +52,7 @@ pub(super) fn is_installed(record: &HostRecord) -> bool {
 }
 
 /// Refuses files that another user has copied, such as root. The service would run as that user from now on, or fail.
-pub(super) fn refuse_other_owner(record: &HostRecord) -> Result<(), HostError> {
+pub(super) fn refuse_other_owner(record: &HostRecord) -> Result<(), Failure> {
     let owner = User::owning(&record.data_dir)?;
     if owner.is_ours && !record.is_foreign_unit {
         return Ok(());
@@ -60,8 +60,8 @@ pub(super) fn refuse_other_owner(record: &HostRecord) -> Result<(), HostError> {
     let user = User::find(&property(&record.unit, "User")?).filter(|user| ![0, owner.uid].contains(&user.uid));
     let Some(name) = user.and_then(|user| user.name()) else { return Ok(()) };
     let directory = resolved(&record.data_dir);
-    Err(HostError::new(
-        ErrorKind::Unsuitable,
+    Err(Failure::new(
+        Code::HostUnsuitable,
         format!("{} does not belong to {name}, the user of its service", directory.display()),
     )
     .fix(format!("on that host: chown -R {name}: {}\nthen run the same command again", quoted_path(&directory))))
@@ -71,7 +71,7 @@ pub(super) fn is_active(record: &HostRecord) -> bool {
     systemctl(&["is-active", "--", &record.unit]).is_ok()
 }
 
-pub(super) fn exists(record: &HostRecord) -> Result<bool, HostError> {
+pub(super) fn exists(record: &HostRecord) -> Result<bool, Failure> {
     Ok(property(&record.unit, "LoadState")? != "not-found")
 }
 
@@ -111,25 +111,24 @@ pub(super) fn has_drop_in(unit: &str) -> bool {
 
 /// Refuses a service that would not run our command. A file that systemd reads after ours could start a binary that
 /// raises the entry version, and so end the way back.
-pub(super) fn refuse_unusable(record: &HostRecord) -> Result<(), HostError> {
+pub(super) fn refuse_unusable(record: &HostRecord) -> Result<(), Failure> {
     if is_masked(record) {
-        return Err(HostError::new(ErrorKind::Conflict, format!("{} is masked", record.unit))
+        return Err(Failure::new(Code::HostConflict, format!("{} is masked", record.unit))
             .fix(format!("on that host: systemctl unmask {}\nthen run the same command again", record.unit)));
     }
     let own = drop_in(&record.unit);
     if fs::read(&own).is_ok_and(|text| !text.starts_with(HEADER.as_bytes())) {
-        return Err(HostError::new(ErrorKind::Conflict, format!("{} would be overwritten", own.display()))
+        return Err(Failure::new(Code::HostConflict, format!("{} would be overwritten", own.display()))
             .fix("rename it to override.conf, or another name that ends with .conf, and run the same command again"));
     }
     let is_later = |path: &PathBuf| path.file_name() > own.file_name();
     let sets_command = |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| !commands_in(&text).is_empty());
     match drop_ins(&record.unit).into_iter().filter(is_later).find(sets_command) {
         None => Ok(()),
-        Some(path) => {
-            Err(HostError::new(ErrorKind::Conflict, format!("{} sets the command of its node", path.display())).fix(
+        Some(path) => Err(Failure::new(Code::HostConflict, format!("{} sets the command of its node", path.display()))
+            .fix(
                 "delete the lines with `ExecStart=` there, and run the same command again; the node keeps its settings",
-            ))
-        }
+            )),
     }
 }
 
@@ -146,13 +145,13 @@ fn other_targets(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The value of `ExecStart=`.
-fn command(record: &HostRecord) -> Result<String, HostError> {
+fn command(record: &HostRecord) -> Result<String, Failure> {
     let hold = record.release.hold.map(|version| format!(" --speaks {version}")).unwrap_or_default();
     Ok(unit::command(&store::path(&record.release.binary.hash)?, &record.data_dir)? + &hold)
 }
 
 /// Writes the files of the service. The next start uses them, also one after a reboot.
-pub(super) fn install(record: &HostRecord) -> Result<(), HostError> {
+pub(super) fn install(record: &HostRecord) -> Result<(), Failure> {
     let (directory, binary) = (&record.data_dir, store::path(&record.release.binary.hash)?);
     let start = format!("ExecStart={}", command(record)?);
     let mut command = format!("{HEADER}# Changes to this file are overwritten.\n[Service]\nExecStart=\n{start}\n");
@@ -199,7 +198,7 @@ pub(super) fn install(record: &HostRecord) -> Result<(), HostError> {
 }
 
 /// Starts the service, and waits until the node has opened its data. Then starts the `bound` units again.
-pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), HostError> {
+pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure> {
     let directory = &record.data_dir;
     let since = format!("--since=@{}", jiff::Timestamp::now().as_second());
     let not_started = |otherwise: String| {
@@ -211,11 +210,11 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), HostErr
         if lines.is_empty() {
             lines = journal.lines().skip(journal.lines().count().saturating_sub(JOURNAL_LINES)).collect();
         }
-        HostError::new(ErrorKind::NotStarted, "its node did not start")
+        Failure::new(Code::ServiceFailed, "its node did not start")
             .cause(if lines.is_empty() { otherwise } else { lines.join("\n") })
             .fix((
                 "fix the cause on that host, and try again; if its files are damaged or outdated: ",
-                raftctl("explain").with("E0243"),
+                raftctl("explain").with(Code::ServiceFailed),
             ))
     };
     // An earlier agent may have ended between writing the files and this.
@@ -258,7 +257,7 @@ pub(super) fn running_bound(record: &HostRecord) -> Vec<String> {
 }
 
 /// Stops only this unit. A plain `stop` also stops the units that require it, and no `start` brings them back.
-fn stop_unit(record: &HostRecord) -> Result<(), HostError> {
+fn stop_unit(record: &HostRecord) -> Result<(), Failure> {
     if exists(record)? {
         systemctl(&["stop", "--job-mode=ignore-requirements", "--", &record.unit])?;
     }
@@ -286,7 +285,7 @@ pub(super) fn running_dependents(record: &HostRecord) -> Vec<String> {
     units
 }
 
-pub(super) fn stop(record: &HostRecord) -> Result<(), HostError> {
+pub(super) fn stop(record: &HostRecord) -> Result<(), Failure> {
     stop_unit(record)?;
     // A user may have started the node in a shell.
     if let Some(run) = trust::node_process(&record.data_dir) {
@@ -299,14 +298,14 @@ pub(super) fn stop(record: &HostRecord) -> Result<(), HostError> {
         }
     }
     match process::is_held(&record.data_dir) {
-        true => Err(HostError::new(ErrorKind::Unsuitable, "its node did not stop")
+        true => Err(Failure::new(Code::HostUnsuitable, "its node did not stop")
             .cause(format!("a process still has the lock of {}; `lslocks` shows which", record.data_dir.display()))),
         false => Ok(()),
     }
 }
 
 /// Removes the service. Without `purge`, a unit file that a user wrote is only renamed. One in another place is masked.
-pub(super) fn uninstall(record: &HostRecord, purge: bool) -> Result<(), HostError> {
+pub(super) fn uninstall(record: &HostRecord, purge: bool) -> Result<(), Failure> {
     stop(record)?;
     if exists(record)? {
         systemctl(&["disable", "--", &record.unit])?;

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::joined::paths_in;
 use raftctl_cluster::place::{self, FORMER_NODE, LOST_AND_FOUND, NODE_FILE, REMOVED_FILE};
+use raftctl_diagnostic::Failure;
 use raftctl_storage::layout;
 use raftctl_system::disk::sync;
 use rustix::fs::{AtFlags, Dir, Mode, OFlags, linkat, mkdirat, openat, renameat};
@@ -17,7 +18,6 @@ use rustix::io::Errno;
 
 use super::trust;
 use super::wire::failed_at;
-use crate::error::HostError;
 
 /// The directories of former members of this cluster that have made room in `directory`.
 pub(super) fn find(cluster: &str, directory: &Path) -> Vec<PathBuf> {
@@ -39,7 +39,7 @@ pub(super) fn within(directory: &Path) -> impl Iterator<Item = PathBuf> {
 }
 
 /// Moves a removed node out of the way, if `directory` has one. Its id is never used again, so its new name is free.
-pub(super) fn make_room(directory: &Path) -> Result<(), HostError> {
+pub(super) fn make_room(directory: &Path) -> Result<(), Failure> {
     let Some(file) = trust::node_file(directory).ok().filter(|_| layout::is_removed(directory)) else { return Ok(()) };
     let label = format!("{}.id{}", &file.cluster_id.to_string()[..8], file.id.0);
     // `as_path` leaves out a slash at the end.

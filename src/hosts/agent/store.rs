@@ -14,13 +14,13 @@ use std::time::Duration;
 use raftctl_cluster::atomic_file::{Temporary, publish};
 use raftctl_cluster::host_record::Binary;
 use raftctl_cluster::place;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::disk::sync;
 use serde::Deserialize;
 
 use super::owner::User;
 use super::wire::{failed, failed_at, output_of};
 use crate::binaries::{READ_ONLY_FIX, build_advice, hash_of, is_hash};
-use crate::error::{ErrorKind, HostError};
 use crate::tunnel::AGENT;
 
 /// The link with which users of the host get the command, unless they have installed one.
@@ -48,10 +48,10 @@ pub(super) fn home() -> &'static Path {
 }
 
 /// The path of the binary with this hash.
-pub(super) fn path(hash: &str) -> Result<PathBuf, HostError> {
+pub(super) fn path(hash: &str) -> Result<PathBuf, Failure> {
     match is_hash(hash) {
         true => Ok(home().join(hash).join("raftctl")),
-        false => Err(HostError::new(ErrorKind::Unsuitable, format!("{hash:?} is not the hash of a binary"))),
+        false => Err(Failure::new(Code::HostUnsuitable, format!("{hash:?} is not the hash of a binary"))),
     }
 }
 
@@ -78,7 +78,7 @@ pub(super) fn has(hash: &str) -> bool {
 }
 
 /// Asks a binary for its version.
-pub(super) fn describe(hash: String, mut command: Command) -> Result<Binary, HostError> {
+pub(super) fn describe(hash: String, mut command: Command) -> Result<Binary, Failure> {
     #[derive(Deserialize)]
     struct Version {
         version: String,
@@ -88,19 +88,19 @@ pub(super) fn describe(hash: String, mut command: Command) -> Result<Binary, Hos
     let said = output_of(command.args(["version", "-o", "json"]), &[]);
     let read = said.and_then(|said| serde_json::from_str(&said).map_err(failed("it reports no version")));
     let Version { version, build, entry_version } = read.map_err(|failure| {
-        HostError::new(ErrorKind::Unsuitable, "the binary does not run here, or is not raftctl")
+        Failure::new(Code::HostUnsuitable, "the binary does not run here, or is not raftctl")
             .cause(failure.cause.unwrap_or(failure.what))
             .fix(build_advice(&format!("Linux {}", rustix::system::uname().machine().to_string_lossy())))
     })?;
     Ok(Binary { hash, version, build, entry_version })
 }
 
-fn describe_stored(hash: &str) -> Result<Binary, HostError> {
+fn describe_stored(hash: &str) -> Result<Binary, Failure> {
     describe(hash.to_owned(), User::nobody().command(&path(hash)?))
 }
 
 /// Replaces the link of the command with a copy, for a service that must keep its binary when the agent changes or goes.
-pub(super) fn detach_command() -> Result<(), HostError> {
+pub(super) fn detach_command() -> Result<(), Failure> {
     let command = Path::new(COMMAND);
     let is_link = command.exists() && fs::read_link(command).is_ok_and(|target| target == Path::new(AGENT));
     if !is_link {
@@ -123,7 +123,7 @@ fn link(target: &Path, place: &Path) -> io::Result<()> {
 }
 
 impl Store {
-    pub(super) fn new() -> Result<Store, HostError> {
+    pub(super) fn new() -> Result<Store, Failure> {
         let agent = std::env::current_exe().map_err(failed("cannot find the agent"))?;
         Ok(Store { agent, others: BTreeMap::new(), intact: BTreeSet::new() })
     }
@@ -134,7 +134,7 @@ impl Store {
     }
 
     /// Returns the hash of a binary, and remembers where it is.
-    pub(super) fn note(&mut self, binary: &Path) -> Result<String, HostError> {
+    pub(super) fn note(&mut self, binary: &Path) -> Result<String, Failure> {
         if let Some((hash, _)) = self.others.iter().find(|(_, known)| *known == binary) {
             return Ok(hash.clone());
         }
@@ -151,14 +151,14 @@ impl Store {
         }
     }
 
-    pub(super) fn open(&self, hash: &str) -> Result<File, HostError> {
+    pub(super) fn open(&self, hash: &str) -> Result<File, Failure> {
         let stored = path(hash)?;
         let place = self.others.get(hash).filter(|_| !stored.exists()).unwrap_or(&stored);
         File::open(place).map_err(failed_at("read", place))
     }
 
     /// Makes sure that the store has this binary, if the host has it anywhere. Returns whether it has.
-    pub(super) fn keep(&mut self, hash: &str) -> Result<bool, HostError> {
+    pub(super) fn keep(&mut self, hash: &str) -> Result<bool, Failure> {
         let stored = path(hash)?;
         if stored.exists()
             && (self.intact.contains(hash) || hash_of(&stored).map_err(failed_at("read", &stored))? == hash)
@@ -173,7 +173,7 @@ impl Store {
         self.write(hash, |file| io::copy(&mut source, file).map(drop)).map(|()| true)
     }
 
-    pub(super) fn find(&mut self, hash: &str) -> Result<Option<Binary>, HostError> {
+    pub(super) fn find(&mut self, hash: &str) -> Result<Option<Binary>, Failure> {
         self.keep(hash)?.then(|| describe_stored(hash)).transpose()
     }
 
@@ -181,12 +181,12 @@ impl Store {
         &mut self,
         hash: &str,
         fill: impl FnOnce(&mut File) -> io::Result<()>,
-    ) -> Result<Binary, HostError> {
+    ) -> Result<Binary, Failure> {
         self.write(hash, fill)?;
         describe_stored(hash)
     }
 
-    fn write(&mut self, hash: &str, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Result<(), HostError> {
+    fn write(&mut self, hash: &str, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Result<(), Failure> {
         self.others.retain(|_, place| !is_stored_as(place, hash));
         write(hash, fill)?;
         self.intact.insert(hash.to_owned());
@@ -194,7 +194,7 @@ impl Store {
     }
 
     /// Makes this agent the one that later sessions start. `is_shared`: another service runs the command of this host.
-    pub(super) fn install_agent(&mut self, is_shared: bool) -> Result<(), HostError> {
+    pub(super) fn install_agent(&mut self, is_shared: bool) -> Result<(), Failure> {
         let hash = self.note(&self.agent.clone())?;
         let (target, agent, command) = (path(&hash)?, Path::new(AGENT), Path::new(COMMAND));
         self.keep(&hash)?;
@@ -216,7 +216,7 @@ impl Store {
         is_file && hash_of(Path::new(COMMAND)).is_ok_and(|hash| home().join(hash).exists())
     }
 
-    pub(super) fn link_command(&self) -> Result<(), HostError> {
+    pub(super) fn link_command(&self) -> Result<(), Failure> {
         let marker = home().join(REPLACED_MARKER);
         if Path::new(COMMAND).is_file() {
             File::create(&marker).map_err(failed_at("write", &marker))?;
@@ -258,7 +258,7 @@ impl Store {
 }
 
 /// Writes a binary, and gives it its name once it has this hash.
-fn write(hash: &str, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Result<(), HostError> {
+fn write(hash: &str, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Result<(), Failure> {
     let place = path(hash)?;
     let (directory, temporary) = (home().join(hash), Temporary::beside(&place));
     let written = || {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use raftctl_cluster::plan::witness::voter_sets;
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{FindError, Numbering, Target};
@@ -16,12 +17,11 @@ use raftctl_storage::layout::{self, NodeFile};
 use raftctl_storage::reader::{Damage, WalkError};
 
 use super::wire::{failed, failed_at};
-use crate::error::HostError;
 use crate::old_witness;
 use crate::protocol::Examined;
 
 /// Reads the directory as the user of this process.
-pub fn examine(directory: &Path) -> Result<Examined, HostError> {
+pub fn examine(directory: &Path) -> Result<Examined, Failure> {
     let file = NodeFile::read(directory).map_err(failed_at("read", directory))?;
     let present = Source::at(directory);
     let logs = present.with_unrepaired().map_err(failed("cannot read the log"))?;
@@ -59,7 +59,7 @@ pub fn examine(directory: &Path) -> Result<Examined, HostError> {
 }
 
 /// The newest state that can be built, and what keeps later entries from being applied.
-fn furthest_state(logs: &[Source]) -> Result<(FoundState, Option<String>), HostError> {
+fn furthest_state(logs: &[Source]) -> Result<(FoundState, Option<String>), Failure> {
     let nodes = StoppedNodes::read(logs, None, &|_| {}).map_err(failed("cannot read the log"))?;
     let now_ms = jiff::Timestamp::now().as_millisecond().unsigned_abs();
     let state_at = |target| nodes.state(target, now_ms, &|_| {}).map_err(|(_, error)| error);

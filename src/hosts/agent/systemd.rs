@@ -4,17 +4,18 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftctl_diagnostic::Failure;
+
 use super::wire::output_of;
-use crate::error::HostError;
 
 pub(super) const UNITS: &str = "/etc/systemd/system";
 
-pub(super) fn systemctl(arguments: &[&str]) -> Result<String, HostError> {
+pub(super) fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
     output_of(Command::new("systemctl").args(arguments), &[])
 }
 
 /// A property of a unit, or of the mount at a path.
-pub(super) fn property(unit: &str, name: &str) -> Result<String, HostError> {
+pub(super) fn property(unit: &str, name: &str) -> Result<String, Failure> {
     Ok(systemctl(&["show", "--value", "-p", name, "--", unit])?.trim().to_owned())
 }
 
@@ -30,12 +31,12 @@ impl Properties {
 }
 
 /// Several properties for the cost of one process.
-pub(super) fn properties(unit: &str, names: &[&str]) -> Result<Properties, HostError> {
+pub(super) fn properties(unit: &str, names: &[&str]) -> Result<Properties, Failure> {
     systemctl(&["show", "-p", &names.join(","), "--", unit]).map(Properties)
 }
 
 /// The program in the command of a service, as its unit names it.
-pub(super) fn program_of(unit: &str) -> Result<Option<PathBuf>, HostError> {
+pub(super) fn program_of(unit: &str) -> Result<Option<PathBuf>, Failure> {
     let command = property(unit, "ExecStart")?;
     Ok(command.strip_prefix("{ path=").and_then(|rest| rest.split_once(" ; argv[]=")).map(|(path, _)| path.into()))
 }

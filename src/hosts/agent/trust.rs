@@ -12,10 +12,10 @@ use std::path::{Component, Path, PathBuf};
 use raftctl_cluster::check::user_name;
 use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile, RunFile};
 
 use super::paths::LINKS_MAX;
-use crate::error::{ErrorKind, HostError};
 use crate::unit::check_names;
 
 /// The permission bits that let the group or everybody write. An ACL that lets a user write also sets the first.
@@ -27,8 +27,8 @@ pub(super) fn is_protected(path: &Path) -> bool {
 }
 
 /// Refuses one of the agent's own files if another user can change or create it.
-pub(super) fn require_protected(path: &Path) -> Result<(), HostError> {
-    let refused = || HostError::new(ErrorKind::Unsuitable, format!("cannot trust {}", path.display()));
+pub(super) fn require_protected(path: &Path) -> Result<(), Failure> {
+    let refused = || Failure::new(Code::HostUnsuitable, format!("cannot trust {}", path.display()));
     let walk = Walk::along(path).map_err(|error| refused().because(&error))?;
     let Some(unprotected) = walk.first_unprotected else { return Ok(()) };
     let shown = quoted_path(&unprotected);

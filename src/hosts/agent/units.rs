@@ -5,11 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::joined::PROCESSES_MAX;
+use raftctl_diagnostic::{Code, Failure};
 
 use super::paths::LINKS_MAX;
 use super::records;
 use super::systemd::{self, Properties, UNITS, whole_text};
-use crate::error::{ErrorKind, HostError};
 use crate::unit;
 
 const FOLDERS: [&str; 3] = [UNITS, "/usr/local/lib/systemd/system", "/lib/systemd/system"];
@@ -34,19 +34,19 @@ impl Unit {
     }
 
     /// Whether systemd has another command for it than the one that was read here.
-    pub(super) fn is_misread(&self) -> Result<bool, HostError> {
+    pub(super) fn is_misread(&self) -> Result<bool, Failure> {
         let command = systemd::property(&self.name, "ExecStart")?.replace("$$", "$");
         Ok(command.contains("argv[]=") && !command.contains(&format!("{} ", self.data_dir.display())))
     }
 }
 
 /// Whether a unit that no record names starts this file: by itself, by a drop-in file, or through a script.
-pub(super) fn is_used_by_others(binary: &Path) -> Result<bool, HostError> {
+pub(super) fn is_used_by_others(binary: &Path) -> Result<bool, Failure> {
     Ok(!commands_of_others(binary)?.is_empty())
 }
 
 /// As `is_used_by_others`, but only if that may run a node. Only a node's binary must not change behind its back.
-pub(super) fn runs_other_nodes(binary: &Path) -> Result<bool, HostError> {
+pub(super) fn runs_other_nodes(binary: &Path) -> Result<bool, Failure> {
     let records = records::all()?;
     let is_other_node = |words: &[String]| {
         let is_it =
@@ -60,7 +60,7 @@ pub(super) fn runs_other_nodes(binary: &Path) -> Result<bool, HostError> {
 }
 
 /// The commands of units without a record that name `directory`, and the scripts in those commands.
-pub(super) fn texts_of_others(directory: &Path) -> Result<Vec<String>, HostError> {
+pub(super) fn texts_of_others(directory: &Path) -> Result<Vec<String>, Failure> {
     Ok(commands_of_others(directory)?.iter().map(|command| with_scripts(command)).collect())
 }
 
@@ -72,7 +72,7 @@ fn may_run_node(command: &str) -> bool {
     !(words.next().is_some_and(|program| program.ends_with("raftctl")) && words.next().is_some_and(is_other))
 }
 
-fn commands_of_others(binary: &Path) -> Result<Vec<String>, HostError> {
+fn commands_of_others(binary: &Path) -> Result<Vec<String>, Failure> {
     let (records, name) = (records::all()?, binary.to_string_lossy());
     let is_other = |path: &PathBuf| {
         records.iter().all(|record| !path.ends_with(&record.unit) && !path.ends_with(format!("{}.d", record.unit)))
@@ -128,7 +128,7 @@ fn is_alias(path: &Path) -> bool {
 
 /// A unit without a record that runs a node in a directory that only systemd can tell, as with `%i` or a variable,
 /// or an enabled one that may run a node without naming its directory.
-pub(super) fn with_unknown_directory(units: &[Unit]) -> Result<Option<String>, HostError> {
+pub(super) fn with_unknown_directory(units: &[Unit]) -> Result<Option<String>, Failure> {
     let records = records::all()?;
     let is_unread = |(name, _, commands): &(String, String, Vec<String>)| {
         let may_hide = |command: &String| node_in(command).is_none() && mentions_node(&with_scripts(command));
@@ -140,7 +140,7 @@ pub(super) fn with_unknown_directory(units: &[Unit]) -> Result<Option<String>, H
 }
 
 /// Whether this is the main process of a unit with which root starts a node.
-pub(super) fn is_node_service(pid: u32) -> Result<bool, HostError> {
+pub(super) fn is_node_service(pid: u32) -> Result<bool, Failure> {
     // A user chooses the names of their own services, so only the answer of the system's manager counts.
     let Some(name) = raftctl_system::process::enclosing_service(pid) else { return Ok(false) };
     let command = systemd::commands_in(&whole_text(&name)).pop().unwrap_or_default();
@@ -195,11 +195,11 @@ pub(super) fn unchecked(name: &str) -> Vec<String> {
 ///
 /// # Errors
 /// It lifts the restrictions of the unit, under which the new command may fail.
-pub(super) fn former_command(name: &str) -> Result<String, HostError> {
+pub(super) fn former_command(name: &str) -> Result<String, Failure> {
     let command = systemd::commands_in(&whole_text(name)).pop().unwrap_or_default();
     if command.trim_start_matches(['-', ':', '@']).starts_with(['+', '!']) {
-        return Err(HostError::new(
-            ErrorKind::Conflict,
+        return Err(Failure::new(
+            Code::HostConflict,
             format!("the command of {name} has the prefix + or !, which a takeover would drop"),
         )
         .fix("remove it, make sure that the node starts without it, and run the same command again"));
@@ -229,8 +229,8 @@ fn unusual_keys(text: &str) -> Vec<String> {
 pub(super) const SUITABILITY: &[&str] = &["Transient", "FragmentPath", "Type", "DynamicUser"];
 
 /// Refuses a service that would not keep the node running with another command.
-pub(super) fn refuse_unsuitable(unit: &str, service: &Properties) -> Result<(), HostError> {
-    let refused = |what: String, fix: &str| Err(HostError::new(ErrorKind::Conflict, what).fix(fix.to_owned()));
+pub(super) fn refuse_unsuitable(unit: &str, service: &Properties) -> Result<(), Failure> {
+    let refused = |what: String, fix: &str| Err(Failure::new(Code::HostConflict, what).fix(fix.to_owned()));
     if service.get("Transient") == "yes" {
         let fix = "first set the `data_dir` of each node in the cluster file: a stopped one is not found otherwise\n\
                    then stop this service with `systemctl stop`, and run the same command again";

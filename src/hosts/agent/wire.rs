@@ -7,9 +7,9 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Failure};
 use serde_json::Value;
 
-use crate::error::{ErrorKind, HostError};
 use crate::parallel;
 use crate::protocol::{self, Answer, DISK_FIX, Frame, GREETING, HEARTBEAT_INTERVAL, Kind, Refusal, SILENCE_MAX};
 
@@ -24,17 +24,17 @@ pub(super) struct Wire {
 }
 
 /// Turns an error into the failure of a step on this host.
-pub(super) fn failed<E: std::error::Error + 'static>(what: impl Into<String>) -> impl FnOnce(E) -> HostError {
-    move |error| HostError::new(ErrorKind::Unsuitable, what).because(&error)
+pub(super) fn failed<E: std::error::Error + 'static>(what: impl Into<String>) -> impl FnOnce(E) -> Failure {
+    move |error| Failure::new(Code::HostUnsuitable, what).because(&error)
 }
 
 /// `failed` for a file.
-pub(super) fn failed_at<E: std::error::Error + 'static>(verb: &str, path: &Path) -> impl FnOnce(E) -> HostError {
+pub(super) fn failed_at<E: std::error::Error + 'static>(verb: &str, path: &Path) -> impl FnOnce(E) -> Failure {
     failed(format!("cannot {verb} {}", path.display()))
 }
 
 /// Runs a program to its end, and returns its stdout.
-pub(super) fn output_of(command: &mut Command, input: &[u8]) -> Result<String, HostError> {
+pub(super) fn output_of(command: &mut Command, input: &[u8]) -> Result<String, Failure> {
     let mut words = std::iter::once(command.get_program()).chain(command.get_args()).map(|word| word.to_string_lossy());
     let what = format!("`{} {}` failed", words.next().unwrap_or_default(), words.next().unwrap_or_default());
     let mut run = || {
@@ -52,7 +52,7 @@ pub(super) fn output_of(command: &mut Command, input: &[u8]) -> Result<String, H
     let error = said.lines().next_back().and_then(|line| line.parse::<Value>().ok()).unwrap_or_default();
     let parts: Vec<&str> = ["message", "cause"].iter().filter_map(|field| error[field].as_str()).collect();
     let cause = if parts.is_empty() { said.trim().to_owned() } else { parts.join(": ") };
-    Err(HostError::new(ErrorKind::Unsuitable, what).cause(if cause.is_empty() {
+    Err(Failure::new(Code::HostUnsuitable, what).cause(if cause.is_empty() {
         output.status.to_string()
     } else {
         cause
@@ -66,7 +66,7 @@ pub(super) fn send(kind: Kind, bytes: &[u8]) -> io::Result<()> {
 
 impl Wire {
     /// Greets the other side with the path of this agent.
-    pub(super) fn open(agent: &Path) -> Result<Wire, HostError> {
+    pub(super) fn open(agent: &Path) -> Result<Wire, Failure> {
         writeln!(io::stdout(), "{GREETING} {}", agent.display()).map_err(failed("cannot answer"))?;
         let (sender, frames) = mpsc::sync_channel(FRAMES_MAX);
         parallel::start(move || {
@@ -102,18 +102,18 @@ impl Wire {
         }
     }
 
-    pub(super) fn send_file(&self, file: File) -> Result<(), HostError> {
+    pub(super) fn send_file(&self, file: File) -> Result<(), Failure> {
         protocol::in_pieces(file, |piece| send(Kind::Data, piece)).map_err(failed("cannot send a file"))
     }
 }
 
 /// Does work that only reads. If a disk hangs, this answers with a failure and ends the agent.
-pub(super) fn or_give_up<T>(work: impl FnOnce() -> Result<T, HostError>) -> Result<T, HostError> {
+pub(super) fn or_give_up<T>(work: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
     let (working, ended) = mpsc::channel::<()>();
     let watch = parallel::start(move || {
         if ended.recv_timeout(READ_TIME_MAX) == Err(RecvTimeoutError::Timeout) {
             let what = format!("its files could not be read within {} s", READ_TIME_MAX.as_secs());
-            std::process::exit(reply(Err(HostError::new(ErrorKind::Unsuitable, what).fix(DISK_FIX))).map_or(1, |()| 0));
+            std::process::exit(reply(Err(Failure::new(Code::HostUnsuitable, what).fix(DISK_FIX))).map_or(1, |()| 0));
         }
     })?;
     let result = work();
@@ -123,7 +123,7 @@ pub(super) fn or_give_up<T>(work: impl FnOnce() -> Result<T, HostError>) -> Resu
     result
 }
 
-pub(super) fn reply(result: Result<Value, HostError>) -> Result<(), HostError> {
+pub(super) fn reply(result: Result<Value, Failure>) -> Result<(), Failure> {
     let answer: Answer<Value> = result.map_err(Refusal::from);
     send(Kind::Message, &serde_json::to_vec(&answer).expect("an answer is plain data")).map_err(failed("cannot answer"))
 }

@@ -1,6 +1,8 @@
 //! The common words of metrics, logs and errors: the kind of a request, and the stable code of its answer. `raftctl
 //! explain CODE` explains a code.
 
+use raftctl_diagnostic::Code;
+
 use super::{Answer, ChangeProblem, Refused, RequestBody};
 use crate::state_machine::Outcome;
 
@@ -74,8 +76,8 @@ impl Answer {
             Answer::Refused(Refused::NotLeader { .. }) => "redirected",
             Answer::Refused(refused) => refused.code(),
             Answer::Written { outcome, .. } | Answer::Traced { outcome, .. } => match outcome {
-                Outcome::ConditionFailed { .. } => "E0504",
-                Outcome::Rejected { .. } | Outcome::TransactionRejected(_) => "E0507",
+                Outcome::ConditionFailed { .. } => Code::ConditionFailed.as_str(),
+                Outcome::Rejected { .. } | Outcome::TransactionRejected(_) => Code::Inapplicable.as_str(),
                 _ => "ok",
             },
             _ => "ok",
@@ -95,27 +97,31 @@ impl Refused {
     /// The code with which a client's command ends when it does not try again.
     pub const fn code(&self) -> &'static str {
         match self {
-            _ if matches!(self.unavailability(), Some(Unavailability::Memory)) => "E0522",
-            Refused::NotLeader { .. } | Refused::Busy | Refused::Unavailable { .. } => "E0502",
-            Refused::Unknown | Refused::Discarded => "E0503",
-            Refused::Denied { .. } => "E0304",
+            _ if matches!(self.unavailability(), Some(Unavailability::Memory)) => Code::MemoryFull.as_str(),
+            Refused::NotLeader { .. } | Refused::Busy | Refused::Unavailable { .. } => Code::NoEffect.as_str(),
+            Refused::Unknown | Refused::Discarded => Code::OutcomeUnknown.as_str(),
+            Refused::Denied { .. } => Code::PermissionDenied.as_str(),
             Refused::Unchanged { problem, .. } => problem.code(),
-            Refused::KeyTooLarge { .. } | Refused::ValueTooLarge { .. } => "E0505",
-            Refused::Invalid { .. } => "E0506",
-            Refused::SessionExpired { .. } => "E0514",
-            Refused::DiskFull => "E0515",
-            Refused::Compacted { .. } => "E0516",
+            Refused::KeyTooLarge { .. } | Refused::ValueTooLarge { .. } => Code::TooLarge.as_str(),
+            Refused::Invalid { .. } => Code::InvalidRequest.as_str(),
+            Refused::SessionExpired { .. } => Code::SessionExpired.as_str(),
+            Refused::DiskFull => Code::LeaderDiskFull.as_str(),
+            Refused::Compacted { .. } => Code::Compacted.as_str(),
         }
     }
 }
 
 impl ChangeProblem {
     pub const fn code(self) -> &'static str {
+        self.error_code().as_str()
+    }
+
+    pub const fn error_code(self) -> Code {
         match self {
-            ChangeProblem::NotNow => "E0502",
-            ChangeProblem::QuorumLost => "E1001",
-            ChangeProblem::NotReady => "E1002",
-            ChangeProblem::Impossible => "E1003",
+            ChangeProblem::NotNow => Code::NoEffect,
+            ChangeProblem::QuorumLost => Code::QuorumAtRisk,
+            ChangeProblem::NotReady => Code::MemberNotReady,
+            ChangeProblem::Impossible => Code::InvalidChange,
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The problems that decisions depend on, as values. Nodes of all releases send codes, and only this file reads them.
 
+use raftctl_diagnostic::Code;
+
 use super::problems::Problem;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,34 +39,35 @@ pub enum ProblemKind {
 
 impl Problem {
     pub fn kind(&self) -> ProblemKind {
-        match self.code {
-            "E0303" => ProblemKind::CertificateRefused,
-            "E0613" => ProblemKind::ClockSkew,
-            "E0615" => ProblemKind::FormerNodes,
-            "E0621" => ProblemKind::EtcdUnavailable,
-            "E0622" => ProblemKind::EtcdClientFailed,
-            "E0623" => ProblemKind::OpenFiles,
-            "E0624" => ProblemKind::MemoryShort,
-            "E0625" => ProblemKind::InodesShort,
-            "E0626" => ProblemKind::HistoryUncompacted,
-            "E0627" => ProblemKind::ClientLimit,
-            "E0701" => ProblemKind::NotWritable,
-            "E0702" => ProblemKind::MemberSilent,
-            "E0703" => ProblemKind::MemberPaused,
-            "E0704" => ProblemKind::EvenVoters,
-            "E0705" => ProblemKind::MemberBehind,
-            "E0708" => ProblemKind::ReplicasDiffer,
-            "E0712" => ProblemKind::LinksCut,
-            "E0713" => ProblemKind::DiskFull,
-            "E0716" => ProblemKind::CopiedDirectory,
-            "E0718" => ProblemKind::VoterLagging,
-            "E0720" => ProblemKind::EntriesLost,
-            "E0722" => ProblemKind::AddressUnreachable,
-            "E0731" => ProblemKind::ProgramDown,
-            "E0735" => ProblemKind::SnapshotUnwritten,
-            "E0737" => ProblemKind::WitnessUnusable,
-            "E0755" => ProblemKind::BackupStalled,
-            "E0756" => ProblemKind::BackupDamaged,
+        let Some(code) = Code::parse(self.code) else { return ProblemKind::Other };
+        match code {
+            Code::CertificateRefused => ProblemKind::CertificateRefused,
+            Code::ClockSkew => ProblemKind::ClockSkew,
+            Code::FormerNodes => ProblemKind::FormerNodes,
+            Code::EtcdUnavailable => ProblemKind::EtcdUnavailable,
+            Code::EtcdClientFailed => ProblemKind::EtcdClientFailed,
+            Code::OpenFiles => ProblemKind::OpenFiles,
+            Code::MemoryShort => ProblemKind::MemoryShort,
+            Code::InodesShort => ProblemKind::InodesShort,
+            Code::HistoryUncompacted => ProblemKind::HistoryUncompacted,
+            Code::ClientLimit => ProblemKind::ClientLimit,
+            Code::NotWritable => ProblemKind::NotWritable,
+            Code::MemberSilent => ProblemKind::MemberSilent,
+            Code::MemberPaused => ProblemKind::MemberPaused,
+            Code::EvenVoters => ProblemKind::EvenVoters,
+            Code::MemberBehind => ProblemKind::MemberBehind,
+            Code::ReplicasDiffer => ProblemKind::ReplicasDiffer,
+            Code::LinksCut => ProblemKind::LinksCut,
+            Code::DiskFull => ProblemKind::DiskFull,
+            Code::CopiedDirectory => ProblemKind::CopiedDirectory,
+            Code::VoterLagging => ProblemKind::VoterLagging,
+            Code::EntriesLost => ProblemKind::EntriesLost,
+            Code::AddressUnreachable => ProblemKind::AddressUnreachable,
+            Code::ProgramDown => ProblemKind::ProgramDown,
+            Code::SnapshotUnwritten => ProblemKind::SnapshotUnwritten,
+            Code::WitnessUnusable => ProblemKind::WitnessUnusable,
+            Code::BackupStalled => ProblemKind::BackupStalled,
+            Code::BackupDamaged => ProblemKind::BackupDamaged,
             _ => ProblemKind::Other,
         }
     }

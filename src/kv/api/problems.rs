@@ -2,10 +2,11 @@
 //!
 //! `client::view` adds the problems that show only when the reports of several nodes are compared.
 
+use raftctl_diagnostic::advice::{Wording, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::NodeId;
 use serde::Serialize;
 
-use super::advice::{Wording, raftctl};
 use super::{NodeFacts, NodeStatus};
 
 /// Number of days before its expiry from which a certificate is a problem.
@@ -21,25 +22,25 @@ const DISK_SPARE_NOTED: u64 = 128 * MIB;
 
 /// Codes of problems that a node reports in its `NodeFacts`. Each new report needs its code here.
 pub const REPORTED: &[&str] = &[
-    "E0303",
-    "E0311",
-    "E0613",
-    "E0620",
-    "E0621",
-    "E0622",
-    "E0623",
+    Code::CertificateRefused.as_str(),
+    Code::TcpUnusable.as_str(),
+    Code::ClockSkew.as_str(),
+    Code::HttpUnavailable.as_str(),
+    Code::EtcdUnavailable.as_str(),
+    Code::EtcdClientFailed.as_str(),
+    Code::OpenFiles.as_str(),
     MEMORY_SHORT,
-    "E0625",
-    "E0626",
-    "E0627",
-    "E0708",
-    "E0716",
-    "E0720",
-    "E0722",
-    "E0731",
-    "E0733",
-    "E0734",
-    "E0737",
+    Code::InodesShort.as_str(),
+    Code::HistoryUncompacted.as_str(),
+    Code::ClientLimit.as_str(),
+    Code::ReplicasDiffer.as_str(),
+    Code::CopiedDirectory.as_str(),
+    Code::EntriesLost.as_str(),
+    Code::AddressUnreachable.as_str(),
+    Code::ProgramDown.as_str(),
+    Code::SkippedCalls.as_str(),
+    Code::CopiesDiffer.as_str(),
+    Code::WitnessUnusable.as_str(),
     SNAPSHOT_UNWRITTEN,
     SLOW_LEADER,
     FORMER_NODES,
@@ -51,35 +52,35 @@ pub const REPORTED: &[&str] = &[
 ];
 
 /// The code of a continuous backup that does not keep up.
-pub const BACKUP_STALLED: &str = "E0755";
+pub const BACKUP_STALLED: &str = Code::BackupStalled.as_str();
 
 /// The code of an archive that has failed its verification.
-pub const BACKUP_DAMAGED: &str = "E0756";
+pub const BACKUP_DAMAGED: &str = Code::BackupDamaged.as_str();
 
 /// The code of a store that does not delete old objects.
-pub const BACKUP_UNDELETED: &str = "E0757";
+pub const BACKUP_UNDELETED: &str = Code::BackupUndeleted.as_str();
 
 /// The code of a cluster that still trusts its previous CA.
-pub const ROTATION_OPEN: &str = "E0750";
+pub const ROTATION_OPEN: &str = Code::RotationOpen.as_str();
 
 /// The code of a cluster with a client whose certificate expires soon.
-pub const CLIENT_EXPIRES: &str = "E0751";
+pub const CLIENT_EXPIRES: &str = Code::KnownClientExpiring.as_str();
 
 /// The code of a node that the nodes of a replaced cluster still call. It is a warning, because this cluster works and
 /// must remain changeable. `status --check` fails nevertheless: the other cluster may acknowledge writes.
-pub const FORMER_NODES: &str = "E0615";
+pub const FORMER_NODES: &str = Code::FormerNodes.as_str();
 
 /// The code of a node that has handed over its leadership because it was slow.
-pub const SLOW_LEADER: &str = "E0738";
+pub const SLOW_LEADER: &str = Code::SlowLeader.as_str();
 
 /// The code of a node that has little memory left. With the severity `Error`, the node takes no new entries.
-pub const MEMORY_SHORT: &str = "E0624";
+pub const MEMORY_SHORT: &str = Code::MemoryShort.as_str();
 
 /// The code of a node that cannot write a snapshot, so that no node can join from it.
-pub const SNAPSHOT_UNWRITTEN: &str = "E0735";
+pub const SNAPSHOT_UNWRITTEN: &str = Code::SnapshotUnwritten.as_str();
 
 /// Code for reported problems that this program does not know.
-pub const UNKNOWN: &str = "E0719";
+pub const UNKNOWN: &str = Code::UnknownProblem.as_str();
 
 /// A problem that needs attention. `raftctl explain CODE` says more.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -114,6 +115,13 @@ impl Problem {
     }
 }
 
+/// The failure of a command that does not tolerate this problem.
+impl From<&Problem> for Failure {
+    fn from(problem: &Problem) -> Failure {
+        Failure::new(Code::parse(problem.code).unwrap_or(Code::UnknownProblem), &problem.message).fix(&problem.fix)
+    }
+}
+
 /// The problems that a node's status shows.
 pub fn of_node(status: &NodeStatus, now: jiff::Timestamp) -> Vec<Problem> {
     of_node_with(status, &NodeFacts::default(), now)
@@ -132,7 +140,7 @@ pub fn of_node_worded(status: &NodeStatus, facts: &NodeFacts, now: jiff::Timesta
         let message =
             format!("UNSAFE: {} does not sync its log to disk; a power failure loses acknowledged writes", status.name);
         problems.push(Problem::new(
-            "E0706",
+            Code::LogUnsynced.as_str(),
             Severity::Warning,
             name,
             message,
@@ -145,17 +153,23 @@ pub fn of_node_worded(status: &NodeStatus, facts: &NodeFacts, now: jiff::Timesta
     problems.extend(of_disk(status, facts));
     if !status.cut.is_empty() {
         let fix = wording.of(raftctl("cluster heal").with(&status.name));
-        problems.push(Problem::new("E0712", Severity::Error, name, cut_message(status), fix));
+        problems.push(Problem::new(Code::LinksCut.as_str(), Severity::Error, name, cut_message(status), fix));
     }
     if !facts.faults.is_empty() {
         let fix = wording.of(raftctl("cluster heal").with(&status.name));
         let message = format!("{} is slow or lossy on purpose: {}", status.name, facts.faults.describe());
-        problems.push(Problem::new("E0723", Severity::Warning, name, message, fix));
+        problems.push(Problem::new(Code::InjectedFault.as_str(), Severity::Warning, name, message, fix));
     }
     if status.refused_messages > 0 {
         let count = status.refused_messages;
         let message = format!("{} rejected {count} messages whose sender did not match their certificate", status.name);
-        problems.push(Problem::new("E0710", Severity::Warning, name, message, "its log shows who sent them"));
+        problems.push(Problem::new(
+            Code::MessagesRejected.as_str(),
+            Severity::Warning,
+            name,
+            message,
+            "its log shows who sent them",
+        ));
     }
     problems
 }
@@ -178,14 +192,24 @@ fn of_disk(status: &NodeStatus, facts: &NodeFacts) -> Option<Problem> {
         );
         let fix =
             "free up space on the disk with its data directory; deletes are still accepted while some space is left";
-        return problem("E0713", Severity::Error, format!("{name} accepts no new entries: {numbers}"), fix.to_owned());
+        return problem(
+            Code::DiskFull.as_str(),
+            Severity::Error,
+            format!("{name} accepts no new entries: {numbers}"),
+            fix.to_owned(),
+        );
     }
     let free = free.filter(|free| *free < disk_noted_bytes(needed.unwrap_or(0)))?;
     let fix = needed.map_or_else(
         || "free up space, or the node will stop accepting writes".to_owned(),
         |needed| format!("free up space; with less than {} MiB the node stops accepting writes", mib(needed)),
     );
-    problem("E0709", Severity::Warning, format!("{name} has only {} MiB of free disk space", mib(free)), fix)
+    problem(
+        Code::DiskLow.as_str(),
+        Severity::Warning,
+        format!("{name} has only {} MiB of free disk space", mib(free)),
+        fix,
+    )
 }
 
 /// A certificate that expires soon. `expires` is in RFC 3339. `node` is none for a certificate of the whole cluster.
@@ -199,7 +223,7 @@ pub fn of_certificate(
     let expires = expires?.parse::<jiff::Timestamp>().ok()?;
     let is_soon = expires.as_second() - now.as_second() < CERTIFICATE_DAYS * 24 * 3_600;
     let message = format!("the certificate of {whose} expires {expires}");
-    is_soon.then(|| Problem::new("E0707", Severity::Warning, node, message, fix))
+    is_soon.then(|| Problem::new(Code::CertificateExpiring.as_str(), Severity::Warning, node, message, fix))
 }
 
 fn cut_message(status: &NodeStatus) -> String {

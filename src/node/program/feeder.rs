@@ -13,6 +13,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::Index;
@@ -370,7 +371,7 @@ impl Feeder {
         if let Some(problem) = self.calls.problem().filter(|_| !had_problem) {
             self.log.problem(
                 Level::Error,
-                "E0731",
+                Code::ProgramDown.as_str(),
                 &format!("the program cannot be restarted until it has saved its state: {problem}"),
             );
         }
@@ -703,7 +704,7 @@ impl Feeder {
             return self.report_down(format!("it exited before it read a line: {because}"));
         }
         let what = format!("the program exited: {because}{at}; it will be restarted");
-        self.log.problem(Level::Warn, "E0731", &what);
+        self.log.problem(Level::Warn, Code::ProgramDown.as_str(), &what);
         let single_call = self.trouble.single_call.take();
         self.trouble.failed_repeats = if has_repeated { 0 } else { self.trouble.failed_repeats + 1 };
         if self.trouble.failed_repeats >= TRIES_MAX {
@@ -727,7 +728,7 @@ impl Feeder {
     }
 
     fn report_down(&mut self, because: String) {
-        self.log.problem(Level::Error, "E0731", &format!("the program does not start: {because}"));
+        self.log.problem(Level::Error, Code::ProgramDown.as_str(), &format!("the program does not start: {because}"));
         self.next_start = Instant::now() + self.pause;
         self.trouble.is_down = true;
         self.report(Input::ProgramDown(Some(because)));

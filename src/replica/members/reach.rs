@@ -6,6 +6,7 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::contacts::{Contact, ProgramReport, WitnessReport};
 use raftctl_raft::{Core, NodeId, Time, WitnessId, WitnessSeen};
@@ -149,7 +150,7 @@ impl Members {
             let severity = if self.is_out_of_reach(id, core) { Severity::Warning } else { Severity::Info };
             let message = format!("{missed} cannot reach {0} at {address}, the address that {0} advertises", name(id));
             let fix = "allow UDP to that address, or start it with one that others can reach: raftctl node --advertise HOST:PORT";
-            Some(Problem::new("E0722", severity, Some(&name(id)), message, fix))
+            Some(Problem::new(Code::AddressUnreachable.as_str(), severity, Some(&name(id)), message, fix))
         };
         config.members.iter().filter_map(|member| problem(member.id)).collect()
     }

@@ -1,5 +1,6 @@
 //! The problems that a node reports about the user's program, and about snapshots that it cannot write.
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::ProgramFacts;
 use raftctl_kv::api::problems::{Problem, SNAPSHOT_UNWRITTEN, Severity};
 use raftctl_raft::Core;
@@ -52,13 +53,13 @@ impl Program {
                 format!("copies of the program differ at call {}: {name} answered {}{others}", own.call, own.answer);
             let fix =
                 "find the cause with `raftctl program check`: what an answer depends on must be the same on all nodes";
-            Problem::new("E0734", Severity::Warning, None, message, fix)
+            Problem::new(Code::CopiesDiffer.as_str(), Severity::Warning, None, message, fix)
         });
         // All nodes know the skipped calls, so only the leader reports them.
         let skipped = self.kept.skipped().last_key_value().filter(|_| core.is_leader()).map(|(call, because)| {
             let message = format!("call {call} was skipped, because it crashed the program on all nodes: {because}");
             let fix = format!("raftctl log show {name} --index {call} shows the call; fix the program");
-            Problem::new("E0733", Severity::Info, None, message, fix)
+            Problem::new(Code::SkippedCalls.as_str(), Severity::Info, None, message, fix)
         });
         unwritten.into_iter().chain(untaken).chain(own).chain(disputed).chain(skipped).collect()
     }
@@ -68,7 +69,7 @@ impl Program {
 /// which all others are stuck.
 fn own_problem(copy: &OwnCopy, name: &str, can_take_over: bool, silent: &str) -> Option<Problem> {
     let (because, is_excluded) = (copy.blocked_because()?, copy.is_excluded());
-    let code = if is_excluded { "E0734" } else { "E0731" };
+    let code = if is_excluded { Code::CopiesDiffer.as_str() } else { Code::ProgramDown.as_str() };
     if !silent.is_empty() {
         let fix = format!(
             "start {silent}, which may have answered that call; or remove {silent} with `raftctl member remove`, and all others skip the call"

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use raftctl_client::{Client, DataRequest};
+use raftctl_diagnostic::Failure;
 
 use super::keys::DIGITS;
 use super::mix::KINDS;
 use super::requests::Workload;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 
 /// Number of keys per request.

@@ -5,12 +5,12 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use raftctl_client::{Client, ClientOptions};
+use raftctl_diagnostic::Failure;
 use raftctl_raft::Index;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use super::requests::Workload;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 
 /// Number of clients of one thread that connect at a time. With a thousand at once, each handshake would take so long

@@ -4,13 +4,13 @@
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Client, Completion, DataRequest};
+use raftctl_diagnostic::Failure;
 use raftctl_kv::state_machine::{Command, Operation};
 use raftctl_simulator::sim::rng::SeededRng;
 
 use super::keys::{DIGITS, write_number};
 use super::mix::{Kind, KindRow};
 use super::requests::Workload;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 use crate::terminal::progress::Progress;

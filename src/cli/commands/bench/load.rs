@@ -13,6 +13,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Call, Client, ClientOptions, Completion};
+use raftctl_diagnostic::{Code, Failure};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, LocalSet};
 
@@ -21,7 +22,6 @@ use super::precise_timer::PreciseTimer;
 use super::requests::{About, Requests, Revisions, Workload};
 use super::schedule::{Next, Schedule};
 use super::tally::{Tally, Verdict};
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 
@@ -124,7 +124,9 @@ impl Load {
             let thread = std::thread::Builder::new()
                 .name(format!("load-{position}"))
                 .spawn(move || LocalSet::new().block_on(&remote::runtime()?, worker.work(connecting, started)));
-            threads.push(thread.map_err(|error| Failure::new("E0512", "cannot start a thread").because(&error))?);
+            threads.push(
+                thread.map_err(|error| Failure::new(Code::ClientFailed, "cannot start a thread").because(&error))?,
+            );
         }
         drop(connecting);
         // Each thread drops its sender when it is connected, or has ended.
@@ -288,7 +290,8 @@ impl Connection {
     }
 
     async fn drive(mut self, mut client: Client) -> Result<(), Failure> {
-        let no_timer = |error: std::io::Error| Failure::new("E0512", "cannot create a timer").because(&error);
+        let no_timer =
+            |error: std::io::Error| Failure::new(Code::ClientFailed, "cannot create a timer").because(&error);
         let timer = self.plan.rate.map(|_| PreciseTimer::new()).transpose().map_err(no_timer)?;
         let mut done: Vec<Completion> = Vec::new();
         loop {

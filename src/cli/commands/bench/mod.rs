@@ -23,13 +23,13 @@ use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
 use raftctl_client::ClientOptions;
-use raftctl_kv::api::advice::{CommandLine, raftctl};
+use raftctl_diagnostic::advice::{CommandLine, raftctl};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Consistency, KEY_SIZE_MAX};
 
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, consistency, timeout, wait};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::local::clusters::temporary::LocalArgs;
 use crate::processes::interrupt::Interrupt;
@@ -199,10 +199,10 @@ fn without_short_timeout(context: &Context) -> Context {
 
 /// Refuses options that contradict each other.
 fn check(context: &Context, arguments: &Args) -> Result<(), Failure> {
-    let wrong = |what: String| Err(Failure::new("E0101", what));
+    let wrong = |what: String| Err(Failure::new(Code::Usage, what));
     arguments.local.refuse_another(context)?;
     if arguments.mix.has(Kind::Call) != arguments.call.is_some() {
-        return Err(Failure::new("E0101", "--mix call and --call must be used together")
+        return Err(Failure::new(Code::Usage, "--mix call and --call must be used together")
             .fix("for example --mix call --call '{\"open\": \"{key}\", \"with\": 1}'"));
     }
     if arguments.mix.expects_revisions() && arguments.keys > REVISION_KEYS_MAX {

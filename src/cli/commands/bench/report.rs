@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
 
 use super::load::{Length, Plan, Times};
@@ -13,7 +14,6 @@ use super::tally::{Answered, Bucket, Latencies, TROUBLES, Tally, Trouble};
 use super::usage::{NodeUsage, Usage};
 use crate::Context;
 use crate::base::arguments::consistency_word;
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::values::millis;
 use crate::text::plot::bar;
@@ -298,7 +298,7 @@ impl Report {
 pub(super) fn outcome(interrupted: bool, measured: &Tally, warm: &Tally) -> Result<Exit, Failure> {
     if interrupted {
         let open = measured.unfinished() + warm.unfinished();
-        return Err(Failure::new("E0513", "the benchmark was interrupted")
+        return Err(Failure::new(Code::Interrupted, "the benchmark was interrupted")
             .cause(format!("{open} requests were in flight; their writes may or may not have been applied")));
     }
     if measured.acknowledged() > 0 {
@@ -306,12 +306,15 @@ pub(super) fn outcome(interrupted: bool, measured: &Tally, warm: &Tally) -> Resu
     }
     let first_error = measured.first_trouble.as_deref().or(warm.first_trouble.as_deref()).unwrap_or("none was sent");
     Err(match measured.of_trouble(Trouble::Unknown) + warm.of_trouble(Trouble::Unknown) {
-        0 => Failure::new("E0502", "no request was acknowledged")
+        0 => Failure::new(Code::NoEffect, "no request was acknowledged")
             .cause(first_error)
             .fix(raftctl("status").with("--wait writable")),
-        unknown => Failure::new("E0503", format!("no request was acknowledged, and {unknown} may have been applied"))
-            .cause(first_error)
-            .fix((raftctl("status"), " shows what is missing")),
+        unknown => Failure::new(
+            Code::OutcomeUnknown,
+            format!("no request was acknowledged, and {unknown} may have been applied"),
+        )
+        .cause(first_error)
+        .fix((raftctl("status"), " shows what is missing")),
     })
 }
 

@@ -7,7 +7,8 @@ use std::path::Path;
 use raftctl_client::Aim;
 use raftctl_client::story::Closeness;
 use raftctl_client::view::ClusterReport;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Answer, RequestBody, SNAPSHOT_PART_BYTES_MAX};
 use raftctl_raft::NodeId;
 use raftctl_storage::disk::Disk as _;
@@ -18,7 +19,6 @@ use raftctl_story::Record;
 
 use crate::Context;
 use crate::base::arguments::node_name;
-use crate::base::failure::Failure;
 use crate::base::files::unwritable;
 use crate::connection::live::LiveRecords;
 use crate::connection::remote_log::RemoteLog;
@@ -48,7 +48,7 @@ pub(super) fn download(context: &Context, names: &[String], with_log: bool, to: 
         Ok((report, events::past(context, &mut live, true).await?))
     })?;
     if let Some(name) = names.iter().find(|name| report.members.iter().all(|member| member.name != **name)) {
-        return Err(Failure::new("E0101", format!("the cluster has no node `{name}`"))
+        return Err(Failure::new(Code::Usage, format!("the cluster has no node `{name}`"))
             .fix((raftctl("status"), " lists the names")));
     }
     let (mut nodes, mut failures) = (Vec::new(), Vec::new());
@@ -59,7 +59,7 @@ pub(super) fn download(context: &Context, names: &[String], with_log: bool, to: 
         let read = || download_node(context, &node, &events, with_log);
         let downloaded = match member.reachable {
             true => with_spinner(context, &format!("reading {}", node.name), read),
-            false => Err(Failure::new("E0502", format!("{} does not answer", node.name)).fix(raftctl("status"))),
+            false => Err(Failure::new(Code::NoEffect, format!("{} does not answer", node.name)).fix(raftctl("status"))),
         };
         match downloaded {
             Ok(()) => nodes.push(node),
@@ -102,7 +102,7 @@ fn download_node(context: &Context, node: &LocalNode, events: &[Record], with_lo
         // It is read before the log, so that the copy has every entry that it calls committed.
         let hard_state = log.part("hard_state", 0, usize::MAX).map_err(|error| remote::failure(WHAT, &error))?;
         copy_data(&log, &hard_state, directory).map_err(|error| {
-            Failure::new("E0109", format!("cannot copy the data of {}", node.name))
+            Failure::new(Code::OutputFailed, format!("cannot copy the data of {}", node.name))
                 .because(&error)
                 .fix("check the free disk space, and try again: the node may have deleted an old file meanwhile")
         })?;

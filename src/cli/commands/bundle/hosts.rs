@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::fleet::Machine;
 use raftctl_hosts::parallel::at_once;
 use raftctl_inspect::bundle::{MANIFEST_FILE, Manifest};
@@ -12,7 +13,6 @@ use raftctl_storage::archive::Archive;
 use raftctl_storage::disk::RealDisk;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::unwritable;
 use crate::hosts::forward::{self, invocation, readable};
 use crate::hosts::protocol::Invocation;
@@ -74,7 +74,7 @@ fn fetch_one(machine: &Machine, options: &[&str], path: PathBuf) -> Result<Fetch
     let mut file = File::create_new(&path).map_err(|error| unwritable(&path, &error))?;
     forward::read(machine, command, &[], |bytes| file.write_all(bytes).map_err(|error| unwritable(&path, &error)))?;
     let damaged = |error: &(dyn std::error::Error + 'static)| {
-        Failure::new("E0241", format!("cannot read the bundle of {}", machine.session.name)).because(error)
+        Failure::new(Code::HostUnsuitable, format!("cannot read the bundle of {}", machine.session.name)).because(error)
     };
     let (archive, folder) =
         (Archive::open(&RealDisk, &path).map_err(|error| damaged(&error))?, format!("{}/", machine.record()?.node));

@@ -11,10 +11,12 @@ mod hosts;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read as _, Seek as _, SeekFrom, Write as _};
 use std::ops::Range;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_cluster::record::CLUSTER_FILE;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifest, STATUS_FILE};
 use raftctl_inspect::identify::identify;
 use raftctl_inspect::log::Source;
@@ -33,7 +35,6 @@ use self::download::log_end;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{
     Temporary, TemporaryDirectory, check_output_file, private_temporary_dir, publish, unwritable,
 };
@@ -65,8 +66,8 @@ const COMPRESSED_ENDINGS: [&str; 9] = [".gz", ".tgz", ".bz2", ".tbz2", ".xz", ".
 /// Parts of the sentences with which nodes quote the user's program in their logs and events.
 const QUOTING: [&str; 2] = ["the program", " is skipped on all nodes"];
 
-/// Beginning of the codes of problems whose messages quote the user's program.
-const PROGRAM_CODES: &str = "E073";
+/// The codes of the problems whose messages may quote the user's program.
+const PROGRAM_CODES: RangeInclusive<Code> = Code::MachineProblem..=Code::SlowLeader;
 
 /// Number of bytes that are copied at once.
 const COPY_BYTES: usize = 256 * 1024;
@@ -128,7 +129,7 @@ impl Args {
             check_output_file(&self.file, self.force)?;
             warn_of_compressed_name(context, &self.file);
         } else if context.printer.stdout_is_terminal() {
-            return Err(Failure::new("E0101", "a terminal would corrupt the bundle")
+            return Err(Failure::new(Code::Usage, "a terminal would corrupt the bundle")
                 .fix("redirect stdout to a file; use `kubectl exec` without -t, and `docker compose exec` with -T"));
         }
         Ok(())
@@ -271,13 +272,13 @@ fn write_bundle(
     let path = format!("{BUNDLE_ROOT}/{MANIFEST_FILE}");
     parts.insert(0, Part { path, content: Content::Made(json(&manifest)) });
     if parts.len() > MEMBERS_MAX {
-        return Err(Failure::new("E0108", format!("cannot write {}", arguments.file.display()))
+        return Err(Failure::new(Code::Unwritable, format!("cannot write {}", arguments.file.display()))
             .cause(format!("it would contain {} files; the maximum is {MEMBERS_MAX}", parts.len()))
             .fix("select fewer nodes"));
     }
     let unreadable = if arguments.is_printed() {
         write_to(context, &parts, io::stdout().lock()).map_err(|error| {
-            Failure::new("E0109", "the bundle on stdout is incomplete")
+            Failure::new(Code::OutputFailed, "the bundle on stdout is incomplete")
                 .because(&error)
                 .fix("check the program that reads it, then create the bundle again")
         })?
@@ -367,7 +368,7 @@ fn status_part(context: &Context, cluster: &LocalCluster, is_redacted: bool) -> 
 fn without_quoting_problems(view: &impl Serialize) -> Value {
     let mut view = serde_json::to_value(view).expect("documents are plain data");
     for problem in view.get_mut("problems").and_then(Value::as_array_mut).into_iter().flatten() {
-        if problem["code"].as_str().is_some_and(|code| code.starts_with(PROGRAM_CODES)) {
+        if problem["code"].as_str().and_then(Code::parse).is_some_and(|code| PROGRAM_CODES.contains(&code)) {
             problem["message"] = "omitted, because it may quote the user's program".into();
         }
     }
@@ -474,7 +475,7 @@ fn redacted(
         Ok(found) => found.into_sentences(),
         Err(RedactError::Walk(error)) => vec![format!("the whole log: {error}")],
         Err(RedactError::Rebuild(error)) => {
-            return Err(Failure::new("E0109", format!("cannot redact the log of {name}")).because(&error));
+            return Err(Failure::new(Code::OutputFailed, format!("cannot redact the log of {name}")).because(&error));
         }
     };
     left_out.extend(sentences.into_iter().map(|sentence| format!("{name}: {sentence}")));

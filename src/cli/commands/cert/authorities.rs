@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use raftctl_client::{Aim, Client};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest};
 use raftctl_transport::identity::{
     Authority, Identity, LEAF_VALID_DAYS, SUCCESSOR_DIRECTORY, Subject, authority_hash, authority_text,
@@ -13,7 +14,6 @@ use serde::Serialize;
 
 use super::unusable;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 
@@ -73,7 +73,7 @@ impl Authorities {
             install(&successor, directory)?;
             return Ok(successor);
         }
-        Err(Failure::new("E0302", format!("{} contains a different CA", directory.display()))
+        Err(Failure::new(Code::InvalidIdentity, format!("{} contains a different CA", directory.display()))
             .cause(format!("{} signs certificates for this cluster, but this is {name}", self.names[0]))
             .fix((raftctl("cert show"), " lists the signing CA")))
     }
@@ -98,7 +98,8 @@ pub(super) fn install(successor: &Authority, directory: &Path) -> Result<(), Fai
     successor.save(directory).map_err(|error| unusable("the new CA", &error))?;
     let next = directory.join(SUCCESSOR_DIRECTORY);
     fs::remove_dir_all(&next).map_err(|error| {
-        Failure::new("E0108", format!("cannot remove {}, which is no longer needed", next.display())).because(&error)
+        Failure::new(Code::Unwritable, format!("cannot remove {}, which is no longer needed", next.display()))
+            .because(&error)
     })
 }
 
@@ -152,7 +153,7 @@ mod tests {
         let before = Authorities::listed(old.certificates());
         assert_eq!(before.signing(load(), place).unwrap().key(), old.key(), "the cluster does not know the successor");
         let stranger = Authorities::listed(Authority::create("demo", ClusterId(7)).unwrap().certificates());
-        assert_eq!(stranger.signing(load(), place).err().map(|failure| failure.code), Some("E0302"));
+        assert_eq!(stranger.signing(load(), place).err().map(|failure| failure.code), Some(Code::InvalidIdentity));
         assert_eq!(load().key(), old.key());
 
         let after = Authorities::listed(successor.certificates());

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use raftctl_client::{Client, ClientError};
+use raftctl_diagnostic::Failure;
 use raftctl_kv::api::clients::{CLIENTS_MAX, KnownClient, KnownClients};
 use raftctl_raft::NodeId;
 
 use super::authorities::Authorities;
 use super::open_with_all_members;
 use crate::Context;
-use crate::base::failure::Failure;
 
 /// Time for the answers of the members.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_client::{Aim, Client};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::RequestBody;
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
 use raftctl_raft::{ClusterId, Config};
@@ -15,7 +16,6 @@ use super::{Terms, certify, clients, issued, load_authority, sign_here, unusable
 use crate::Context;
 use crate::base::arguments::client_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::targets::identity_secret;
@@ -101,7 +101,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     if !is_printed {
         check_place(&arguments.out, arguments.force)?;
     } else if arguments.renewable {
-        return Err(Failure::new("E0104", "--renewable cannot be used with --out -")
+        return Err(Failure::new(Code::TwoTargets, "--renewable cannot be used with --out -")
             .cause("a mounted Secret is read-only, so its holder cannot renew it")
             .fix("use --days 365, and issue it again before it expires"));
     }
@@ -182,7 +182,7 @@ fn issue(
     remote::request_with_client(context, None, "the certificate", async |client| {
         let view = members::view(context, client).await?;
         if (prefixes.is_some() || arguments.backups) && view.config.entry_version < ENTRY_VERSION_OF_AUTHORS {
-            return Err(Failure::new("E0330", "the cluster does not support --prefix and --backups yet")
+            return Err(Failure::new(Code::IdentityTooNew, "the cluster does not support --prefix and --backups yet")
                 .cause("a member may run a version before 0.3.0, or the upgrade is still open")
                 .fix("upgrade all members, and finish the upgrade"));
         }
@@ -199,7 +199,7 @@ fn issue(
         }
         check_accepted(&view, &arguments.name, &identity)?;
         if arguments.renewable && identity.facts().renewable_since_s.is_none() {
-            return Err(Failure::new("E0506", "the leader cannot issue a renewable certificate")
+            return Err(Failure::new(Code::InvalidRequest, "the leader cannot issue a renewable certificate")
                 .cause("it runs an older version")
                 .fix("upgrade the nodes, or omit --renewable"));
         }
@@ -216,14 +216,14 @@ fn prefixes(arguments: &Args) -> Result<Option<Prefixes>, Failure> {
         return Ok(None);
     }
     if matches!(arguments.role, Role::Admin) {
-        return Err(Failure::new("E0101", "an admin cannot be limited with --prefix")
+        return Err(Failure::new(Code::Usage, "an admin cannot be limited with --prefix")
             .cause("an admin can issue further identities")
             .fix("use --role client or --role reader"));
     }
     let prefixes = Prefixes::new(arguments.prefix.iter().map(String::as_str));
-    prefixes
-        .map(Some)
-        .map_err(|error| Failure::new("E0101", "invalid --prefix").because(&error).fix("for example --prefix shop/"))
+    prefixes.map(Some).map_err(|error| {
+        Failure::new(Code::Usage, "invalid --prefix").because(&error).fix("for example --prefix shop/")
+    })
 }
 
 /// What the members know about earlier certificates of this name.
@@ -299,7 +299,7 @@ fn check_place(place: &Path, force: bool) -> Result<(), Failure> {
     if is_empty || force {
         return Ok(());
     }
-    Err(Failure::new("E0108", format!("{} already exists", place.display()))
+    Err(Failure::new(Code::Unwritable, format!("{} already exists", place.display()))
         .fix("use --force to overwrite the identity in it"))
 }
 
@@ -316,7 +316,7 @@ fn check_accepted(view: &View, name: &str, identity: &Identity) -> Result<(), Fa
     if refused.is_zero() {
         return Ok(());
     }
-    Err(Failure::new("E0305", format!("a new certificate for {name} would still be refused"))
+    Err(Failure::new(Code::StillRevoked, format!("a new certificate for {name} would still be refused"))
         .cause("the name was revoked by a node whose clock is ahead of that of the signing node")
         .fix(format!("try again in {} s", refused.as_secs())))
 }

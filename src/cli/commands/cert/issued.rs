@@ -8,12 +8,12 @@ use std::io;
 use std::path::PathBuf;
 
 use clap_complete::CompletionCandidate;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_transport::identity::{Identity, LOCAL_ADMIN};
 
 use crate::base::arguments::Environment;
-use crate::base::failure::Failure;
 use crate::base::files::{unreadable, unwritable, write_file};
 use crate::entry::completions::typed_context;
 use crate::targets::selection;
@@ -31,7 +31,7 @@ pub(super) fn names(environment: &Environment, cluster: ClusterId) -> Result<Vec
     match fs::read_to_string(&path) {
         Ok(text) => Ok(text.lines().map(str::to_owned).collect()),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(unreadable("E0107", &path.display().to_string(), &error)),
+        Err(error) => Err(unreadable(Code::Unreadable, &path.display().to_string(), &error)),
     }
 }
 

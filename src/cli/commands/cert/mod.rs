@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_client::{Aim, Client, Endpoint};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest};
 use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::Member;
@@ -13,7 +14,6 @@ use raftctl_transport::identity::{Authority, Identity, IdentityError, SigningReq
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::members::{self, View, administer};
 use crate::connection::remote;
 use crate::targets::{identity_secret, selection};
@@ -122,7 +122,7 @@ async fn renew_own(
     let directory = selection::target(context)?.identity;
     if let Some(advice) = identity_secret::replacement(own, &directory) {
         let what = format!("cannot renew the certificate in {}", directory.display());
-        return Err(Failure::new("E0302", what).cause("a mounted Secret is read-only").fix(advice));
+        return Err(Failure::new(Code::InvalidIdentity, what).cause("a mounted Secret is read-only").fix(advice));
     }
     let hosts = own.facts().renewal(Vec::new()).hosts;
     let terms = Terms { days: own.facts().valid_days(), hosts: &hosts, prefixes: own.facts().prefixes.as_ref() };
@@ -156,5 +156,5 @@ fn load_authority(directory: &Path) -> Result<Authority, Failure> {
 }
 
 fn unusable(what: &str, error: &IdentityError) -> Failure {
-    Failure::new("E0302", format!("cannot use {what}")).because(error)
+    Failure::new(Code::InvalidIdentity, format!("cannot use {what}")).because(error)
 }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use clap_complete::ArgValueCandidates;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::MemberChange;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_raft::{Revoked, TrustChange};
 use raftctl_transport::identity::{LOCAL_ADMIN, Subject};
 
@@ -12,7 +13,6 @@ use super::issued;
 use crate::Context;
 use crate::base::arguments::client_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::{members, remote};
 use crate::targets::selection;
 use crate::terminal::output::object;
@@ -39,11 +39,14 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let (issued_until_s, is_node) = remote::block_on_request("the revocation", async {
         let options = remote::options(context, None).await?;
         if matches!(options.identity.subject(), Subject::Client { name: own, .. } if own == name) {
-            return Err(Failure::new("E0306", format!("{name} is the identity in use, and would lock itself out"))
-                .fix((
-                    raftctl("cert issue").with("--role admin --name OTHER --out DIR"),
-                    ", then revoke with --identity DIR",
-                )));
+            return Err(Failure::new(
+                Code::SelfRevocation,
+                format!("{name} is the identity in use, and would lock itself out"),
+            )
+            .fix((
+                raftctl("cert issue").with("--role admin --name OTHER --out DIR"),
+                ", then revoke with --identity DIR",
+            )));
         }
         if let Some(warning) = issued::unknown_name_warning(&context.environment, options.identity.cluster(), name) {
             context.printer.warning(warning);

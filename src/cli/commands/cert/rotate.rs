@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use raftctl_client::Aim;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::Administration;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_transport::identity::Subject;
 
 use super::authorities::{Authorities, Rotated};
@@ -13,7 +14,6 @@ use super::{clients, open_with_all_members, renew_own, theft};
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::connection::status_report as status;
 use crate::connection::{members, remote};
 use crate::targets::selection;
@@ -115,7 +115,7 @@ async fn renew(context: &Context, arguments: &Args) -> Result<Rotated, Failure> 
     for (name, aim) in aims {
         let what = format!("the new certificate of {name}");
         let result = match aim {
-            Aim::Node(id) if silent.contains(&id) => Err(Failure::new("E0218", format!("{name} is down"))
+            Aim::Node(id) if silent.contains(&id) => Err(Failure::new(Code::NodeDown, format!("{name} is down"))
                 .cause("it renews its certificate automatically once it runs")
                 .fix(raftctl("cluster start").with(&name))),
             aim => members::administer(context, &mut client, &what, Administration::Renew, aim).await,
@@ -136,7 +136,7 @@ async fn renew(context: &Context, arguments: &Args) -> Result<Rotated, Failure> 
                 renewed.push(name);
             }
             Err(failure)
-                if failure.kind() == FailureKind::PermissionDenied
+                if failure.code == Code::PermissionDenied
                     && arguments.client
                     && own.facts().renewable_since_s.is_some() =>
             {
@@ -144,7 +144,7 @@ async fn renew(context: &Context, arguments: &Args) -> Result<Rotated, Failure> 
                     "a leader before 0.2.0 renews no client: upgrade the cluster, or ask an admin for a new identity";
                 return Err(failure.fix(fix));
             }
-            Err(failure) if failure.kind() == FailureKind::PermissionDenied && arguments.client => {
+            Err(failure) if failure.code == Code::PermissionDenied && arguments.client => {
                 // As a command of the advice, it would get the identity of this one.
                 let (role, holder) = match own.subject() {
                     Subject::Client { role, name } => (role.word(), name.as_str()),

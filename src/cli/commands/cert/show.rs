@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_client::{Aim, Client};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_kv::api::{Administration, AdministrationAnswer, NodeStatus};
 use raftctl_raft::{NodeId, Trust};
@@ -23,7 +24,6 @@ use super::{issued, unusable};
 use crate::Context;
 use crate::base::arguments::{instant, timeout};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::members::administer;
 use crate::connection::remote;
 use crate::connection::status_report as status;
@@ -154,7 +154,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let when = arguments
         .within
         .map_or_else(|| "by then".to_owned(), |span| format!("within {}", humantime::format_duration(span)));
-    Err(Failure::new("E0307", format!("a certificate {expires} {when}")).cause(causes.join(", ")).fix(fix))
+    Err(Failure::new(Code::ClientExpiring, format!("a certificate {expires} {when}")).cause(causes.join(", ")).fix(fix))
 }
 
 /// `cert rotate` renews the certificates of nodes, and of the client that runs it.
@@ -305,14 +305,16 @@ fn of_files(paths: &[PathBuf]) -> Result<Vec<CertificateView>, Failure> {
         }
     }
     if files.is_empty() {
-        return Err(Failure::new("E0107", "no certificates found").cause("raftctl looked for cert.pem and ca.pem"));
+        return Err(
+            Failure::new(Code::Unreadable, "no certificates found").cause("raftctl looked for cert.pem and ca.pem")
+        );
     }
     let mut shown: Vec<CertificateView> = Vec::new();
     for file in &files {
         let what = file.display().to_string();
         for der in read_certificates(file).map_err(|error| unusable(&what, &error))? {
             let facts = CertificateFacts::of(&der)
-                .map_err(|error| Failure::new("E0302", format!("cannot use {what}")).because(&error))?;
+                .map_err(|error| Failure::new(Code::InvalidIdentity, format!("cannot use {what}")).because(&error))?;
             let is_authority = facts.name.subject == Subject::Authority;
             let name = authority_hash(&der).ok().filter(|_| is_authority).map(|hash| authority_text(&hash));
             let one = of_facts(&facts, name);

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::CertifyRequest;
 use raftctl_raft::Config;
 use raftctl_transport::identity::Subject;
@@ -12,7 +13,6 @@ use super::authorities::{Authorities, exchange, sign_all};
 use super::{load_authority, open_with_all_members};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::{members, remote};
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
@@ -72,7 +72,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     })?;
     if signed.is_empty() {
         if arguments.wait {
-            return Err(Failure::new("E0502", "no node requested a signature in time"));
+            return Err(Failure::new(Code::NoEffect, "no node requested a signature in time"));
         }
         context.printer.note("no node is waiting for a signature");
     }

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, Client};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, MemberChange};
 use raftctl_raft::{AUTHORITIES_MAX, NodeId, TrustChange};
 use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, authority_text};
@@ -14,7 +15,6 @@ use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, auth
 use super::authorities::{Authorities, Rotated, exchange, install, sign_all};
 use super::{load_authority, open_with_all_members, renew_own, unusable};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::connection::status_report as status;
@@ -67,7 +67,7 @@ pub(super) async fn replace_authority(
     let before = Authorities::of(&view, &own);
     let external = signing(&before, external)?;
     if before.names.len() > 1 {
-        return Err(Failure::new("E0308", "a CA rotation is already in progress")
+        return Err(Failure::new(Code::OldCaNeeded, "a CA rotation is already in progress")
             .cause("the previous one is still trusted")
             .fix(raftctl("cert rotate").with("--ca --finish")));
     }
@@ -147,15 +147,18 @@ async fn wait_for_nodes(
         }
         if Instant::now() >= deadline {
             let late: Vec<String> = late.iter().map(name).collect();
-            return Err(Failure::new("E0308", format!("{} did not get a new certificate in time", late.join(" ")))
-                .cause("both CAs are trusted, so everything keeps working")
-                .fix((
-                    "check its log with ",
-                    raftctl("cluster logs"),
-                    "; ",
-                    raftctl("cert show"),
-                    " lists the certificates",
-                )));
+            return Err(Failure::new(
+                Code::OldCaNeeded,
+                format!("{} did not get a new certificate in time", late.join(" ")),
+            )
+            .cause("both CAs are trusted, so everything keeps working")
+            .fix((
+                "check its log with ",
+                raftctl("cluster logs"),
+                "; ",
+                raftctl("cert show"),
+                " lists the certificates",
+            )));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -168,7 +171,7 @@ fn forget_old_authority(context: &Context, certificates: &[Vec<u8>]) -> Result<(
     }
     let directory = selection::target(context)?.identity;
     let saved = Identity::load(&directory).and_then(|own| own.trusting(&certificates[..1])?.save(&directory));
-    saved.map_err(|error| Failure::new("E0302", "this identity still trusts the old CA").because(&error))
+    saved.map_err(|error| Failure::new(Code::InvalidIdentity, "this identity still trusts the old CA").because(&error))
 }
 
 /// Removes the old authority, once no node needs it.
@@ -189,7 +192,7 @@ pub(super) async fn finish(context: &Context, external: Option<ExternalAuthority
                     format!("start {name}, or remove it if it is gone for good").into(),
                 ),
             };
-            return Err(Failure::new("E0308", "the old CA is still needed")
+            return Err(Failure::new(Code::OldCaNeeded, "the old CA is still needed")
                 .cause(format!("{name} {because}"))
                 .fix(fix));
         }

@@ -10,7 +10,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_client::Client;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{MemberChange, NodeFacts};
 use raftctl_peers::channel;
 use raftctl_raft::{Member, TrustChange};
@@ -22,7 +23,6 @@ use super::stolen_secrets::stolen_secrets;
 use super::succession::{POLL_INTERVAL, STATUS_TIMEOUT, finish, load_external, replace_authority};
 use super::{clients, open_with_all_members};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::unreadable;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
@@ -117,7 +117,7 @@ fn read_fingerprint(file: &Path) -> Result<String, Failure> {
         false => File::open(file).and_then(channel::fingerprint),
     };
     read.map_err(|error| {
-        unreadable("E0107", &format!("the new secret from {}", file.display()), &error)
+        unreadable(Code::Unreadable, &format!("the new secret from {}", file.display()), &error)
             .fix("pass a copy of the new file that the nodes read with --secret")
     })
 }
@@ -126,7 +126,8 @@ fn read_fingerprint(file: &Path) -> Result<String, Failure> {
 async fn survey_when_ready(context: &Context, fingerprint: Option<&str>) -> Result<Survey, Failure> {
     let (mut client, view, own) = open_with_all_members(context).await?;
     let (deadline, mut awaited) = (Instant::now() + context.timeout_or(TIMEOUT), None);
-    let refused = |cause: String| Failure::new("E0310", "a stolen machine could get the new CA").cause(cause);
+    let refused =
+        |cause: String| Failure::new(Code::ThiefMayRenew, "a stolen machine could get the new CA").cause(cause);
     loop {
         let statuses = client.status_of_all(&[], STATUS_TIMEOUT).await;
         let facts = client.facts();
@@ -235,9 +236,11 @@ async fn revoke_tokens(
     let present = members::view(context, client).await?.config.members;
     match present.iter().find(|member| confirmed.iter().all(|known| known.id != member.id)) {
         None => Ok(()),
-        Some(Member { name, address, .. }) => Err(Failure::new("E0310", "a stolen machine could get the new CA")
-            .cause(format!("{name} has joined from {address} in the meantime"))
-            .fix(("if that node is not yours, block its address, then run: ", raftctl("member remove").with(name)))),
+        Some(Member { name, address, .. }) => {
+            Err(Failure::new(Code::ThiefMayRenew, "a stolen machine could get the new CA")
+                .cause(format!("{name} has joined from {address} in the meantime"))
+                .fix(("if that node is not yours, block its address, then run: ", raftctl("member remove").with(name))))
+        }
     }
 }
 
@@ -250,7 +253,7 @@ async fn wait_until_applied(context: &Context, client: &mut Client, view: &View)
             statuses.iter().find(|(_, status)| !status.as_ref().is_ok_and(|status| status.applied >= view.at.index));
         let Some((node, _)) = late else { return Ok(()) };
         if Instant::now() >= deadline {
-            return Err(Failure::new("E0308", format!("{} may still trust the old CA", view.name(node.id)))
+            return Err(Failure::new(Code::OldCaNeeded, format!("{} may still trust the old CA", view.name(node.id)))
                 .fix((raftctl("status"), " shows why it is behind")));
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -5,12 +5,12 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::Failure;
 use raftctl_kv::api::FAULT_TIME_MAX;
 use raftctl_simulator::sim::rng::SeededRng;
 
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
-use crate::base::failure::Failure;
 use crate::connection::leadership as leader;
 use crate::local::clusters::faults::{Cut, Slowdown, heal, isolate, kill, pause, resume, set_slowdown};
 use crate::local::clusters::start_and_wait;

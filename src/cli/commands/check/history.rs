@@ -9,14 +9,14 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::json::fault_in_line;
 use raftctl_kv::codec::text::{self, TextReader};
 use raftctl_kv::state_machine::{Current, Expect, Operation as Change, Outcome, Rejection};
 use raftctl_simulator::sim::model::{Action, ClientAnswer, Content, UNREPORTED};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::base::failure::Failure;
 use crate::base::files;
 use crate::terminal::values::as_text;
 
@@ -310,7 +310,7 @@ pub(super) fn write(path: &Path, history: &[Operation]) -> Result<(), Failure> {
 /// # Errors
 /// The file cannot be read, or one of its lines is no operation.
 pub(super) fn read(path: &Path) -> Result<Vec<Operation>, Failure> {
-    let unreadable = |error: &io::Error| files::unreadable("E0107", &path.display().to_string(), error);
+    let unreadable = |error: &io::Error| files::unreadable(Code::Unreadable, &path.display().to_string(), error);
     let mut file = BufReader::new(TextReader::new(File::open(path).map_err(|error| unreadable(&error))?));
     let mut history = Vec::new();
     let mut line = Vec::new();
@@ -325,7 +325,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Operation>, Failure> {
             continue;
         }
         let damaged = |why: String| {
-            Failure::new("E0903", format!("line {number} of {} is not an operation", path.display()))
+            Failure::new(Code::InvalidHistory, format!("line {number} of {} is not an operation", path.display()))
                 .cause(why)
                 .fix("if the last line was cut off, remove it; the format is described in docs/internals/formats.md")
         };
@@ -343,7 +343,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Operation>, Failure> {
         history.push(record.operation().map_err(damaged)?);
     }
     if history.is_empty() {
-        return Err(Failure::new("E0903", format!("{} contains no operations", path.display()))
+        return Err(Failure::new(Code::InvalidHistory, format!("{} contains no operations", path.display()))
             .cause("the file is empty")
             .fix(("record a history with ", raftctl("check linearizable").with("--record FILE"))));
     }
@@ -422,7 +422,7 @@ mod tests {
             assert!(text.contains(from), "{from}");
             std::fs::write(&path, text.replacen(from, to, 1)).unwrap();
             let failure = read(&path).unwrap_err();
-            assert_eq!((failure.code, failure.exit.code()), ("E0903", 2));
+            assert_eq!((failure.code, failure.exit.code()), (Code::InvalidHistory, 2));
             assert!(failure.what.starts_with("line 5 of "), "{}", failure.what);
             assert!(failure.cause.as_deref().is_some_and(|cause| cause.contains(why)), "{:?}", failure.cause);
         }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use raftctl_client::ClientOptions;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::Consistency;
 use raftctl_raft::NodeId;
 use workload::{Plan, Progress};
@@ -22,7 +23,6 @@ use super::{judge, workload};
 use crate::Context;
 use crate::base::arguments::{consistency, node_name, timeout};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::check_output_file;
 use crate::connection::leadership as leader;
 use crate::connection::remote;
@@ -200,7 +200,7 @@ fn check(
     let target = selection::target(selected)?;
     let kinds = kinds(arguments);
     if !kinds.is_empty() && target.cluster.is_none() {
-        return Err(Failure::new("E0101", "faults such as --kill need a local cluster")
+        return Err(Failure::new(Code::Usage, "faults such as --kill need a local cluster")
             .cause("endpoints do not give access to the processes of the nodes")
             .fix("use --local 3, or --cluster NAME"));
     }
@@ -301,7 +301,7 @@ fn drive(
     std::thread::Builder::new()
         .name("clients".to_owned())
         .spawn(move || drop(sender.send(workload::run(plan, own_interrupt, shared))))
-        .map_err(|error| Failure::new("E0512", "cannot start a thread").because(&error))?;
+        .map_err(|error| Failure::new(Code::ClientFailed, "cannot start a thread").because(&error))?;
     let bar = if context.printer.may_draw() { ProgressBar::new_spinner() } else { ProgressBar::hidden() };
     let mut trouble = None;
     let history = loop {

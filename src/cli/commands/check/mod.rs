@@ -13,9 +13,10 @@ mod search;
 mod shrink;
 mod workload;
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 
 /// Check that a running cluster is linearizable, optionally under faults
 #[derive(Clone, Debug, clap::Subcommand)]

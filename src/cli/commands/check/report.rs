@@ -1,6 +1,7 @@
 //! The output of a check, and its exit code.
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
 
 use super::history::{Ended, Operation, Record};
@@ -8,7 +9,6 @@ use super::judge::Judgement;
 use super::picture;
 use super::shrink::Example;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::printable;
 use crate::text::words::counted;
 
@@ -68,7 +68,7 @@ pub(super) fn report(
     let printed = print(context, &view, judgement.example.as_ref());
     // A violation is returned even if it could not be printed, because the caller then keeps the data of the cluster.
     if let Some(example) = &view.counterexample {
-        return Err(Failure::new("E0901", format!("the history of {} is not linearizable", example.key))
+        return Err(Failure::new(Code::NotLinearizable, format!("the history of {} is not linearizable", example.key))
             .cause(format!(
                 "{} of its {} operations are enough to show it",
                 example.operations.len(),
@@ -76,25 +76,26 @@ pub(super) fn report(
             ))
             .fix((
                 "see ",
-                raftctl("explain").with("E0901"),
+                raftctl("explain").with(Code::NotLinearizable),
                 "; save the history with --record FILE, and keep the cluster as it is",
             )));
     }
     printed?;
     if let Some(first) = view.undecided_keys.first() {
-        return Err(Failure::new("E0902", "the check gave up on some keys")
+        return Err(Failure::new(Code::CheckGaveUp, "the check gave up on some keys")
             .cause(format!("the search for an order of the operations on {first} ran out of time"))
             .fix((
                 "allow more time, such as --search-time 10m; ",
-                raftctl("explain").with("E0902"),
+                raftctl("explain").with(Code::CheckGaveUp),
                 " explains how to make the check faster",
             )));
     }
     if interrupted {
-        return Err(Failure::new("E0513", "the check was interrupted").cause("the history up to then is linearizable"));
+        return Err(Failure::new(Code::Interrupted, "the check was interrupted")
+            .cause("the history up to then is linearizable"));
     }
     if view.acknowledged == 0 {
-        return Err(Failure::new("E0502", "no operation was acknowledged, so nothing was checked")
+        return Err(Failure::new(Code::NoEffect, "no operation was acknowledged, so nothing was checked")
             .fix((raftctl("status").with("--wait writable"), ", or use a longer --timeout")));
     }
     Ok(Exit::Done)

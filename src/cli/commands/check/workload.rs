@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, ClientError, ClientOptions, DataRequest, Reply};
+use raftctl_diagnostic::Failure;
 use raftctl_kv::api::{Answer, Consistency};
 use raftctl_kv::state_machine::{Command, Expect, Operation as Change, Outcome, Rejection};
 use raftctl_raft::{Index, NodeId};
@@ -20,7 +21,6 @@ use raftctl_simulator::sim::rng::SeededRng;
 use tokio::task::{JoinSet, LocalSet};
 
 use super::history::{Ended, OPERATIONS_MAX, Operation};
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 

@@ -10,13 +10,13 @@ use raftctl_cluster::record::CLUSTER_FILE;
 use raftctl_cluster::restarts::Record;
 use raftctl_cluster::supervisor;
 use raftctl_cluster::watched::{NodeEvent, RestartPolicy, SupervisedNode, check_all};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_observe::{Level, Log, LogOptions};
 use raftctl_storage::layout;
 
 use super::foreground::{EndSignals, POLL_INTERVAL, handle_requests, pause_text};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::targets::selection::{self, LocalCluster};
 
@@ -31,12 +31,16 @@ pub(super) fn ensure(context: &Context, cluster: &LocalCluster) -> Result<(), Fa
     if let Some(run) = supervisor::find(&cluster.directory) {
         return match supervisor::restarts_nodes(&run) {
             true => Ok(()),
-            false => Err(Failure::new("E0223", format!("cannot restart the nodes of {} automatically", cluster.name))
-                .cause(format!("they are supervised by process {}, a `cluster up` without --restart-nodes", run.pid))
-                .fix(("stop it with Ctrl-C or `", raftctl("cluster down"), "`, then try again"))),
+            false => Err(Failure::new(
+                Code::OtherSupervisor,
+                format!("cannot restart the nodes of {} automatically", cluster.name),
+            )
+            .cause(format!("they are supervised by process {}, a `cluster up` without --restart-nodes", run.pid))
+            .fix(("stop it with Ctrl-C or `", raftctl("cluster down"), "`, then try again"))),
         };
     }
-    let failed = |error: std::io::Error| Failure::new("E0213", "cannot start a supervisor").because(&error);
+    let failed =
+        |error: std::io::Error| Failure::new(Code::SupervisorFailed, "cannot start a supervisor").because(&error);
     let arguments = ["cluster", "up", "--cluster", &cluster.name, "--restart-nodes", "--background"];
     let mut child = process::spawn_in_background(&arguments).map_err(failed)?;
     let began = Instant::now();
@@ -55,7 +59,8 @@ pub(super) fn ensure(context: &Context, cluster: &LocalCluster) -> Result<(), Fa
 
 /// Runs the background process itself.
 pub(super) fn run(context: &Context, cluster: &LocalCluster) -> Result<Exit, Failure> {
-    let failed = |error: std::io::Error| Failure::new("E0213", "the supervisor cannot run").because(&error);
+    let failed =
+        |error: std::io::Error| Failure::new(Code::SupervisorFailed, "the supervisor cannot run").because(&error);
     rustix::process::setsid().map_err(|error| failed(error.into()))?;
     let program = raftctl_system::process::own_program().map_err(failed)?;
     let cluster = &leave_directory(context, cluster).map_err(failed)?;

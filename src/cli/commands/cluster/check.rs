@@ -8,11 +8,11 @@ use raftctl_cluster::make;
 use raftctl_cluster::ports::{self, PortError};
 use raftctl_cluster::present::PresentState;
 use raftctl_cluster::steps::{Description, DesiredState, Step, Steps};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{EtcdAddress, NodeFile};
 
 use super::desired_state::Request;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::earlier_state::LogsArgs;
 use crate::connection::shared_settings::refuse_taken_witness;
 use crate::local::clusters::{
@@ -43,14 +43,17 @@ pub(super) fn refuse_existing(
         };
         // A file that is gone has probably been moved.
         let [first, other] = if known.exists() { [second, adopt] } else { [adopt, second] };
-        return Err(Failure::new("E0208", format!("cannot start {name} from this file"))
+        return Err(Failure::new(Code::OtherFile, format!("cannot start {name} from this file"))
             .cause(format!("{name} belongs to {}, not to {}", known.display(), path.display()))
             .fix(format!("{first}\n{other}")));
     }
     if arguments.external_ca {
-        return Err(Failure::new("E0209", format!("{name} already exists, so --external-ca cannot be used"))
-            .cause("its nodes already have the CA key")
-            .fix(format!("{}\nto start {name}, omit --external-ca", as_second(cluster))));
+        return Err(Failure::new(
+            Code::Unchangeable,
+            format!("{name} already exists, so --external-ca cannot be used"),
+        )
+        .cause("its nodes already have the CA key")
+        .fix(format!("{}\nto start {name}, omit --external-ca", as_second(cluster))));
     }
     selection::advise_about(context, selection::About::Local(name.clone()));
     refuse_copy(cluster)?;
@@ -121,13 +124,15 @@ pub(super) fn addresses(cluster: &LocalCluster) -> Result<Vec<SocketAddr>, Failu
 fn port_failure(description: &Description, error: PortError) -> Failure {
     let what = error.to_string();
     match error {
-        PortError::Taken { key, source, .. } => Failure::new("E0210", format!("{what}; nothing was changed"))
-            .because(&source)
-            .fix(format!("choose another port in {}, or use port 0 for a free one", place(description, &key))),
-        PortError::Shared { one, address, .. } => Failure::new("E0210", what)
+        PortError::Taken { key, source, .. } => {
+            Failure::new(Code::AddressTaken, format!("{what}; nothing was changed"))
+                .because(&source)
+                .fix(format!("choose another port in {}, or use port 0 for a free one", place(description, &key)))
+        }
+        PortError::Shared { one, address, .. } => Failure::new(Code::AddressTaken, what)
             .cause(format!("see {}; nothing was changed", place(description, &format!("nodes.{one}"))))
             .fix(shared_port_advice(address)),
-        _ => Failure::new("E0210", what),
+        _ => Failure::new(Code::AddressTaken, what),
     }
 }
 

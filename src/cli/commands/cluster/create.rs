@@ -5,14 +5,14 @@ use std::net::SocketAddr;
 use raftctl_cluster::make::{self, Backup, NewCluster};
 use raftctl_cluster::spec::Spec;
 use raftctl_cluster::steps::Description;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_node::wall_ms;
 use raftctl_storage::layout::NodeFile;
 
 use super::check::addresses;
 use super::desired_state::{Request, given_name};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::progress::with_spinner;

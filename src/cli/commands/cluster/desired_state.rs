@@ -9,8 +9,9 @@ use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_cluster::steps::{Description, DesiredState};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
-use raftctl_kv::api::advice::{Advice, raftctl};
 use raftctl_kv::codec::Settings;
 use raftctl_storage::snapshot_file::write_backup;
 
@@ -18,7 +19,6 @@ use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::base::failure::Failure;
 use crate::base::files::{TemporaryDirectory, unwritable};
 use crate::connection::archives::is_archive;
 use crate::connection::earlier_state::backup_for_new;
@@ -53,7 +53,7 @@ impl Request {
         let (cluster, mut desired) = desired_state(context, home, &arguments)?;
         let restored = arguments.restore.as_deref();
         if restored.is_none() && arguments.earlier.is_used() {
-            return Err(Failure::new("E0101", "--at, --before and --logs need --restore")
+            return Err(Failure::new(Code::Usage, "--at, --before and --logs need --restore")
                 .cause("they select the point in time that a new cluster is restored to")
                 .fix(("to restore keys in a running cluster, use ", raftctl("restore").with("--help"))));
         }
@@ -156,7 +156,7 @@ fn desired_state(context: &Context, home: &Path, arguments: &Args) -> Result<(Lo
     })?;
     let file = source.stored_path();
     if let Some(path) = file.as_ref().filter(|path| path.to_str().is_none()) {
-        return Err(Failure::new("E0207", format!("cannot use {}", path.display()))
+        return Err(Failure::new(Code::InvalidFile, format!("cannot use {}", path.display()))
             .cause("its path is not UTF-8, so the cluster could not record it")
             .fix(("rename it, or use stdin: ", raftctl("cluster up").with("- < FILE"))));
     }
@@ -194,8 +194,11 @@ pub(super) fn refuse_hosts(context: &Context, name: &str) -> Result<(), Failure>
     let saved = saved_contexts::find(&saved_contexts::home(&context.environment)?, name)?;
     if saved.is_some_and(|saved| saved.has_hosts()) {
         selection::advise_about(context, selection::About::Hosts(name.to_owned()));
-        return Err(Failure::new("E0230", format!("{name} runs on hosts, and this command names no file with them"))
-            .fix(("name that file; to only start the nodes: ", raftctl("cluster start"))));
+        return Err(Failure::new(
+            Code::NameTaken,
+            format!("{name} runs on hosts, and this command names no file with them"),
+        )
+        .fix(("name that file; to only start the nodes: ", raftctl("cluster start"))));
     }
     Ok(())
 }
@@ -204,7 +207,7 @@ pub(super) fn refuse_hosts(context: &Context, name: &str) -> Result<(), Failure>
 fn refuse_local(context: &Context, arguments: &Args, name: &str) -> Result<(), Failure> {
     refuse_hosts(context, name)?;
     if !arguments.binary.is_empty() {
-        return Err(Failure::new("E0101", "--binary needs a file whose nodes have a `host`")
+        return Err(Failure::new(Code::Usage, "--binary needs a file whose nodes have a `host`")
             .fix("for a local cluster, run that binary itself"));
     }
     saved_contexts::refuse_context(&context.environment, name)
@@ -225,7 +228,7 @@ fn state_of_existing(cluster: LocalCluster, arguments: &Args) -> Result<(LocalCl
         let present = selection::nodes(&cluster)?.len();
         if wanted != present {
             return Err(Failure::new(
-                "E0209",
+                Code::Unchangeable,
                 format!("{} already exists, with {} instead of {wanted}", cluster.name, counted(present, "node")),
             )
             .cause("--nodes only applies to new clusters")
@@ -269,7 +272,7 @@ pub(super) fn warn_of_new_name(
 pub(super) fn given_name<'a>(context: &'a Context, arguments: &'a Args) -> Result<Option<&'a String>, Failure> {
     match (&arguments.name, &context.global.cluster) {
         (Some(name), Some(cluster)) if name != cluster => {
-            Err(Failure::new("E0101", format!("--name {name} and --cluster {cluster} differ"))
+            Err(Failure::new(Code::Usage, format!("--name {name} and --cluster {cluster} differ"))
                 .fix("use only one of them"))
         }
         (name, cluster) => Ok(name.as_ref().or(cluster.as_ref())),
@@ -299,10 +302,12 @@ fn implied_name(context: &Context, home: &Path, arguments: &Args) -> Result<Opti
         return Ok(Some(one.name.clone()));
     }
     let names: Vec<&str> = all.iter().map(|cluster| cluster.name.as_str()).collect();
-    Err(Failure::new("E0202", "ambiguous cluster").cause(format!("the clusters are: {}", names.join(" "))).fix((
-        raftctl("cluster up").with(format_args!("--cluster {}", names[0])),
-        ", or use --name NAME for a new one",
-    )))
+    Err(Failure::new(Code::AmbiguousCluster, "ambiguous cluster")
+        .cause(format!("the clusters are: {}", names.join(" ")))
+        .fix((
+            raftctl("cluster up").with(format_args!("--cluster {}", names[0])),
+            ", or use --name NAME for a new one",
+        )))
 }
 
 /// While endpoints or a context are selected, a line without a name may create a local cluster, but change none.
@@ -326,7 +331,7 @@ fn check_default_name(context: &Context, home: &Path, is_fresh: bool) -> Result<
     };
     let is_at_risk = is_fresh || selection::used(&context.environment)?.is_some();
     if is_at_risk && selection::find(home, DEFAULT_NAME).is_some() {
-        return Err(Failure::new("E0202", "ambiguous cluster")
+        return Err(Failure::new(Code::AmbiguousCluster, "ambiguous cluster")
             .cause(format!("these options apply to {DEFAULT_NAME} by default, but other commands use {other}"))
             .fix("add --cluster NAME"));
     }

@@ -6,7 +6,8 @@ use raftctl_cluster::drive::Driver;
 use raftctl_cluster::plan::{FileGoal, Goal};
 use raftctl_cluster::spec::{self, Source};
 use raftctl_cluster::steps::{Description, DesiredState};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use super::desired_state::refuse_hosts;
 use super::over_ssh;
@@ -16,7 +17,6 @@ use super::show::{Comparison, show_diff};
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::entry::surroundings::note_unused_file;
 use crate::local::clusters::{context_of, read_record};
 use crate::targets::selection;
@@ -48,8 +48,11 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let (cluster, (spec, file)) = match file {
         None => {
             if let Some(saved) = selection::on_hosts(context)? {
-                return Err(Failure::new("E0101", format!("{} runs on hosts, so its file must be named", saved.name))
-                    .fix(raftctl("cluster diff").with("FILE")));
+                return Err(Failure::new(
+                    Code::Usage,
+                    format!("{} runs on hosts, so its file must be named", saved.name),
+                )
+                .fix(raftctl("cluster diff").with("FILE")));
             }
             let (cluster, _) = selection::local_cluster(context)?;
             note_unused_file(context, &cluster.name, "cluster diff");

@@ -5,13 +5,13 @@ use std::path::Path;
 use raftctl_cluster::drive::{Driver, Halt};
 use raftctl_cluster::local::link_target;
 use raftctl_cluster::plan::Goal;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::entry::corrections::stop_or_remove;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::refuse_unreadable;
@@ -58,7 +58,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     }
     let home = selection::home(&context.environment)?;
     // With another name, the same line would delete a cluster that the user has not meant.
-    let without_guess = |failure: Failure| match arguments.purge && failure.kind() == FailureKind::UnknownCluster {
+    let without_guess = |failure: Failure| match arguments.purge && failure.code == Code::UnknownCluster {
         true => failure.also("nothing was deleted").fix((raftctl("cluster ls"), " lists the clusters")),
         false => failure,
     };
@@ -67,14 +67,16 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     {
         let cause = format!("{node} is a node of {}", cluster.name);
         selection::advise_about(context, selection::About::Local(cluster.name));
-        return Err(Failure::new("E0201", format!("cluster `{node}` not found"))
+        return Err(Failure::new(Code::UnknownCluster, format!("cluster `{node}` not found"))
             .cause(cause)
             .fix(stop_or_remove(node)));
     }
     if let Some((name, other)) =
         arguments.name.as_ref().zip(context.global.cluster.as_ref()).filter(|(one, two)| one != two)
     {
-        return Err(Failure::new("E0101", format!("{name} and --cluster {other} differ")).fix("use only one of them"));
+        return Err(
+            Failure::new(Code::Usage, format!("{name} and --cluster {other} differ")).fix("use only one of them")
+        );
     }
     let clusters = match (&arguments.name, arguments.all) {
         (_, true) => selection::clusters(&home)?,
@@ -117,7 +119,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if failed.is_empty() {
         return Ok(Exit::Done);
     }
-    Err(Failure::new("E0226", format!("{} of {} clusters were not stopped", failed.len(), clusters.len()))
+    Err(Failure::new(Code::SomeNotStopped, format!("{} of {} clusters were not stopped", failed.len(), clusters.len()))
         .cause(failed.join("\n"))
         .fix("fix the cause, then run the same command again"))
 }
@@ -166,7 +168,8 @@ fn only_cluster(home: &Path) -> Result<LocalCluster, Failure> {
         (Some(cluster), true) => Ok(cluster),
         (None, _) => Err(selection::no_cluster_failure(home)),
         (Some(_), false) => {
-            Err(Failure::new("E0202", "ambiguous cluster").fix(raftctl("cluster down").with("NAME --purge")))
+            Err(Failure::new(Code::AmbiguousCluster, "ambiguous cluster")
+                .fix(raftctl("cluster down").with("NAME --purge")))
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::{FAULT_DELAY_MAX, FAULT_TIME_MAX};
 
 use super::nodes::{NodesArgs, named_nodes};
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::faults::Slowdown;
 use crate::local::clusters::{faults, outcomes};
 use crate::targets::selection;

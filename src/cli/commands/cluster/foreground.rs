@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anstyle::Style;
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::follow::LogTailer;
 use raftctl_cluster::keep_running;
 use raftctl_cluster::lock::Lock;
@@ -17,15 +18,14 @@ use raftctl_cluster::start::{StartedNodes, start_processes_until};
 use raftctl_cluster::stop::directories;
 use raftctl_cluster::supervisor;
 use raftctl_cluster::watched::{NodeEvent, RestartPolicy, SupervisedNode, check_all};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_storage::layout;
 use rustix::process::Signal;
 use tokio::time::timeout;
 
 use super::log_lines::{node_style, print_line};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::unusable;
 use crate::base::threads;
 use crate::connection::remote;
 use crate::local::clusters::{ProgressPrinter, check_stopped, not_started, start_failure};
@@ -49,7 +49,7 @@ pub(super) fn run(
     side_task: Option<SideTask>,
 ) -> Result<Exit, Failure> {
     let _supervision = supervisor::begin(&cluster.directory)
-        .map_err(|error| Failure::new("E0213", "cannot record this supervisor").because(&error))?;
+        .map_err(|error| Failure::new(Code::SupervisorFailed, "cannot record this supervisor").because(&error))?;
     let nodes = selection::nodes(cluster)?;
     let mut views: Vec<LogView> = nodes.iter().enumerate().map(|(at, node)| LogView::new(node, at)).collect();
     let policy =
@@ -76,7 +76,7 @@ fn start_and_watch(
     (lock, side_task): (Option<Lock>, Option<SideTask>),
 ) -> Result<Exit, Failure> {
     let program = raftctl_system::process::own_program().map_err(|error| {
-        Failure::new("E0213", "cannot determine which binary to run the nodes with").because(&error)
+        Failure::new(Code::SupervisorFailed, "cannot determine which binary to run the nodes with").because(&error)
     })?;
     supervisor::forget_stopped(policy.cluster, down);
     // The signal handlers are installed before the first node starts, so that every node is stopped in the end.

@@ -1,9 +1,10 @@
 //! `raftctl cluster heal`: restores the links that `isolate` has cut, and ends the faults of `fault`.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use super::nodes::NodesArgs;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::{faults, outcomes};
 
 #[derive(Clone, Debug, clap::Args)]

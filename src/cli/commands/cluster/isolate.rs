@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use super::nodes::{NodesArgs, named_nodes};
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::faults::Cut;
 use crate::local::clusters::{faults, outcomes};
 use crate::targets::selection;

@@ -1,10 +1,10 @@
 //! Prints lines of nodes' logs, for `cluster logs` and `cluster up`.
 
 use anstyle::{AnsiColor, Style};
+use raftctl_diagnostic::Failure;
 use raftctl_observe::LogLine;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::output::object;
 
 /// Prints one line of a node's log: after the name of the node, or as `raftctl.log-line/v1`.

@@ -6,6 +6,7 @@ use anstyle::Style;
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
 use raftctl_cluster::follow::LogTailer;
 use raftctl_cluster::logged::{self, Beginning, LineFilter, NodeLog};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_observe::Level;
 use raftctl_storage::layout;
 
@@ -14,7 +15,6 @@ use super::nodes::named_nodes;
 use crate::Context;
 use crate::base::arguments::{SpanEnd, node_name, span_end};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::logged_events::note_rotated;
 use crate::targets::selection::{self, LocalNode};
 
@@ -97,7 +97,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         }
         logs.push(log);
     }
-    let failed = |error| Failure::new("E0205", "cannot read the logs").because(&error);
+    let failed = |error| Failure::new(Code::ClusterFiles, "cannot read the logs").because(&error);
     let beginnings = arguments.beginnings(&logs, &wanted).map_err(failed)?;
     for line in logged::in_order(&logs, &beginnings, wanted).map_err(failed)? {
         let (position, line) = line.map_err(failed)?;
@@ -132,7 +132,7 @@ fn follow(
 }
 
 fn unreadable(node: &LocalNode, error: &std::io::Error) -> Failure {
-    Failure::new("E0205", format!("cannot read the log of {}", node.name)).because(error)
+    Failure::new(Code::ClusterFiles, format!("cannot read the log of {}", node.name)).because(error)
 }
 
 impl Args {

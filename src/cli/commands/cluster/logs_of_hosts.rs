@@ -2,13 +2,13 @@
 
 use std::sync::mpsc;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::Machine;
 use raftctl_hosts::parallel::at_once;
 use raftctl_observe::LogLine;
 
 use super::log_lines::{node_style, print_line};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::threads;
 use crate::hosts::forward::{self, invocation, readable};
 use crate::hosts::visit::{fleet_to_read, warn_of_former, warn_of_others};
@@ -99,5 +99,5 @@ fn follow(context: &Context, machines: Vec<Machine>, options: &[String]) -> Resu
         }
         context.printer.flush()?;
     }
-    Err(Failure::new("E0240", "no host sends its lines any more").fix("run the same command again"))
+    Err(Failure::new(Code::HostUnreachable, "no host sends its lines any more").fix("run the same command again"))
 }

@@ -2,10 +2,10 @@
 
 use raftctl_cluster::supervisor;
 use raftctl_cluster::{leftover, process};
+use raftctl_diagnostic::{Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::saved_contexts;
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table, object};

@@ -36,9 +36,10 @@ mod up_here;
 pub mod upgrade;
 pub mod wait;
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 
 /// Manage clusters here or over SSH, and inject faults
 #[derive(Clone, Debug, clap::Subcommand)]

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::Failure;
 use crate::connection::remote::LEADER;
 use crate::connection::{remote, status_report};
 use crate::local::clusters::{context_of, lost_failure, without_directory};
@@ -70,7 +70,7 @@ fn leader_of(context: &Context, cluster: &LocalCluster) -> Result<String, Failur
     remote::block_on(remote::options(&context_of(context, cluster), None))?;
     let report = status_report::wait_for(context, cluster, LEADER_TIMEOUT, |view| view.leader.is_some())?;
     report.view.leader.ok_or_else(|| {
-        Failure::new("E0502", "there is no leader")
+        Failure::new(Code::NoEffect, "there is no leader")
             .fix((raftctl("status").with("--wait writable"), ", or specify a node"))
             .for_lack_of_nodes()
     })

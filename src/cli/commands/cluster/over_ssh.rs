@@ -5,14 +5,14 @@ use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::{FileGoal, Goal, has_created};
 use raftctl_cluster::steps::Description;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::Machine;
-use raftctl_kv::api::advice::raftctl;
 
 use super::create::describe_backup;
 use super::desired_state::Request;
 use super::show::{Comparison, show_change, show_diff};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::leadership;
 use crate::connection::remote::{LEADER, REQUEST_TIMEOUT};
 use crate::connection::status_report::{WaitFor, wait_for_state};
@@ -85,14 +85,14 @@ fn comparison<'a>(machines: &HostMachines<'_>, Round { plan, .. }: &'a Round) ->
 
 fn refuse_options(Request { arguments, unpacked, .. }: &Request) -> Result<(), Failure> {
     if arguments.external_ca {
-        return Err(Failure::new("E0103", "--external-ca cannot be used with hosts")
+        return Err(Failure::new(Code::Unsupported, "--external-ca cannot be used with hosts")
             .fix("create that cluster by hand; this command can then take it over, but cannot add nodes without you"));
     }
     let needs_logs = arguments.earlier.is_used() || arguments.restore.as_ref().is_some_and(|place| !place.is_file());
     if needs_logs && unpacked.is_none() {
         let save = raftctl("snapshot save").with("FILE --from DIR --at TIME");
         return Err(Failure::new(
-            "E0103",
+            Code::Unsupported,
             "a cluster on hosts can only be restored from a whole backup file or an archive",
         )
         .fix(("save that state as a file first: ", save)));
@@ -144,8 +144,11 @@ pub(super) fn require_name(context: &Context, saved: &SavedContext) -> Result<()
     if selection::is_named(context) {
         return Ok(());
     }
-    Err(Failure::new("E0202", format!("this would stop all nodes of {}, which runs on hosts", saved.name))
-        .fix(format!("if you mean that, name it: {}", TypedLine::of_this_process().for_cluster(&saved.name))))
+    Err(Failure::new(
+        Code::AmbiguousCluster,
+        format!("this would stop all nodes of {}, which runs on hosts", saved.name),
+    )
+    .fix(format!("if you mean that, name it: {}", TypedLine::of_this_process().for_cluster(&saved.name))))
 }
 
 /// Starts, stops or restarts the named nodes, and then waits for a `state` of the cluster.

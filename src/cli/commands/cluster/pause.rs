@@ -1,9 +1,10 @@
 //! `raftctl cluster pause`: suspends the processes of nodes.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use super::nodes::NodesArgs;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::{faults, outcomes};
 
 #[derive(Clone, Debug, clap::Args)]

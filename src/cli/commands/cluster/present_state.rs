@@ -12,13 +12,13 @@ use raftctl_cluster::present::{CurrentMember, NodesHere, PresentState};
 use raftctl_cluster::record::{CLUSTER_FILE, FlatSettings};
 use raftctl_cluster::spec::{NodeConfig, Spec};
 use raftctl_cluster::steps::DesiredState;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::{Config, Member, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::Identity;
 
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
-use crate::base::failure::Failure;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::connection::shared_settings::shared_in_force;
@@ -108,7 +108,7 @@ fn needs_logs(spec: &Spec, state: &PresentState) -> bool {
 }
 
 pub(super) fn record_failure(error: &MakeError) -> Failure {
-    Failure::new("E0205", "cannot access the record of applied settings").because(error)
+    Failure::new(Code::ClusterFiles, "cannot access the record of applied settings").because(error)
 }
 
 /// Adds the members and their settings to `state`.

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::spec::{self, Source, Spec};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::local::clusters::read_record;
 use crate::targets::selection::{self, LocalCluster};
 use crate::text::words::quoted_path;
@@ -28,7 +28,7 @@ pub(super) fn description_for_new(
     let (mut spec, file) = match &known.file {
         Some(file) if !file.exists() => {
             let line = raftctl("cluster up").with(format_args!("--cluster {} --fresh --nodes {count}", cluster.name));
-            return Err(Failure::new("E0207", format!("cannot use {}", file.display()))
+            return Err(Failure::new(Code::InvalidFile, format!("cannot use {}", file.display()))
                 .cause(format!("{} was created from this file, which is missing", cluster.name))
                 .fix(("restore it, specify another file, or use default settings: ", line)));
         }
@@ -63,14 +63,14 @@ pub(super) fn original_description(cluster: &LocalCluster, set: &[String]) -> Re
     let spec = match (&file, &known) {
         (Some(file), _) if !file.exists() => {
             let adopt = raftctl("cluster up").with(format_args!("-d FILE --cluster {} --adopt", cluster.name));
-            return Err(Failure::new("E0207", format!("cannot use {}", file.display()))
+            return Err(Failure::new(Code::InvalidFile, format!("cannot use {}", file.display()))
                 .cause(format!("{} was created from this file, which is missing", cluster.name))
                 .fix(("restore it; or, if it has moved: ", adopt)));
         }
         (Some(file), _) => read(cluster, &Source::File(file.clone()), set)?,
         (None, Some(known)) if has_default_names(known) => of_size(cluster, known, set)?,
         _ => {
-            return Err(Failure::new("E0207", format!("{} has no cluster file", cluster.name))
+            return Err(Failure::new(Code::InvalidFile, format!("{} has no cluster file", cluster.name))
                 .cause("it was not created from one")
                 .fix("specify a cluster file"));
         }

@@ -6,7 +6,8 @@ use raftctl_client::view::ClusterView;
 use raftctl_cluster::lock::lock_restarts;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::{process, settle};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_storage::layout::RunFile;
 
 use super::nodes::NodesArgs;
@@ -15,7 +16,6 @@ use super::this_machine::{Scope, ThisMachine};
 use super::wait::{self, WaitArgs};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::status_report;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{ClusterOperator, check_restart, lock, wait_until_heard};
@@ -107,7 +107,7 @@ fn wait_for_answers(context: &Context, cluster: &LocalCluster, nodes: &[LocalNod
         return Ok(());
     }
     let verb = if silent_nodes.len() == 1 { "was started but is" } else { "were started but are" };
-    Err(Failure::new("E0502", format!("{} {verb} not ready", silent_nodes.join(" ")))
+    Err(Failure::new(Code::NoEffect, format!("{} {verb} not ready", silent_nodes.join(" ")))
         .cause(view.problems.first().map_or_else(|| "it does not answer yet".to_owned(), |one| one.message.clone()))
         .fix(raftctl("status").with("--wait healthy")))
 }

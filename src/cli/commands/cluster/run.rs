@@ -11,13 +11,13 @@ use std::sync::mpsc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use raftctl_cluster::spec::{Source, Spec};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::process::{ProcessHandle, group_of};
 use rustix::process::Signal;
 
 use super::desired_state::overrides;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::check_output_file;
 use crate::base::threads;
 use crate::connection::recording;
@@ -121,7 +121,7 @@ fn run_with_cluster(context: &Context, arguments: &Args, signals: &Signals) -> R
     let temporary = TemporaryCluster::start(context, NAME_WORD, &source, &set, adjust, &|| signals.has_come())?;
     if signals.has_come() {
         temporary.remove_or_warn(context);
-        return Err(Failure::new("E0513", "the start was interrupted").cause("the command was not run"));
+        return Err(Failure::new(Code::Interrupted, "the start was interrupted").cause("the command was not run"));
     }
     let ended = temporary.variables_of_etcd().and_then(|variables| {
         let run = || run_command(&temporary.context(context), &arguments.command, &variables, signals);

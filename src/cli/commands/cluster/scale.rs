@@ -7,13 +7,13 @@ use raftctl_cluster::drive::Driver;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::steps::{DesiredState, Step};
+use raftctl_diagnostic::{Exit, Failure};
 
 use super::present_state::StateSource;
 use super::show::change_line;
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::findings::general_refusal;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{context_of, lock, print_kept_data};

@@ -9,14 +9,14 @@ use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::present::PresentState;
 use raftctl_cluster::spec::{NodeSpec, Spec, WITNESS};
 use raftctl_cluster::steps::{JoiningNode, Stage, Step, Steps};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Exit, Failure};
 use serde::Serialize;
 
 use super::create::describe_backup;
 use super::desired_state::Request;
 use super::this_machine::{ThisMachine, present};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::{remote, status_report};
 use crate::local::clusters::findings::difference;
 use crate::local::clusters::{ProgressPrinter, config_on_disks, context_of, deletion, nodes_here};

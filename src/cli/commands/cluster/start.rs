@@ -3,6 +3,7 @@
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::plan::{Goal, Observed};
 use raftctl_cluster::present::NodesHere;
+use raftctl_diagnostic::{Exit, Failure};
 
 use super::nodes::NodesArgs;
 use super::over_ssh;
@@ -10,7 +11,6 @@ use super::this_machine::{Scope, ThisMachine};
 use super::wait::{self, WaitArgs};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{ProgressPrinter, lost_failure, wait_until_heard, without_directory};
 use crate::targets::selection::{self, LocalNode};

@@ -1,9 +1,10 @@
 //! `raftctl cluster status`: shows one local cluster with its processes.
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::commands::status;
 use crate::local::clusters::context_of;
 use crate::targets::selection;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::process;
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_storage::layout::RunFile;
 
 use super::nodes::NodesArgs;
@@ -11,7 +12,6 @@ use super::over_ssh;
 use super::this_machine::{Scope, ThisMachine};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::targets::selection;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use raftctl_cluster::carry_out::write;
 use raftctl_cluster::drive::{Driver, Event, Halt, Machines, Round};
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::local::linked_directories;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::plan::action::{Action, Check};
@@ -17,15 +18,14 @@ use raftctl_cluster::present::{NodesHere, PresentState};
 use raftctl_cluster::steps::{DesiredState, Risk};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{applied, keep_running, make, process};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
 use super::check::check;
 use super::create::{create, describe_backup};
 use super::desired_state::Request;
 use super::present_state::{StateSource, add_remains, present_state, record_failure};
 use crate::Context;
-use crate::base::failure::Failure;
-use crate::base::files::unusable;
 use crate::connection::{archives, leadership, old_witness};
 use crate::local::clusters::findings::{Findings, difference, general_refusal, general_warning};
 use crate::local::clusters::losses::{self, ArchiveEnd};
@@ -109,11 +109,12 @@ impl<'a> ThisMachine<'a> {
             Halt::Hindered(failure) => *failure,
             Halt::RolledBack { cause, .. } => self.failure(*cause, work),
             Halt::Failed { error, .. } => match *error {
-                WorkError::NotWritable(report) => {
-                    Failure::new("E0502", format!("{} is not writable, so nothing was changed", self.cluster.name))
-                        .cause(report.problems.first().map_or("there is no leader", |problem| &problem.message))
-                        .fix((raftctl("status").with("--wait writable"), ", then try again"))
-                }
+                WorkError::NotWritable(report) => Failure::new(
+                    Code::NoEffect,
+                    format!("{} is not writable, so nothing was changed", self.cluster.name),
+                )
+                .cause(report.problems.first().map_or("there is no leader", |problem| &problem.message))
+                .fix((raftctl("status").with("--wait writable"), ", then try again")),
                 other => work_failure(self.context, work, other),
             },
         }

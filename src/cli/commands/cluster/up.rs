@@ -14,10 +14,10 @@ pub use super::up_args::Args;
 use raftctl_cluster::drive::Driver;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::lock::Lock;
+use raftctl_diagnostic::{Exit, Failure};
 
 use super::{background, over_ssh, up_all, up_here};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::create_home;
 use crate::entry::surroundings::note_unused_file;
 use crate::local::clusters::{lock, read_record};

@@ -5,20 +5,20 @@
 
 use std::path::Path;
 
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::keep_running::{self, KeepRunning};
 use raftctl_cluster::local::{link_target, original};
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::present::NodesHere;
 use raftctl_cluster::{process, supervisor};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
 
 use super::background;
 use super::this_machine::{Scope, ThisMachine};
 use super::up_args::Args;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::unusable;
 use crate::local::clusters::{lock, lost_failure, wait_until_ready};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::object;
@@ -36,7 +36,9 @@ enum Outcome {
 
 pub(super) fn run(context: &Context, home: &Path, arguments: &Args) -> Result<Exit, Failure> {
     if context.global.cluster.is_some() {
-        return Err(Failure::new("E0101", "--all and --cluster cannot be used together").fix("use only one of them"));
+        return Err(
+            Failure::new(Code::Usage, "--all and --cluster cannot be used together").fix("use only one of them")
+        );
     }
     let mut clusters = selection::permanent_clusters(home)?;
     // The copy of a cluster cannot run beside it, and the target of a link is in the list, too.
@@ -71,7 +73,7 @@ pub(super) fn run(context: &Context, home: &Path, arguments: &Args) -> Result<Ex
     let failed: Vec<(String, String)> = settled.iter().filter_map(what).collect();
     let failure = failed.first().map(|(first, _)| {
         let causes: Vec<String> = failed.iter().map(|(name, what)| format!("{name}: {what}")).collect();
-        Failure::new("E0224", format!("{} of {} clusters did not start", failed.len(), settled.len()))
+        Failure::new(Code::SomeNotStarted, format!("{} of {} clusters did not start", failed.len(), settled.len()))
             .cause(causes.join("\n"))
             .fix(("fix the cause, then run: ", raftctl("cluster up").with(format_args!("-d --cluster {first}"))))
     });

@@ -3,6 +3,7 @@
 
 use raftctl_client::view::ClusterView;
 use raftctl_cluster::drive::{Driver, Halt, Machines as _, Round};
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::keep_running::{self, KeepRunning};
 use raftctl_cluster::lock::Lock;
 use raftctl_cluster::lost::{self, LostNode};
@@ -12,8 +13,9 @@ use raftctl_cluster::present::NodesHere;
 use raftctl_cluster::steps::Step;
 use raftctl_cluster::supervisor;
 use raftctl_cluster::work_error::WorkError;
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::ProblemKind;
-use raftctl_kv::api::advice::{Advice, raftctl};
 use raftctl_storage::layout::NodeFile;
 use serde::Serialize;
 
@@ -23,10 +25,7 @@ use super::present_state::StateSource;
 use super::this_machine::{Scope, ThisMachine};
 use super::{background, foreground};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::unusable;
 use crate::local::clusters::{self, ProgressPrinter, lost_failure, wait_until_ready};
-use crate::processes::interrupt::Interrupt;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::object;
 use crate::terminal::plan::Finding;
@@ -83,7 +82,7 @@ pub(super) fn run(
     let ready =
         arguments.detach.then(|| wait_until_ready(context, cluster, &[], &|| machine.is_interrupted())).transpose()?;
     if machine.is_interrupted() {
-        return Err(Interrupt::interrupted("the start"));
+        return Err(Failure::interrupted("the start"));
     }
     if let Some(view) = &ready {
         print_ready(context, cluster, &machine, view)?;

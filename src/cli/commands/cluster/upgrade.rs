@@ -7,11 +7,11 @@ use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::releases::{Phase, former_binary, has_changed, phase};
 use raftctl_cluster::plan::site::Node;
 use raftctl_cluster::spec::{self, Source, Spec};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::hosts::machines::{HostMachines, Options};
 use crate::targets::selection;
 use crate::terminal::output::object;
@@ -116,7 +116,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
 /// The name of the cluster, and its file if the user has named one.
 fn select(context: &Context, arguments: &Args) -> Result<(String, Option<Spec>), Failure> {
     let not_on_hosts = |what: &str| {
-        Failure::new("E0101", what.to_owned()).fix((
+        Failure::new(Code::Usage, what.to_owned()).fix((
             "name a cluster file whose nodes have a `host`; for a local cluster, run the new binary with: ",
             raftctl("cluster restart").with("--rolling"),
         ))

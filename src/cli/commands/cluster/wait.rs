@@ -4,10 +4,10 @@ use std::ffi::OsStr;
 
 use clap::ValueEnum as _;
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use raftctl_diagnostic::Failure;
 
 use crate::Context;
 use crate::base::arguments::node_name;
-use crate::base::failure::Failure;
 use crate::connection::status_report::{self as status, WaitFor};
 use crate::targets::selection::LocalCluster;
 

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use clap_complete::CompletionCandidate;
 use raftctl_client::Client;
 use raftctl_cluster::spec::shared_facts;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::entry::time_text;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_raft::{Index, SettingsRevision};
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::connection::shared_settings::{Difference, differences};
 use crate::entry::completions;
@@ -81,7 +81,7 @@ pub(super) async fn settings_at(context: &Context, client: &mut Client, revision
     let known = request(context, client).await?;
     let Some(found) = known.iter().find(|one| one.index == Index(revision)) else {
         let known: Vec<String> = known.iter().rev().map(|one| one.index.to_string()).collect();
-        return Err(Failure::new("E0101", format!("settings revision {revision} is unknown"))
+        return Err(Failure::new(Code::Usage, format!("settings revision {revision} is unknown"))
             .cause(format!("there are: {}", known.join(" ")))
             .fix(raftctl("config history")));
     };

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::local::{LocalCluster, free_name};
 use raftctl_cluster::spec::{Source, starter};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::clusters::file_of;
 use crate::targets::selection;
 use crate::terminal::generated_files::{Generated, OutArgs, deliver};
@@ -51,7 +51,8 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         (true, _) => "raftctl.yaml".to_owned(),
         (false, Some(name)) => name.to_string_lossy().into_owned(),
         (false, None) => {
-            return Err(Failure::new("E0108", format!("{} is a directory", file.display())).fix("specify a file in it"));
+            return Err(Failure::new(Code::Unwritable, format!("{} is a directory", file.display()))
+                .fix("specify a file in it"));
         }
     };
     let directory = file.parent().unwrap_or(Path::new(""));

@@ -9,10 +9,10 @@ mod view;
 use std::path::PathBuf;
 
 use raftctl_cluster::spec::{self, Source};
+use raftctl_diagnostic::{Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 
 /// Create and check cluster files, and show and change settings
 #[derive(Clone, Debug, clap::Subcommand)]

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
 use raftctl_cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::Member;
 use raftctl_storage::layout::NodeFile;
 use serde::Serialize;
@@ -14,7 +15,6 @@ use serde::Serialize;
 use super::history::{self, settings_at};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::members::{self, View};
 use crate::connection::remote;
 use crate::connection::shared_settings::{
@@ -100,18 +100,18 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
     if let Some(at) = arguments.settings.iter().position(|word| !has_value(&word)) {
         let key = &arguments.settings[at];
         let value = arguments.settings.get(at + 1).filter(|word| !has_value(word)).map_or("VALUE", String::as_str);
-        return Err(Failure::new("E0101", format!("`{key}` has no value"))
+        return Err(Failure::new(Code::Usage, format!("`{key}` has no value"))
             .cause("a setting and its value must be one argument")
             .fix(raftctl("config set").with(quoted(&format!("{key}={value}")))));
     }
     if let Some(program) = arguments.settings.iter().find_map(|one| one.strip_prefix("program=")) {
-        return Err(Failure::new("E0101", "each node has its own program").fix((
+        return Err(Failure::new(Code::Usage, "each node has its own program").fix((
             "replace it on the nodes of this machine, one at a time: ",
             raftctl("cluster up -d").with("--program").with(quoted(program)),
         )));
     }
     if let Some(other) = arguments.settings.iter().find(|one| !is_shared(one)) {
-        return Err(Failure::new("E0101", format!("`{other}` is not a cluster-wide setting"))
+        return Err(Failure::new(Code::Usage, format!("`{other}` is not a cluster-wide setting"))
             .cause("only `witness` and the keys under `raft:` and `limits:` are; others belong to a single node")
             .fix(("for settings of a single node, see: ", raftctl("node").with("--help"))));
     }
@@ -149,8 +149,11 @@ fn refuse_other_cluster(context: &Context, of_file: &str) -> Result<(), Failure>
         context.printer.alert(format_args!("the file describes {of_file}, but is compared with {name}"));
         return Ok(());
     }
-    Err(Failure::new("E0202", format!("the file describes {of_file}, but {name} is selected ({})", target.how))
-        .fix(format!("add --cluster {of_file}; or, to apply the file to {name}, --cluster {name}")))
+    Err(Failure::new(
+        Code::AmbiguousCluster,
+        format!("the file describes {of_file}, but {name} is selected ({})", target.how),
+    )
+    .fix(format!("add --cluster {of_file}; or, to apply the file to {name}, --cluster {name}")))
 }
 
 pub(super) fn export(context: &Context) -> Result<Exit, Failure> {

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_cluster::spec::{self, Source, duration_text, is_shared};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::connection::shared_settings as shared;
 use crate::targets::node_settings::{self, NodeFlags, Origin};
@@ -231,5 +231,5 @@ fn other_hosts(context: &Context, arguments: &Args) -> Result<Option<Setting>, F
 }
 
 fn unreadable(dir: &Path, error: &FileError) -> Failure {
-    Failure::new("E0601", format!("{} is not a node directory", dir.display())).because(error)
+    Failure::new(Code::NoNodeDirectory, format!("{} is not a node directory", dir.display())).because(error)
 }

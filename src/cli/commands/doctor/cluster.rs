@@ -5,7 +5,8 @@ use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, Client, Endpoint};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{ProblemKind, RequestBody};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{Identity, Subject};
@@ -14,7 +15,6 @@ use super::Finding;
 use super::machine::{INODES, MEMORY, OPEN_FILES};
 use super::witness::WITNESS;
 use crate::Context;
-use crate::base::failure::{Failure, FailureKind};
 use crate::connection::remote;
 use crate::targets::selection::{self, LocalNode, Target};
 use crate::text::builds::Build;
@@ -46,7 +46,7 @@ pub(super) struct ClusterFindings {
 pub(super) fn check(context: &Context) -> Result<ClusterFindings, Failure> {
     let target = match selection::target(context) {
         Ok(target) => target,
-        Err(failure) if matches!(failure.kind(), FailureKind::AmbiguousCluster | FailureKind::NoCluster) => {
+        Err(failure) if matches!(failure.code, Code::AmbiguousCluster | Code::NoCluster) => {
             let fix = "use `--cluster NAME` or `--endpoint HOST:PORT` to check its nodes too";
             return Ok(ClusterFindings {
                 findings: vec![Finding::unknown("cluster", failure.what, fix)],
@@ -243,18 +243,20 @@ fn certificate(whose: &str, directory: &std::path::Path) -> Finding {
                 0.. => Finding::wrong(
                     CHECK,
                     format!("{found}: {}", counted(days, "day")),
-                    raftctl("explain").with("E0707"),
+                    raftctl("explain").with(Code::CertificateExpiring),
                 ),
                 _ => Finding::wrong(
                     CHECK,
                     format!("the certificate of {whose} expired at {expires}"),
-                    raftctl("explain").with("E0707"),
+                    raftctl("explain").with(Code::CertificateExpiring),
                 ),
             }
         }
-        Err(error) => {
-            Finding::wrong(CHECK, format!("the certificate of {whose}: {error}"), raftctl("explain").with("E0302"))
-        }
+        Err(error) => Finding::wrong(
+            CHECK,
+            format!("the certificate of {whose}: {error}"),
+            raftctl("explain").with(Code::InvalidIdentity),
+        ),
     }
 }
 

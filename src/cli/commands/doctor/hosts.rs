@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::parallel::at_once;
 use raftctl_witness::WitnessAddress;
@@ -9,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::SILENT;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::hosts::forward::{self, invocation};
 use crate::hosts::protocol::Invocation;
 use crate::hosts::visit::{fleet_to_read, warn_of_others};
@@ -76,7 +76,7 @@ pub(super) fn run(context: &Context, saved: &SavedContext, witness: Option<&Witn
         1 => format!("the host of {node} needs attention"),
         _ => format!("the hosts of {} need attention", nodes.join(" ")),
     };
-    Err(Failure::new("E0730", what)
+    Err(Failure::new(Code::MachineProblem, what)
         .cause(format!("{} of {} checks failed: {node}: {check}: {found}", wrong.len(), all.findings.len()))
         .fix(fix.clone().unwrap_or_else(|| "correct that on the host, and run this command again".to_owned())))
 }
@@ -90,8 +90,9 @@ fn check(fleet: &Fleet, machine: &Machine, witness: Option<&WitnessAddress>) -> 
         json.extend(bytes);
         Ok(())
     })?;
-    let mut report: Report = serde_json::from_slice(&json)
-        .map_err(|error| Failure::new("E0241", format!("{} sent no report", machine.session.name)).because(&error))?;
+    let mut report: Report = serde_json::from_slice(&json).map_err(|error| {
+        Failure::new(Code::HostUnsuitable, format!("{} sent no report", machine.session.name)).because(&error)
+    })?;
     // These compare the nodes with the agent on the host, which is not the user's command.
     report.findings.retain(|finding| finding.check != "version");
     // Seen from the whole cluster, a node that another one cannot reach is a fault, and not an open question.

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use raftctl_client::SOCKET_BUFFER_BYTES;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems;
 use raftctl_kv::codec::settings::Settings;
 use raftctl_storage::disk_space::{INODES_MIN, SpaceThresholds};
@@ -19,7 +20,6 @@ use rustix::process::{Resource, getrlimit};
 
 use super::Finding;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::Temporary;
 use crate::base::threads;
 use crate::connection::remote;
@@ -96,7 +96,7 @@ pub(super) fn measure_disk(context: &Context, directory: Option<&Path>) -> Resul
         // The send fails only if the user has interrupted the check.
         threads::start(move || drop(sender.send(time_writes(&path))))?;
         times.await.expect("timing does not panic").map_err(|error| {
-            Failure::new("E0108", format!("cannot write {}", directory.display()))
+            Failure::new(Code::Unwritable, format!("cannot write {}", directory.display()))
                 .because(&error)
                 .fix("use --data-dir with a node directory that this user can write to")
         })

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
 use raftctl_cluster::spec::duration_text;
-use raftctl_kv::api::advice::Advice;
+use raftctl_diagnostic::advice::Advice;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::settings::Settings;
 use raftctl_witness::WitnessAddress;
 use rustix::fs::Access;
@@ -17,7 +18,6 @@ use serde::Serialize;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table};
 
@@ -143,7 +143,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     print(context, &report)?;
     let wrong: Vec<&Finding> = report.findings.iter().filter(|finding| finding.state == State::Wrong).collect();
     let Some(first) = wrong.first() else { return Ok(Exit::Done) };
-    Err(Failure::new("E0730", "this machine needs attention")
+    Err(Failure::new(Code::MachineProblem, "this machine needs attention")
         .cause(format!("{} of {} checks failed: {}: {}", wrong.len(), report.findings.len(), first.check, first.found))
         .fix(first.fix.clone().unwrap_or_default()))
 }

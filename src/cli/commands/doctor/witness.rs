@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use raftctl_diagnostic::Failure;
 use raftctl_raft::ClusterId;
 use raftctl_witness::{WitnessAddress, WitnessStore, WitnessTest};
 
 use super::Finding;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::connection::shared_settings::expected_failover;
 

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use anstyle::{AnsiColor, Style};
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
 use raftctl_client::story::Closeness;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_story::Record;
 
 use crate::Context;
 use crate::base::arguments::{SpanEnd, node_name, span_end};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::check_output_file;
 use crate::connection::events::{past, view};
 use crate::connection::live::{LiveRecords, Times};
@@ -147,7 +147,7 @@ impl<'a> Listing<'a> {
             closed = printer.until_reader_is_gone() => Err(closed),
             () = ended(timeout) => match until {
                 None => Ok(Exit::Done),
-                Some(_) => Err(Failure::new("E0806", "the event did not happen in time")
+                Some(_) => Err(Failure::new(Code::EventTimeout, "the event did not happen in time")
                     .fix("use a longer --timeout, or --since if it may have happened already")),
             },
         }

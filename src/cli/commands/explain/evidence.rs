@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use raftctl_client::story::Closeness;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::node_logs::{self, NodeLogsError};
 use raftctl_story::{Link, Record, What};
 use serde::Serialize;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::events::{self, EventView};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::logged_events::{compressed_warning, document_time, logs_failure, time};
@@ -57,7 +57,7 @@ impl Evidence {
         for (link, record) in steps {
             let Some(event) = events::view(record, time_text(record.at_us, format)) else { continue };
             let why = has_links.then(|| Cell::from(link.map_or("", word)));
-            let proof = event.rule.or(code(event.event));
+            let proof = event.rule.or(code(event.event).map(Code::as_str));
             let rest = [event.time, event.node.unwrap_or("–").to_owned(), proof.unwrap_or("–").to_owned(), event.text];
             table.row(why.into_iter().chain(rest.map(Cell::from)));
         }
@@ -102,13 +102,13 @@ fn word(link: Link) -> &'static str {
 }
 
 /// The error code whose page explains an event that no rule of Raft is about.
-fn code(event: &str) -> Option<&'static str> {
+fn code(event: &str) -> Option<Code> {
     Some(match event {
         // After a node has crashed, its peers report `peer-lost`.
-        "peer-lost" | "kill" => "E0702",
-        "isolate" | "cut" => "E0712",
-        "late" | "loss" | "slow-disk" => "E0723",
-        "stopped" => "E0607",
+        "peer-lost" | "kill" => Code::MemberSilent,
+        "isolate" | "cut" => Code::LinksCut,
+        "late" | "loss" | "slow-disk" => Code::InjectedFault,
+        "stopped" => Code::NodeStopped,
         _ => return None,
     })
 }
@@ -209,7 +209,7 @@ mod tests {
         fs::create_dir_all(&node).expect("there is room");
         std::os::unix::fs::symlink("node.log", node.join("node.log")).expect("there is room");
         let failure = read_local_logs(&context, place.path(), false).expect_err("the log cannot be read");
-        assert_eq!(failure.code, "E0107");
+        assert_eq!(failure.code, Code::Unreadable);
         assert!(read_local_logs(&context, place.path(), true).expect("running nodes are asked").is_empty());
     }
 }

@@ -1,17 +1,17 @@
 //! `raftctl explain leader`: why the leader changed, and the events that show it.
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_story::{LeaderChange, Link, Record};
 
 use super::evidence::{Evidence, event, moment};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::events;
 use crate::connection::logged_events::document_time;
 use crate::terminal::output::object;
 
 pub(super) fn run(context: &Context, evidence: &Evidence, at_us: u64) -> Result<Exit, Failure> {
     let change = LeaderChange::nearest(&evidence.records, at_us).ok_or_else(|| {
-        Failure::new("E0502", "there is no record of an election")
+        Failure::new(Code::NoEffect, "there is no record of an election")
             .cause("nodes keep their newest 4,096 events in memory, and log elections at the info level")
             .fix("use --in with a support bundle or a directory of logs")
     })?;

@@ -7,13 +7,13 @@ mod votes;
 
 use std::path::PathBuf;
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments::past_instant;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::{Cell, Table, object};
 use crate::text::catalogue::{self, Page, Rule, Word, rules};
 use crate::text::hints;
@@ -60,7 +60,7 @@ pub struct Args {
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let Args { word: Some(word), of, at, places } = arguments else { return list(context) };
     let (word, of) = with_second_part(word, of);
-    let wrong = |what: String, fix: &str| Err(Failure::new("E0101", what).fix(fix));
+    let wrong = |what: String, fix: &str| Err(Failure::new(Code::Usage, what).fix(fix));
     let evidence = || Evidence::gather(context, &places);
     let at_us = at.map_or(u64::MAX, micros);
     match (word.as_str(), of) {
@@ -105,7 +105,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         return Ok(Exit::Done);
     }
     let known = catalogue::pages().map(|page| page.code).chain(rules.iter().map(|rule| rule.rule));
-    let failure = Failure::new("E0110", format!("no page for `{word}`"));
+    let failure = Failure::new(Code::NoPage, format!("no page for `{word}`"));
     Err(match hints::did_you_mean(&wanted, known) {
         Some(near) => failure.fix(raftctl("explain").with(near)),
         None => match catalogue::name_with(&word) {

@@ -1,18 +1,18 @@
 //! `raftctl explain term` and `raftctl explain vote`: show the leader of a term, and the votes of each candidate.
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_story::{Ballot, Link, Record, TermReport};
 use serde::Serialize;
 
 use super::evidence::{Evidence, event, moment};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::logged_events::document_time;
 use crate::terminal::output::object;
 
 pub(super) fn term(context: &Context, evidence: &Evidence, term: u64) -> Result<Exit, Failure> {
     let report = TermReport::of(&evidence.records, term).ok_or_else(|| {
-        Failure::new("E0502", format!("there is no record of term {term}"))
+        Failure::new(Code::NoEffect, format!("there is no record of term {term}"))
             .cause("nodes keep their newest 4,096 events in memory, and log elections at the info level")
             .fix((raftctl("events").with("--what became-leader"), " lists the terms that are known"))
     })?;
@@ -37,7 +37,7 @@ pub(super) fn term(context: &Context, evidence: &Evidence, term: u64) -> Result<
 
 pub(super) fn vote(context: &Context, evidence: &Evidence, node: &str, at_us: u64) -> Result<Exit, Failure> {
     let ballot = Ballot::nearest(&evidence.records, node, at_us).ok_or_else(|| {
-        Failure::new("E0502", format!("there is no record of a vote of {node}"))
+        Failure::new(Code::NoEffect, format!("there is no record of a vote of {node}"))
             .cause("according to the available events, it has neither requested nor granted a vote")
             .fix((raftctl("events").with("--what vote-granted --what vote-refused"), " lists all votes"))
     })?;

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use raftctl_archive::access::Secrets;
 use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_storage::layout::EtcdAddress;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::archives;
 use crate::terminal::generated_files::{Generated, OutArgs, deliver, deliver_with_secret};
 

@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::plan::addresses;
 use raftctl_cluster::spec::{self, NodeSpec, Source};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::NodeFile;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::connection::status_report as status;
 use crate::targets::selection;
@@ -90,7 +90,7 @@ pub(super) fn files(context: &Context, file: Option<&Path>) -> Result<Vec<Genera
             }
             None => "give each node a fixed address once, such as: raftctl node --data-dir DIR --http 10.0.0.7:7180",
         };
-        return Err(Failure::new("E0620", format!("Prometheus cannot reach the metrics of {cluster}"))
+        return Err(Failure::new(Code::HttpUnavailable, format!("Prometheus cannot reach the metrics of {cluster}"))
             .cause(left_out.join("; "))
             .fix(fix));
     }

@@ -3,11 +3,11 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::base::failure::Failure;
 use crate::connection::tunnel::AGENT;
 use crate::local::unit::text;
 use crate::targets::disk_status;
@@ -45,13 +45,13 @@ pub struct Args {
 /// The unit for a node in an existing directory.
 pub(super) fn unit(directory: &Path, name: Option<&str>) -> Result<Generated, Failure> {
     let unusable = |error: &(dyn std::error::Error + 'static)| {
-        Failure::new("E0601", format!("{} is not a node directory", directory.display())).because(error)
+        Failure::new(Code::NoNodeDirectory, format!("{} is not a node directory", directory.display())).because(error)
     };
     let node = NodeFile::read(directory).map_err(|error| unusable(&error))?;
     let directory = std::fs::canonicalize(directory).map_err(|error| unusable(&error))?;
     let owner = std::fs::metadata(&directory).map_err(|error| unusable(&error))?;
     let binary = installed_path()
-        .map_err(|error| Failure::new("E0107", "cannot determine the path of this binary").because(&error))?;
+        .map_err(|error| Failure::new(Code::Unreadable, "cannot determine the path of this binary").because(&error))?;
     let name = name.map_or_else(|| format!("raftctl-{}-{}", node.cluster, node.name), str::to_owned);
     let program = layout::program(&directory).map_err(|error| unusable(&error))?;
     let (_, config) = disk_status::read_config(&directory, &node);

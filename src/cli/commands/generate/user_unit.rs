@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use raftctl_diagnostic::{Code, Failure};
+
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::local::unit::{escaped, path_line, program};
 use crate::targets::selection;
 use crate::terminal::generated_files::Generated;
@@ -13,7 +14,7 @@ const NAME: &str = "raftctl-clusters";
 /// The unit for the clusters that this user's commands see now.
 pub(super) fn unit(context: &Context, name: Option<&str>) -> Result<Generated, Failure> {
     let binary = std::env::current_exe()
-        .map_err(|error| Failure::new("E0107", "cannot determine the path of this binary").because(&error))?;
+        .map_err(|error| Failure::new(Code::Unreadable, "cannot determine the path of this binary").because(&error))?;
     // The service manager does not know the variables of a shell.
     let place = match (&context.environment.home, std::env::var_os("XDG_STATE_HOME")) {
         (Some(_), _) => Some(("RAFTCTL_HOME", selection::home(&context.environment)?)),
@@ -79,7 +80,7 @@ mod tests {
     fn systemd_takes_the_unit_whatever_the_places_are_called() {
         let folder = tempfile::tempdir().unwrap();
         let place = folder.path().join("100% raft $HOME \"n1\"");
-        assert_eq!(text(&place.join("raftctl"), None).unwrap_err().code, "E0101");
+        assert_eq!(text(&place.join("raftctl"), None).unwrap_err().code, Code::Usage);
         let programs = folder.path().join("100% raft $HOME");
         std::fs::create_dir(&programs).unwrap();
         let binary = programs.join("raftctl");

@@ -8,7 +8,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::{Rule, Rules};
 use raftctl_simulator::learn::{RIDDLES, Riddle};
 use raftctl_simulator::sim::script::record_script_story;
@@ -20,7 +21,6 @@ use serde::{Deserialize, Serialize};
 use self::remains::Remains;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::targets::selection;
 use crate::targets::worlds::script_failure;
@@ -112,8 +112,9 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
 fn save(path: &Path, progress: &Progress) -> Result<(), Failure> {
     let text = serde_json::to_vec(progress).expect("progress is plain data");
     if let Some(home) = path.parent() {
-        fs::create_dir_all(home)
-            .map_err(|error| Failure::new("E0108", format!("cannot create {}", home.display())).because(&error))?;
+        fs::create_dir_all(home).map_err(|error| {
+            Failure::new(Code::Unwritable, format!("cannot create {}", home.display())).because(&error)
+        })?;
     }
     files::write_open_file(path, &text)
 }
@@ -165,13 +166,13 @@ fn show(context: &Context, number: u8, riddle: &Riddle, directory: Option<&Path>
     let nodes = remains::of(&story_of(riddle, Rules::without(riddle.rule))?);
     if files::is_free(directory) {
         write(number, &nodes, directory).map_err(|error| {
-            Failure::new("E0108", format!("cannot write the nodes to {}", directory.display()))
+            Failure::new(Code::Unwritable, format!("cannot write the nodes to {}", directory.display()))
                 .because(&error)
                 .fix("choose another directory with --dir")
         })?;
     } else if !has_nodes_of(number, &nodes, directory) {
         let what = format!("{} contains files that do not belong to riddle {number}", directory.display());
-        return Err(Failure::new("E0108", what).fix("choose another directory with --dir, or delete it first"));
+        return Err(Failure::new(Code::Unwritable, what).fix("choose another directory with --dir, or delete it first"));
     }
     let paths: Vec<PathBuf> = nodes.keys().map(|name| directory.join(name)).collect();
     let printer = &context.printer;
@@ -226,7 +227,7 @@ fn judge(context: &Context, number: u8, riddle: &Riddle, word: &str) -> Result<b
     let guess = number_of(word).to_uppercase();
     let rules = rules();
     let Some(page) = rules.iter().find(|rule| rule.rule == guess && guess.starts_with('R')) else {
-        let failure = Failure::new("E0110", format!("there is no rule `{word}`"));
+        let failure = Failure::new(Code::NoPage, format!("there is no rule `{word}`"));
         let known = rules.iter().map(|rule| rule.rule).filter(|rule| rule.starts_with('R'));
         return Err(match hints::did_you_mean(&guess, known) {
             Some(near) => failure.fix(raftctl("explain").with(near)),
@@ -312,7 +313,7 @@ mod tests {
         assert_eq!(show(3), Ok(()));
         assert_eq!(show(3), Ok(()), "the player reads it again");
         let refused = show(4).unwrap_err();
-        assert!(refused.code == "E0108" && refused.what.contains("riddle 4"), "{refused:?}");
+        assert!(refused.code == Code::Unwritable && refused.what.contains("riddle 4"), "{refused:?}");
         fs::remove_file(directory.join(NUMBER_FILE)).unwrap();
         assert_eq!(show(3), Ok(()), "an earlier version has written the nodes");
         fs::remove_dir_all(directory.join("n1")).unwrap();

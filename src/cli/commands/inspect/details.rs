@@ -1,11 +1,11 @@
 //! Prints every file of an inspection with all its facts.
 
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::identify::Finding;
 use raftctl_inspect::picture::{LEGEND, SegmentPicture};
 use serde_json::Value;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::output::printable;
 
 /// Prints a finding and everything in it.

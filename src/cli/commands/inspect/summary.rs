@@ -1,13 +1,13 @@
 //! Prints an inspection for people: the verdict, and then a summary that fits on one screen.
 
 use anstyle::{AnsiColor, Style};
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::identify::Finding;
 use raftctl_inspect::picture::LEGEND;
 use serde_json::Value;
 
 use super::details::{self, description, range, value_text};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::output::{Cell, Table, printable};
 use crate::text::words::counted;
 

@@ -5,7 +5,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_cluster::failures::unusable;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::TextReader;
 use raftctl_kv::codec::token::{TOKEN_CHARACTERS_MAX, Token};
 use raftctl_node::Supervision;
@@ -16,8 +18,6 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::unusable;
 use crate::connection::new_member::{Place, Prepared, check_joined, has_joined, prepare};
 use crate::local::node_process::{self, Said, remember, save, start};
 use crate::targets::node_settings::NodeFlags;
@@ -171,7 +171,7 @@ fn print_document(
 
 fn read_token(context: &Context, source: &str) -> Result<Token, Failure> {
     let wrong = |because: &(dyn std::error::Error + 'static)| {
-        Failure::new("E1004", "invalid token")
+        Failure::new(Code::InvalidToken, "invalid token")
             .because(because)
             .fix(("create a new token with ", raftctl("token create")))
     };
@@ -180,7 +180,7 @@ fn read_token(context: &Context, source: &str) -> Result<Token, Failure> {
         Some(path) => std::fs::File::open(path).and_then(read_token_text).map_err(|error| match error.kind() {
             ErrorKind::InvalidData => wrong(&error),
             // The file may appear later. Services would not try again after the usual exit code of this error.
-            _ => Failure::new("E0107", format!("cannot read {path}"))
+            _ => Failure::new(Code::Unreadable, format!("cannot read {path}"))
                 .because(&error)
                 .fix("specify the file that contains the token")
                 .exit(Exit::Failed),
@@ -235,8 +235,8 @@ mod tests {
             (failure.code, failure.exit)
         };
         std::fs::write(folder.path().join("bytes"), [0xff, 0xfe, 0xfd]).unwrap();
-        assert_eq!(refused("missing"), ("E0107", Exit::Failed), "a service tries again");
-        assert_eq!(refused(""), ("E0107", Exit::Failed), "a directory");
-        assert_eq!(refused("bytes").0, "E1004");
+        assert_eq!(refused("missing"), (Code::Unreadable, Exit::Failed), "a service tries again");
+        assert_eq!(refused(""), (Code::Unreadable, Exit::Failed), "a directory");
+        assert_eq!(refused("bytes").0, Code::InvalidToken);
     }
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::process::own_program;
 use serde::Serialize;
 use serde_json::Value;
@@ -15,7 +16,6 @@ use tokio::task::JoinSet;
 
 use super::Args;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote::block_on;
 use crate::processes::child_process::child_step;
 use crate::processes::interrupt::Interrupt;
@@ -50,7 +50,7 @@ pub(super) fn run(context: &Context, arguments: &Args, directory: &Path) -> Resu
     }
     match missing {
         0 => Ok(Exit::Done),
-        _ => Err(Failure::new("E0513", format!("{missing} of {count} programs were not judged"))
+        _ => Err(Failure::new(Code::Interrupted, format!("{missing} of {count} programs were not judged"))
             .cause("the judge was interrupted")
             .fix("run the same command again")),
     }
@@ -59,7 +59,7 @@ pub(super) fn run(context: &Context, arguments: &Args, directory: &Path) -> Resu
 /// The subdirectories. Each has the program of one student.
 fn folders(directory: &Path) -> Result<Vec<PathBuf>, Failure> {
     let shown = directory.display();
-    let failed = |error: std::io::Error| Failure::new("E0107", format!("cannot read {shown}")).because(&error);
+    let failed = |error: std::io::Error| Failure::new(Code::Unreadable, format!("cannot read {shown}")).because(&error);
     let mut folders = Vec::new();
     for entry in fs::read_dir(directory).map_err(failed)? {
         let entry = entry.map_err(failed)?;
@@ -69,7 +69,7 @@ fn folders(directory: &Path) -> Result<Vec<PathBuf>, Failure> {
     }
     folders.sort();
     match folders.is_empty() {
-        true => Err(Failure::new("E0101", format!("{shown} contains no directories"))
+        true => Err(Failure::new(Code::Usage, format!("{shown} contains no directories"))
             .fix("give it a directory for each program, and after `--` the command that runs a node there")),
         false => Ok(folders),
     }
@@ -100,7 +100,7 @@ async fn judge_all(
         };
         let Some(ended) = ended else { return Ok(judged) };
         let (folder, output) = ended.expect("no task panics");
-        let output = output.map_err(|error| Failure::new("E0107", "cannot start a judge").because(&error))?;
+        let output = output.map_err(|error| Failure::new(Code::Unreadable, "cannot start a judge").because(&error))?;
         let one = result_of(&folder, &output);
         context.printer.note(format_args!("{} of {count}: {}", judged.len() + 1, one.program));
         judged.push(one);
@@ -110,7 +110,7 @@ async fn judge_all(
 /// The command that judges one program.
 fn judge_command(context: &Context, arguments: &Args) -> Result<Vec<OsString>, Failure> {
     let program = own_program()
-        .map_err(|error| Failure::new("E0107", "cannot determine the path of this binary").because(&error))?;
+        .map_err(|error| Failure::new(Code::Unreadable, "cannot determine the path of this binary").because(&error))?;
     let span = |span: Duration| format!("{}ms", span.as_millis());
     let mut options = vec![
         ("--seeds", arguments.seeds.to_string()),

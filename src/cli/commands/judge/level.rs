@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_simulator::judge::{self, Broken, LEVELS, Plan, Report, title};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
@@ -9,7 +10,6 @@ use serde::Serialize;
 use super::children::{Children, Trouble, TroubleKind};
 use super::{Args, trouble};
 use crate::Context;
-use crate::base::failure::{Failure, FailureKind};
 use crate::terminal::progress::with_spinner;
 
 /// Maximum time to shorten a failure, as a multiple of the time for one answer.
@@ -82,8 +82,7 @@ pub(super) fn judge_levels(
                     return Err(failure);
                 }
                 // Without a working program or time, no other level can be judged.
-                let is_last =
-                    failure.kind() == FailureKind::CannotRun || matches!(trouble.kind, TroubleKind::OutOfTime);
+                let is_last = failure.code == Code::CannotRun || matches!(trouble.kind, TroubleKind::OutOfTime);
                 (Some(Problem::Trouble(failure, trouble::last_line(&trouble))), is_last)
             }
         };

@@ -13,6 +13,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use serde::Serialize;
 
@@ -21,7 +22,6 @@ use self::level::{FailingRun, LevelResults, Problem};
 use crate::Context;
 use crate::base::arguments;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{self, check_output_file};
 use crate::processes::child_process::{become_command, limit_open_files};
 use crate::processes::interrupt::Interrupt;
@@ -251,11 +251,12 @@ fn report_failure(
         _ => warn_unsaved(context, arguments, "no guarantee was violated when the run was repeated with new processes"),
     }
     if !*is_repeated {
-        return Ok(Failure::new("E0906", format!("level {level}, seed {seed} gives different results in two runs"))
-            .cause(format!("{says}; in new processes this happened differently"))
-            .fix(
-                "reset all state at `init`, use no threads, and take time and randomness only from `time` and `random`",
-            ));
+        return Ok(Failure::new(
+            Code::NotDeterministic,
+            format!("level {level}, seed {seed} gives different results in two runs"),
+        )
+        .cause(format!("{says}; in new processes this happened differently"))
+        .fix("reset all state at `init`, use no threads, and take time and randomness only from `time` and `random`"));
     }
     let watch = match saved {
         Some(path) => format!("raftctl view {}", path_argument(path)),
@@ -263,7 +264,7 @@ fn report_failure(
             "raftctl judge --level {level} --seed {seed} --save failure.story -- {command}\nraftctl view failure.story"
         ),
     };
-    Ok(Failure::new("E0904", format!("broken: {} ({})", promise.name(), promise.section()))
+    Ok(Failure::new(Code::RaftViolated, format!("broken: {} ({})", promise.name(), promise.section()))
         .cause(format!("{says}. {}", promise.consequence()))
         .fix(watch))
 }

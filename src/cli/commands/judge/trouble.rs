@@ -2,12 +2,12 @@
 
 use std::os::unix::process::ExitStatusExt as _;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::judge::name;
 
 use super::Args;
 use super::children::{Trouble, TroubleKind};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::{printable, start_within};
 use crate::text::words::quoted;
 
@@ -19,15 +19,15 @@ const NOT_STARTED: [i32; 2] = [126, 127];
 
 pub(super) fn failure(trouble: &Trouble, arguments: &Args, level: usize, context: &Context) -> Failure {
     let node = name(trouble.node);
-    let failure = |what: String| Failure::new("E0905", what);
+    let failure = |what: String| Failure::new(Code::JudgeProtocol, what);
     match &trouble.kind {
-        TroubleKind::Interrupted => Failure::new("E0513", format!("level {level} was interrupted"))
+        TroubleKind::Interrupted => Failure::new(Code::Interrupted, format!("level {level} was interrupted"))
             .cause("nothing is known about it")
             .fix("run the same command again"),
         TroubleKind::OutOfTime => {
             let limit = humantime::format_duration(arguments.time_limit.unwrap_or_default());
             Failure::new(
-                "E0907",
+                Code::JudgeTimeout,
                 format!("level {level} was not finished: the time limit of {limit} for all levels has expired"),
             )
             .cause("until then, the program violated no guarantee in it")
@@ -86,7 +86,7 @@ pub(super) fn last_line(trouble: &Trouble) -> Option<String> {
 
 fn cannot_run(arguments: &Args, cause: &str, exit: Exit) -> Failure {
     let program = arguments.command.first().map_or_else(String::new, |path| path.to_string_lossy().into_owned());
-    Failure::new("E0220", format!("cannot run {program}")).cause(cause).exit(exit)
+    Failure::new(Code::CannotRun, format!("cannot run {program}")).cause(cause).exit(exit)
 }
 
 /// Why the program could not be started. Another process of raftctl starts it, and prints the reason on stderr.

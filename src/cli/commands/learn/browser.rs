@@ -4,6 +4,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_simulator::learn::{Progress, Shipped, shipped};
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -14,7 +15,6 @@ use super::page::LessonPage;
 use super::session::{End, Learner, Session};
 use super::{keep, progress};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote::block_on;
 use crate::processes::interrupt::Interrupt;
 

@@ -1,12 +1,12 @@
 //! `raftctl learn --check`: runs lessons without a user, and reports whether they work.
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::learn::Cluster;
 
 use super::file::LoadedLesson;
 use super::lab::{prepare, with_lab};
 use super::session::{End, Learner, Session};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote::block_on;
 use crate::processes::interrupt::Interrupt;
 use crate::terminal::output::{Cell, Table, object};
@@ -66,7 +66,7 @@ async fn check_all(
                 Err(End::Unmet(fault)) => {
                     let mut failure = loaded.refuse(&fault).exit(Exit::Condition);
                     let place = loaded.place_of(&fault.at);
-                    (failure.code, failure.what) = ("E0813", format!("the lesson does not hold at {place}"));
+                    (failure.code, failure.what) = (Code::LessonFailed, format!("the lesson does not hold at {place}"));
                     session.screen.context.printer.detail(format_args!("{place}: {fault}"));
                     Some((format!("{place}: {fault}"), failure))
                 }

@@ -6,13 +6,13 @@ use std::io::Read as _;
 use std::path::Path;
 
 use raftctl_cluster::spec::{Place, SpecError, Step, mistakes, value_at};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text;
 use raftctl_simulator::learn::{FILE_BYTES_MAX, Lesson, LessonFault, Shipped, shipped};
 use raftctl_view::library;
 
 use super::commands::LessonCommand;
-use crate::base::failure::Failure;
 use crate::base::files;
 use crate::text::event_condition::Condition;
 
@@ -42,7 +42,7 @@ impl LoadedLesson {
             let mut all = shipped();
             let count = all.len();
             let place = number.checked_sub(1).filter(|place| *place < count).ok_or_else(|| {
-                Failure::new("E0811", format!("there is no lesson {number}"))
+                Failure::new(Code::InvalidLesson, format!("there is no lesson {number}"))
                     .fix(format!("use 1 to {count}, or the path of a file"))
             })?;
             return LoadedLesson::shipped(all.swap_remove(place));
@@ -50,14 +50,14 @@ impl LoadedLesson {
         let path = Path::new(word);
         let origin = path.display().to_string();
         let unreadable = |error: std::io::Error| {
-            let failure = Failure::new("E0811", format!("cannot read {origin}")).because(&error);
+            let failure = Failure::new(Code::InvalidLesson, format!("cannot read {origin}")).because(&error);
             failure.fix(("use the number of a lesson, or the path of a file; ", raftctl("learn"), " lists the lessons"))
         };
         let mut bytes = Vec::new();
         let file = File::open(path).map_err(unreadable)?;
         file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(unreadable)?;
         if bytes.len() > FILE_BYTES_MAX {
-            return Err(Failure::new("E0811", format!("{origin} is too long for a lesson"))
+            return Err(Failure::new(Code::InvalidLesson, format!("{origin} is too long for a lesson"))
                 .cause(format!("a lesson has at most {} KiB", FILE_BYTES_MAX / 1024)));
         }
         let text = files::text_in(&origin, &bytes)?;
@@ -154,7 +154,7 @@ fn refused(origin: &str, text: &str, place: Place, what: &str, hint: Option<&str
     let mut error = SpecError::at(origin, text, place, what);
     error.hint = hint.map(str::to_owned);
     let mut failure = Failure::from(&error);
-    failure.code = "E0811";
+    failure.code = Code::InvalidLesson;
     failure
 }
 
@@ -180,7 +180,7 @@ mod tests {
     fn every_shipped_lesson_passes_the_checks() {
         for one in shipped() {
             let name = one.name;
-            let loaded = LoadedLesson::shipped(one).unwrap_or_else(|failure| panic!("{name}: {}", failure.to_text()));
+            let loaded = LoadedLesson::shipped(one).unwrap_or_else(|failure| panic!("{name}: {failure}"));
             assert!(
                 loaded.lesson.minutes.is_some() && loaded.broken_story.is_some() && loaded.lesson.remember.is_some()
             );
@@ -194,7 +194,7 @@ mod tests {
             let path = folder.path().join("mine.yaml");
             std::fs::write(&path, text).expect("it can be written");
             let failure = LoadedLesson::find(path.as_os_str()).map(drop).expect_err(text);
-            assert_eq!(failure.code, "E0811");
+            assert_eq!(failure.code, Code::InvalidLesson);
             format!("{} {} {}", failure.what, failure.cause.unwrap_or_default(), failure.fix.unwrap_or_default())
         };
         for (text, place, message) in [

@@ -10,7 +10,8 @@ use std::time::Duration;
 use clap::ValueEnum as _;
 use raftctl_client::story::{Closeness, since_boot_us};
 use raftctl_cluster::spec::Source;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_simulator::learn::{Cluster, Digest, EventLine};
 use raftctl_story::{Record, What};
 use raftctl_system::process::own_program;
@@ -20,7 +21,6 @@ use tokio::task::JoinHandle;
 use super::commands::LessonCommand;
 use crate::Context;
 use crate::base::arguments::{ColorWhen, GlobalArguments};
-use crate::base::failure::Failure;
 use crate::connection::live::LiveRecords;
 use crate::connection::remote::block_on;
 use crate::local::clusters::temporary::{LESSON_WORD, TemporaryCluster};
@@ -111,13 +111,14 @@ fn program_of(cluster: &Cluster) -> Result<Option<String>, Failure> {
     let Some(name) = &cluster.program else { return Ok(None) };
     match Example::from_str(name, false) {
         Ok(_) => Ok(serve_command(Some(name))),
-        Err(_) => Err(Failure::new("E0811", format!("no program for lessons is called `{name}`"))
+        Err(_) => Err(Failure::new(Code::InvalidLesson, format!("no program for lessons is called `{name}`"))
             .fix((raftctl("program check").with("--help"), " lists them below --example"))),
     }
 }
 
 pub(super) fn interrupted() -> Failure {
-    Failure::new("E0513", "the lesson was interrupted").cause("its cluster is removed, and your guesses are kept")
+    Failure::new(Code::Interrupted, "the lesson was interrupted")
+        .cause("its cluster is removed, and your guesses are kept")
 }
 
 /// Waits for `work`, and meanwhile collects the events of the cluster.
@@ -147,8 +148,9 @@ pub(super) async fn collect_during<T>(
 
 impl Lab {
     async fn open(context: &Context) -> Result<Lab, Failure> {
-        let program = own_program()
-            .map_err(|error| Failure::new("E0107", "cannot determine the path of this binary").because(&error))?;
+        let program = own_program().map_err(|error| {
+            Failure::new(Code::Unreadable, "cannot determine the path of this binary").because(&error)
+        })?;
         Ok(Lab {
             program,
             name: context.global.cluster.clone().expect("a temporary cluster is selected by its name"),
@@ -296,7 +298,7 @@ pub(super) async fn prepare(
         }
         tokio::time::sleep(PAUSE).await;
     }
-    Err(Failure::new("E0502", "the nodes of the lesson did not become ready").cause(last.stderr))
+    Err(Failure::new(Code::NoEffect, "the nodes of the lesson did not become ready").cause(last.stderr))
 }
 
 /// Waits a moment before the next attempt.

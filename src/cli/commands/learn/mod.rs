@@ -18,13 +18,14 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_cluster::failures::unusable;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::learn::{Progress, shipped};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::{unusable, write_file};
+use crate::base::files::write_file;
 use crate::connection::remote::block_on;
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
@@ -98,7 +99,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         },
     };
     if !context.printer.is_table() {
-        return Err(Failure::new("E0101", "lessons are only shown as text")
+        return Err(Failure::new(Code::Usage, "lessons are only shown as text")
             .fix((raftctl("learn").with("-o json"), " lists the lessons")));
     }
     match arguments.view {

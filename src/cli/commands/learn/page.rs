@@ -8,12 +8,12 @@ use std::ffi::OsString;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::process::{Child, ChildStdin, Command, Stdio};
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::process::own_program;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::base::failure::Failure;
 use crate::base::threads;
 
 /// Length of a card in bytes. After a longer one, a question, a scene or the broken rule begins a new card.
@@ -46,7 +46,7 @@ impl Drop for LessonPage {
 }
 
 fn page_failure(error: &io::Error) -> Failure {
-    Failure::new("E0805", "cannot show the lesson in a browser").because(error)
+    Failure::new(Code::CannotServe, "cannot show the lesson in a browser").because(error)
 }
 
 impl LessonPage {
@@ -79,7 +79,7 @@ impl LessonPage {
             Some(Ok(url)) => url,
             _ => {
                 let _ = child.wait();
-                return Err(Failure::new("E0805", "cannot show the lesson in a browser")
+                return Err(Failure::new(Code::CannotServe, "cannot show the lesson in a browser")
                     .cause("`raftctl view` has exited")
                     .fix(("without a browser: ", raftctl("learn"))));
             }

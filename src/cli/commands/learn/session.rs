@@ -3,7 +3,8 @@
 use std::io::{BufRead as _, IsTerminal as _};
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Rule;
 use raftctl_simulator::learn::{Broken, Expect, GAP, Lesson, LessonFault, Run, Scene, Shipped, Step, Turn, play};
 use serde_json::json;
@@ -15,7 +16,6 @@ use super::file::LoadedLesson;
 use super::lab::{CommandOutput, Lab, collect_during, pause};
 use super::show::{PlayedStory, Prompt, Screen};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::threads;
 use crate::entry::help;
 use crate::processes::interrupt::Interrupt;
@@ -544,7 +544,7 @@ fn quit(line: Option<&str>) -> Result<(), End> {
         Some("q" | "quit" | "exit") => Err(End::Quit),
         Some(_) => Ok(()),
         None => Err(End::Failed(
-            Failure::new("E0812", "the lesson waits for an answer")
+            Failure::new(Code::AnswerNeeded, "the lesson waits for an answer")
                 .cause("stdin was closed")
                 .fix(("answers are lines: printf '2\\n' | ", raftctl("learn").with("6"))),
         )),

@@ -3,13 +3,13 @@
 use std::rc::Rc;
 
 use anstyle::{AnsiColor, Style};
+use raftctl_diagnostic::Failure;
 use raftctl_simulator::learn::{Answer, EventLine, Kind, Scene};
 use serde_json::json;
 
 use super::lab::CommandOutput;
 use super::page::LessonPage;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::output::{terminal_width, wrapped};
 
 /// Maximum width of text on a wide terminal.

@@ -11,6 +11,7 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Lock, LockError};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::clock::since_boot;
 use rustix::process::Signal;
 use tokio::process::Command;
@@ -21,7 +22,6 @@ use super::channel::{Channel, Message};
 use super::family::{Family, GRACE, wait_for_end};
 use super::guard;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::locks::failure;
 use crate::processes::child_process::{cannot_run, exit_of};
 use crate::processes::signal_relay::{self, Probe};
@@ -142,7 +142,7 @@ async fn end_after_loss(
     let lost = failure("holding the lock", lost);
     let lost = lost.cause.unwrap_or(lost.what);
     Err(match running.is_empty() {
-        true => Failure::new("E0520", "the lock was lost while the command ran, and the command was terminated")
+        true => Failure::new(Code::LockLost, "the lock was lost while the command ran, and the command was terminated")
             .cause(lost)
             .fix("check what it has done, then run it again"),
         false => still_running("the lock was lost while the command ran", &running).cause(lost),
@@ -183,7 +183,7 @@ async fn end_the_rest(context: &Context, family: &Family, signals: &mut Signals)
 
 fn still_running(what: &str, running: &[u32]) -> Failure {
     let running = listed(running);
-    Failure::new("E0520", format!("{what}, and process {running} cannot be killed"))
+    Failure::new(Code::LockLost, format!("{what}, and process {running} cannot be killed"))
         .fix(format!("kill it before another client takes the lock: kill -KILL {running}"))
 }
 

@@ -10,6 +10,7 @@ use std::os::unix::process::{ExitStatusExt as _, parent_id};
 use std::pin::pin;
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::clock::since_boot;
 use raftctl_system::process::group_of;
 use rustix::process::{Pid, Signal, kill_process, setsid};
@@ -17,7 +18,6 @@ use tokio::process::{Child, Command};
 
 use super::channel::{Channel, Message};
 use super::family::{Family, GRACE, reap_orphans};
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::processes::child_process::{become_command, cannot_run, child_step};
 use crate::processes::signals::Signals;
@@ -38,7 +38,7 @@ pub(super) fn command(command: &[OsString]) -> Command {
 
 /// Runs the command. Unless it fails, it returns only after the death of the holder: otherwise that ends this process.
 pub(super) fn run(holder: u32, command: &[OsString]) -> Result<Exit, Failure> {
-    let program = command.first().ok_or_else(|| Failure::new("E0101", "--child-of needs a command"))?;
+    let program = command.first().ok_or_else(|| Failure::new(Code::Usage, "--child-of needs a command"))?;
     let failed = |error| cannot_run(program, &error);
     remote::block_on(async {
         let (mut channel, stdin) = Channel::to_holder().map_err(failed)?;

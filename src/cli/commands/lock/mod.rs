@@ -8,12 +8,12 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use raftctl_client::{Lock, LockOptions};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use tokio::time::timeout;
 
 use crate::Context;
 use crate::base::arguments::{self, bytes};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::locks::{self, LockView, failure, is_lost, print, release, take};
 use crate::connection::remote;
 use crate::processes::child_process::{SIGNAL_DELAY_MAX, die_of_sigint};
@@ -118,7 +118,7 @@ async fn take_and_run(
         if arguments.command.is_empty() || child::has_run_out(&lock) {
             release(context, lock, options).await;
         } else if locks::release_and_check(context, lock, options).await {
-            return Err(Failure::new("E0520", "the lock was taken away, perhaps while the command ran")
+            return Err(Failure::new(Code::LockLost, "the lock was taken away, perhaps while the command ran")
                 .fix("check what it has done, then run it again"));
         }
     }

@@ -1,5 +1,6 @@
 //! `raftctl log state --read`: what the user's program answered as of an entry, and which calls changed that.
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::entry::EntryView;
 use raftctl_inspect::log::Source;
 use raftctl_kv::state_machine::ProgramAnswer;
@@ -8,7 +9,6 @@ use serde::Serialize;
 use super::program::{AnswerView, AnsweredCall, ReadRequest, Run, answer_text};
 use super::{preview, warn_of_uncommitted};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::{Cell, Table, object};
 use crate::text::words::counted;
 

@@ -4,6 +4,7 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt as _;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bisect::{Bisection, Condition, Found, bisect};
 use raftctl_inspect::entry::EntryView;
 use raftctl_inspect::log::{Source, StoredEntry};
@@ -16,7 +17,6 @@ use super::program::{AnswerView, AnsweredCall, ReadRequest, Run, answer_text};
 use super::state::effect;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::{replay_failure, source};
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
@@ -81,7 +81,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
 
 fn never_true(source: &Source, condition: &str, from: LogId, to: LogId) -> Failure {
     let cause = format!("the entries of {} were applied from {from} to {to}", source.name());
-    Failure::new("E0408", format!("`{condition}` was never true")).cause(cause)
+    Failure::new(Code::NeverTrue, format!("`{condition}` was never true")).cause(cause)
 }
 
 /// The call that made a condition true, and the answers before and after it.
@@ -96,7 +96,7 @@ struct FoundCall {
 fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let text = arguments.until.to_string_lossy().into_owned();
     let condition = AnswerCondition::parse(&text)
-        .ok_or_else(|| Failure::new("E0101", format!("`{text}` is not a condition on an answer")).fix(EXAMPLES))?;
+        .ok_or_else(|| Failure::new(Code::Usage, format!("`{text}` is not a condition on an answer")).fix(EXAMPLES))?;
     let source = source(context, &arguments.source)?;
     let progress = Progress::new(context, format!("asking the program of {}", source.name()), source.length_bytes());
     let advance = |bytes| progress.advance(bytes);
@@ -165,7 +165,7 @@ fn print_place(context: &Context, entry: &EntryView) -> Result<Exit, Failure> {
 
 fn condition(text: &OsString) -> Result<Condition, Failure> {
     let refused = |error: &dyn std::error::Error| {
-        Failure::new("E0101", format!("`{}` is not a condition", text.to_string_lossy()))
+        Failure::new(Code::Usage, format!("`{}` is not a condition", text.to_string_lossy()))
             .cause(error.to_string())
             .fix("for example 'key=colour value=green'")
     };

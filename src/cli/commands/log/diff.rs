@@ -3,6 +3,7 @@
 
 use std::ffi::OsString;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::diff::{Diff, DiffError, Difference, LogEnds, Verdict, diff};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::tails::Tail;
@@ -12,7 +13,6 @@ use raftctl_storage::reader::Damage;
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::{damage_failure, sources, walk_failure};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::Progress;
@@ -39,9 +39,8 @@ pub struct Args {
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let sources = sources(context, &arguments.sources)?;
     if sources.len() < 2 {
-        return Err(
-            Failure::new("E0101", "nothing to compare with a single log").fix("compare at least two logs, or a bundle")
-        );
+        return Err(Failure::new(Code::Usage, "nothing to compare with a single log")
+            .fix("compare at least two logs, or a bundle"));
     }
     let progress = Progress::new(context, "comparing", sources.iter().map(Source::length_bytes).sum());
     let (diff, damage) = diff(&sources, &|bytes| progress.advance(bytes)).map_err(|error| refusal(&sources, &error))?;
@@ -60,13 +59,13 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let first = diff.differences.iter().find(|difference| is_worst(difference, &diff));
     match (diff.verdict, first) {
         (Verdict::Agree, _) | (_, None) => Ok(Exit::Done),
-        (Verdict::TailsDiffer, Some(first)) => Err(Failure::new("E0403", "uncommitted entries differ")
+        (Verdict::TailsDiffer, Some(first)) => Err(Failure::new(Code::UncommittedDiffer, "uncommitted entries differ")
             .cause(sentence(first))
             .fix(match losses.is_empty() {
                 true => "nothing to do if the cluster is running: the next leader repairs the logs",
                 false => "keep copies of all data directories before you start a node: a committed entry may be lost",
             })),
-        (Verdict::CommittedDiffer, Some(first)) => Err(Failure::new("E0402", "committed entries differ")
+        (Verdict::CommittedDiffer, Some(first)) => Err(Failure::new(Code::CommittedDiffer, "committed entries differ")
             .cause(sentence(first))
             .fix("stop the cluster and keep copies of all data directories")),
     }
@@ -78,11 +77,11 @@ fn refusal(sources: &[Source], error: &DiffError) -> Failure {
             let unreadable = sources.iter().find(|source| source.name() == *name).unwrap_or(&sources[0]);
             walk_failure(unreadable, source)
         }
-        DiffError::Redacted { .. } => Failure::new("E0416", "cannot compare the logs")
+        DiffError::Redacted { .. } => Failure::new(Code::Redacted, "cannot compare the logs")
             .because(error)
             .fix("compare redacted logs only with each other, or create a bundle without --redact-values"),
         DiffError::Clusters { .. } => {
-            Failure::new("E0405", error.to_string()).fix("compare only nodes of the same cluster")
+            Failure::new(Code::OtherCluster, error.to_string()).fix("compare only nodes of the same cluster")
         }
     }
 }

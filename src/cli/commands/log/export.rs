@@ -2,11 +2,12 @@
 
 use std::ffi::OsString;
 
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::export::{
     END_SCHEMA, ENTRY_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, ExportedEntry, hexadecimal,
 };
 use raftctl_inspect::log::{Source, StoredEntry};
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_raft::{ClusterId, Index, LogId, NodeId};
 use raftctl_storage::reader::{Damage, Item};
@@ -15,7 +16,6 @@ use raftctl_storage::segment::SegmentHeader;
 use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, range};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::{damaged, source, walk_failure};
 use crate::terminal::progress::Progress;
 
@@ -42,11 +42,11 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if context.printer.format() == OutputFormat::Yaml {
-        return Err(Failure::new("E0101", "exports are always JSON Lines").fix("omit -o yaml"));
+        return Err(Failure::new(Code::Usage, "exports are always JSON Lines").fix("omit -o yaml"));
     }
     let source = source(context, &arguments.source)?;
     if source.is_of_etcd() {
-        return Err(Failure::new("E0404", format!("{} contains an etcd log", source.name()))
+        return Err(Failure::new(Code::UnknownFormat, format!("{} contains an etcd log", source.name()))
             .cause("an export contains the exact bytes of a raftctl log")
             .fix((raftctl("log show").with(source.path.display()).with("-o json"), " prints its entries")));
     }
@@ -87,7 +87,7 @@ fn incomplete_export_failure(source: &Source, found: Damage) -> Result<Failure, 
     let confirmed = source.confirm(vec![found]).map_err(|error| walk_failure(source, &error))?;
     Ok(confirmed.first().map_or_else(
         || {
-            Failure::new("E0107", format!("the log of {} changed while it was being read", source.name()))
+            Failure::new(Code::Unreadable, format!("the log of {} changed while it was being read", source.name()))
                 .fix("export again, up to an earlier entry")
         },
         damaged,

@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::log::StoredEntry;
 use raftctl_raft::{Index, LogId, Term};
 use raftctl_storage::reader::{self, Item};
 use raftctl_storage::segment::Cause;
 
 use super::listing::{Found, Show};
-use crate::base::failure::Failure;
 use crate::targets::log_source::walk_failure;
 
 /// Interval between two checks of the files.

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _};
 use std::path::PathBuf;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::export::{Importer, LINE_BYTES_MAX, Line};
 use raftctl_kv::codec::text::{self, TextReader};
 use raftctl_raft::Index;
@@ -13,7 +14,6 @@ use raftctl_storage::rebuild::{Rebuild, RebuildError};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
@@ -42,7 +42,7 @@ pub struct Args {
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let target: PathBuf = arguments.out.components().collect();
     let name = arguments.file.to_string_lossy().into_owned();
-    let unreadable = |error: io::Error| files::unreadable("E0107", &name, &error);
+    let unreadable = |error: io::Error| files::unreadable(Code::Unreadable, &name, &error);
     let (input, length): (Box<dyn BufRead>, u64) = match name.as_str() {
         "-" => (Box::new(BufReader::new(TextReader::new(io::stdin()))), 0),
         _ => {
@@ -83,7 +83,7 @@ impl Import {
             line.clear();
             let most = LINE_BYTES_MAX as u64;
             let length = input.by_ref().take(most).read_until(b'\n', &mut line);
-            let length = length.map_err(|error| files::unreadable("E0107", name, &error))?;
+            let length = length.map_err(|error| files::unreadable(Code::Unreadable, name, &error))?;
             if length == 0 {
                 break;
             }
@@ -136,7 +136,7 @@ impl Import {
 }
 
 fn refused(place: &str, error: &(dyn std::error::Error + 'static)) -> Failure {
-    let mut failure = Failure::new("E0409", format!("cannot import {place}"))
+    let mut failure = Failure::new(Code::ImportFailed, format!("cannot import {place}"))
         .because(error)
         .fix("export the log again, and import it complete and unchanged");
     failure.cause = failure.cause.as_deref().map(text::plain_words_in_line);
@@ -145,11 +145,10 @@ fn refused(place: &str, error: &(dyn std::error::Error + 'static)) -> Failure {
 
 fn unwritten(error: &RebuildError) -> Failure {
     match error {
-        RebuildError::Exists { .. } => {
-            Failure::new("E0410", error.to_string()).fix("use --out with a directory that does not exist yet")
-        }
+        RebuildError::Exists { .. } => Failure::new(Code::DirectoryExists, error.to_string())
+            .fix("use --out with a directory that does not exist yet"),
         RebuildError::Io { path, .. } => {
-            Failure::new("E0109", format!("cannot write {}", path.display())).because(error)
+            Failure::new(Code::OutputFailed, format!("cannot write {}", path.display())).because(error)
         }
     }
 }

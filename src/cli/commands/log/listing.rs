@@ -6,6 +6,7 @@
 
 use std::cell::Cell;
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::configs::ConfigChanges;
 use raftctl_inspect::entry::{EntryView, attaches_lease, author_of};
 use raftctl_inspect::filter::Filter;
@@ -18,7 +19,6 @@ use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
 use super::outcomes::Outcomes;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::targets::log_source::walk_failure;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
@@ -207,8 +207,9 @@ impl<'a> Show<'a> {
             Ok(true)
         })?;
         let Some(path) = file else { return Ok(0) };
-        let unreadable =
-            |error: std::io::Error| Failure::new("E0107", format!("cannot read {}", path.display())).because(&error);
+        let unreadable = |error: std::io::Error| {
+            Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(&error)
+        };
         let opened = self.source.disk().open(&path).map_err(unreadable)?;
         for place in places.iter().rev() {
             match place {

@@ -18,12 +18,12 @@ pub mod stat;
 pub mod state;
 pub mod verify;
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_raft::LogId;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::terminal::output::{PREVIEW_CHARACTERS, start_within};
 
 /// Inspect Raft logs on disk, whether or not the nodes are running

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::calls::{Calls, LoggedCall};
 use raftctl_inspect::log::{Progress, Source, StoredEntry};
 use raftctl_inspect::replay::{Begin, Replay, ReplayError};
@@ -15,7 +16,6 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::processes::program_copy::{OPEN_MAX, ProgramCopy, Trouble, command_of};
 use crate::targets::log_source::{replay_failure, walk_failure};
 

@@ -2,10 +2,10 @@
 
 use std::ffi::OsString;
 
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::log::Source;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::connection::remote_log::RemoteLog;
 use crate::targets::{log_source, selection};

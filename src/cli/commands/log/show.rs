@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
 
 use clap::ValueEnum;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::Source;
 use raftctl_kv::codec::Kind;
@@ -15,7 +16,6 @@ use super::{follow, remote};
 use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, SpanEnd, range, span_end};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::{damage_failure, sources, walk_failure};
 use crate::terminal::progress::Progress;
 
@@ -161,10 +161,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
 fn find_sources(context: &Context, arguments: &Args) -> Result<Vec<Source>, Failure> {
     match &arguments.sources[..] {
         names if !remote::is_needed(context, names) => sources(context, names),
-        _ if arguments.follow => {
-            Err(Failure::new("E0101", "-f needs the files of the node")
-                .fix("omit -f, or run this on the node's machine"))
-        }
+        _ if arguments.follow => Err(Failure::new(Code::Usage, "-f needs the files of the node")
+            .fix("omit -f, or run this on the node's machine")),
         [] => Ok(vec![remote::source(context, None)?]),
         names => names.iter().map(|name| remote::source(context, Some(name))).collect(),
     }
@@ -172,18 +170,18 @@ fn find_sources(context: &Context, arguments: &Args) -> Result<Vec<Source>, Fail
 
 fn check(context: &Context, arguments: &Args, sources: &[Source]) -> Result<(), Failure> {
     if arguments.csv && context.global.output.is_some_and(|format| format != OutputFormat::Table) {
-        return Err(Failure::new("E0101", "--csv and --output cannot be used together").fix("use only one of them"));
+        return Err(Failure::new(Code::Usage, "--csv and --output cannot be used together").fix("use only one of them"));
     }
     if let Some(bundled) = sources.iter().find(|source| arguments.follow && source.is_bundled()) {
-        return Err(Failure::new("E0101", format!("cannot follow {}", bundled.name()))
+        return Err(Failure::new(Code::Usage, format!("cannot follow {}", bundled.name()))
             .cause("it is in a bundle, which never changes")
             .fix("omit -f"));
     }
     if arguments.follow && sources.len() > 1 {
-        return Err(Failure::new("E0101", "-f works with one log at a time").fix("specify a single node or path"));
+        return Err(Failure::new(Code::Usage, "-f works with one log at a time").fix("specify a single node or path"));
     }
     match sources.iter().find(|source| arguments.follow && source.data_dir().is_none()) {
-        Some(source) => Err(Failure::new("E0101", format!("cannot follow {}", source.name()))
+        Some(source) => Err(Failure::new(Code::Usage, format!("cannot follow {}", source.name()))
             .cause("it is not part of a data directory, so nothing will be appended")
             .fix("omit -f")),
         None => Ok(()),

@@ -3,12 +3,12 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::stat::{LogStat, stat};
 
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::{damage_failure, sources, walk_failure};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;

@@ -4,6 +4,7 @@
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::effects::Effect;
 use raftctl_inspect::entry::{EntryView, author_of};
 use raftctl_inspect::log::Source;
@@ -18,7 +19,6 @@ use super::program::ReadRequest;
 use super::{answers, preview, remote, warn_of_uncommitted};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::earlier_state::{index_in, moment};
 use crate::targets::log_source::{replay_failure, source};
 use crate::terminal::output::{Cell, Table, object, printable};

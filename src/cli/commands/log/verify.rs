@@ -3,13 +3,13 @@
 use std::ffi::OsString;
 use std::time::Instant;
 
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::verify::{DamageView, Verification, verify};
 use raftctl_storage::reader::DamageKind;
 
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::{damaged, sources, walk_failure, worst};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
+
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{members, remote};
 use crate::targets::{joined, selection};
@@ -79,7 +80,9 @@ fn consider_other_clusters(context: &Context) -> Result<(), Failure> {
     }
     let what = format!("this host has nodes of {}, and a reboot needs the permit of each", clusters.join(" and "));
     if !selection::is_named(context) && context.global.endpoint.is_empty() {
-        return Err(Failure::new("E0202", what).fix("run this command once for each, with --cluster NAME"));
+        return Err(
+            Failure::new(Code::AmbiguousCluster, what).fix("run this command once for each, with --cluster NAME")
+        );
     }
     context.printer.alert(what);
     Ok(())

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use raftctl_client::view::{ClusterView, MemberView};
 use raftctl_client::{Aim, Client};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::judgement::{spare, standing};
 use raftctl_kv::api::{Answer, ChangeProblem, HEARD_TIMEOUTS, MemberChange, NodeFacts, NodeStatus, RequestBody};
 use raftctl_raft::{Change, Member, NodeId};
@@ -18,7 +19,6 @@ use serde::Serialize;
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::members::{self, View};
 use crate::connection::{invitations, remote, status_report};
 use crate::local::clusters::{context_of, retire};
@@ -165,13 +165,13 @@ pub fn leave(context: &Context, arguments: LeaveArgs) -> Result<Exit, Failure> {
             let (cluster, _) = selection::local_cluster(context)?;
             let nodes = selection::nodes(&cluster)?;
             if nodes.is_empty() {
-                return Err(Failure::new("E0204", format!("no node of {} is on this machine", cluster.name))
+                return Err(Failure::new(Code::UnknownNode, format!("no node of {} is on this machine", cluster.name))
                     .cause("it may have left already")
                     .fix(raftctl("member list")));
             }
             let [node] = nodes.as_slice() else {
                 let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
-                return Err(Failure::new("E0204", "ambiguous node")
+                return Err(Failure::new(Code::UnknownNode, "ambiguous node")
                     .cause(format!("the nodes of {} on this machine are: {}", cluster.name, names.join(" ")))
                     .fix(raftctl("leave").with("NODE")));
             };
@@ -270,7 +270,7 @@ fn planned(view: &View, (leader, facts): (&NodeStatus, &NodeFacts), verb: Verb, 
     let steps = match Change::from(verb.change(member.id)).steps(&view.config, view.at.index) {
         Ok(steps) => steps,
         Err(refusal) => {
-            let code = ChangeProblem::from(refusal).code();
+            let code = ChangeProblem::from(refusal).error_code();
             let refused = Some(Refusal { code, because: refusal.to_string() });
             let steps = vec![format!("{} {}", verb.word(), member.name)];
             return Plan { cluster, steps, refused, ..Plan::default() };
@@ -278,8 +278,9 @@ fn planned(view: &View, (leader, facts): (&NodeStatus, &NodeFacts), verb: Verb, 
     };
     let quorums = plan::stages(&view.config, &steps, |id| standing(leader, facts, id).counts());
     let is_lost = steps.iter().any(|step| spare(&plan::voter_sets(step), answers).is_none());
-    let refusal =
-        |problem: ChangeProblem, because: &str| Some(Refusal { code: problem.code(), because: because.to_owned() });
+    let refusal = |problem: ChangeProblem, because: &str| {
+        Some(Refusal { code: problem.error_code(), because: because.to_owned() })
+    };
     let refused = if is_lost {
         refusal(ChangeProblem::QuorumLost, "fewer than a majority of the voters would be reachable")
     } else if verb == Verb::Promote && !answers(member.id) {
@@ -435,6 +436,6 @@ mod tests {
         let context = Context::new(GlobalArguments::default(), environment);
         let careful = ConfirmArgs { plan: false, yes: true };
         let failure = leave(&context, LeaveArgs { node: None, careful }).unwrap_err();
-        assert_eq!((failure.code, failure.what.as_str()), ("E0204", "no node of prod is on this machine"));
+        assert_eq!((failure.code, failure.what.as_str()), (Code::UnknownNode, "no node of prod is on this machine"));
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
 use raftctl_cluster::spec::MemberRole;
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_formation::{Admission, admission};
 use raftctl_kv::api::{Answer, MemberChange, NodeStatus, RequestBody};
 use raftctl_raft::{NodeId, TrustChange};
@@ -14,7 +15,6 @@ use raftctl_transport::identity::{Authority, ClientRole, NODE_ADMIN};
 
 use super::group::{Group, Reply};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::{invitations, members, remote};
 use crate::targets::disk_status;
 

@@ -6,12 +6,12 @@ use raftctl_client::Client;
 use raftctl_cluster::differences::Difference;
 use raftctl_cluster::plan::pods::{self, Section};
 use raftctl_cluster::steps::Step;
+use raftctl_diagnostic::Failure;
 use raftctl_kv::api::MemberChange;
 
 use super::admin::with_leader;
 use super::group::Group;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::{members, shared_settings, stop_permit};
 
 /// Brings the cluster-wide settings that the file has into force. `refused`: the sections that the last attempt could not

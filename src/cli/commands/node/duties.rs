@@ -9,6 +9,7 @@ use raftctl_client::{Aim, ClientOptions};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
 use raftctl_cluster::plan::pods::{Removal, Replicas};
 use raftctl_cluster::renew;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{MemberChange, RequestBody};
 use raftctl_raft::NodeId;
 use raftctl_storage::layout;
@@ -19,7 +20,6 @@ use super::apply_file::{apply_roles, apply_settings};
 use super::group::Group;
 use super::peer_watch::PeerWatch;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::threads;
 use crate::connection::{members, remote, stop_permit};
 use crate::targets::selection;
@@ -92,7 +92,7 @@ fn keep_admin(context: &Context, group: &Group) -> Result<bool, Failure> {
 }
 
 fn replace_admin(cluster: &Path) -> Result<(), Failure> {
-    let failed = |error| Failure::new("E0108", "cannot save an admin identity").because(&error);
+    let failed = |error| Failure::new(Code::Unwritable, "cannot save an admin identity").because(&error);
     renew::replace_client(cluster).map(drop).map_err(failed)
 }
 
@@ -132,12 +132,12 @@ fn follow_replicas(context: &Context, group: &Group) -> Result<bool, Failure> {
         && let Some(needed) = replicas(count).needed(status.members.iter().map(|member| &member.name))
     {
         let cause = format!("it has {count} replicas, but its members need {needed}; scale up until it has a leader");
-        return Err(Failure::new("E0631", "the cluster has no leader").cause(cause));
+        return Err(Failure::new(Code::WaitsForPeers, "the cluster has no leader").cause(cause));
     }
     if status.leader != Some(own) {
         return Ok(false);
     }
-    let unknown = |error| Failure::new("E0631", "the members cannot follow `replicas`").because(&error);
+    let unknown = |error| Failure::new(Code::WaitsForPeers, "the members cannot follow `replicas`").because(&error);
     let view = with_client(options.clone(), async |client| members::view(context, client).await)?;
     let recent = replicas(set.recent_replicas().map_err(unknown)?);
     if recent.needed(view.config.members.iter().map(|member| &member.name)).is_none() {
@@ -169,7 +169,7 @@ fn follow_replicas(context: &Context, group: &Group) -> Result<bool, Failure> {
             Removal::Done => {}
             Removal::Blocked => {
                 let cause = "no pod that would stay is a running voter; start one, or use `raftctl member promote`";
-                return Err(Failure::new("E0631", "no pod can leave").cause(cause));
+                return Err(Failure::new(Code::WaitsForPeers, "no pod can leave").cause(cause));
             }
         }
         Ok(false)

@@ -6,9 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::{place, process};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_formation::{Decision, Formation, Presence};
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::token::Token;
 use raftctl_node::{Supervision, wall_ms};
 use raftctl_raft::{ClusterId, NodeId};
@@ -18,8 +20,7 @@ use rustix::process::Signal;
 use super::group::{Group, Question, Reply, Request, ask};
 use super::{Args, admin, duties, secret};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::{Temporary, refuse_used, unusable};
+use crate::base::files::{Temporary, refuse_used};
 use crate::base::threads;
 use crate::connection::new_member::{self, Place, has_joined};
 use crate::connection::remote;
@@ -172,7 +173,7 @@ fn answer_peers(context: &Context, group: &Arc<Group>, idle: &Idle) -> Result<()
     let runtime = remote::runtime()?;
     let entered = runtime.enter();
     let listener = raftctl_peers::channel::bind(group.listen).map_err(|error| {
-        Failure::new("E0605", format!("cannot answer peers on TCP port {}", group.listen))
+        Failure::new(Code::ListenFailed, format!("cannot answer peers on TCP port {}", group.listen))
             .because(&error)
             .fix("free the port, or give this node another one in the list of peers")
     })?;
@@ -335,7 +336,7 @@ enum Step {
 }
 
 fn waiting(what: &str, cause: String) -> Failure {
-    Failure::new("E0631", what).cause(cause)
+    Failure::new(Code::WaitsForPeers, what).cause(cause)
 }
 
 fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Result<Step, Failure> {
@@ -355,7 +356,8 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
         };
         those.iter().map(one).collect::<Vec<_>>().join("; ")
     };
-    let explained = |failure: Failure| Step::Wait(failure.fix(("if this lasts: ", raftctl("explain").with("E0631"))));
+    let explained =
+        |failure: Failure| Step::Wait(failure.fix(("if this lasts: ", raftctl("explain").with(Code::WaitsForPeers))));
     Ok(match formation.decide(is_founder, &answers) {
         Decision::Create => Step::Create,
         Decision::Confirm => Step::Again,
@@ -398,7 +400,7 @@ fn token_of(group: &Group, members: &[(String, String)]) -> Result<Step, Failure
         refusals.push(format!("{}: {because}", member.0));
     }
     let failure = waiting("The cluster cannot admit it", refusals.join("; "));
-    let explanation = raftctl("explain").with("E0631");
+    let explanation = raftctl("explain").with(Code::WaitsForPeers);
     if ask(group, members, &Question::IsAlive)?.iter().any(|reply| matches!(reply, Reply::IsAlive(true))) {
         return Ok(Step::WaitBesideCluster(failure.fix(("if this lasts: ", explanation))));
     }
@@ -460,7 +462,7 @@ fn record(context: &Context, group: &Group) -> Result<(), Failure> {
     let Ok(file) = NodeFile::read(&group.directory) else { return Ok(()) };
     match joined::record(&home, &group.cluster, file.cluster_id, &group.name, &group.directory) {
         Ok(true) => Ok(()),
-        Ok(false) => Err(Failure::new("E0230", format!("{} has another cluster of that name", home.display()))),
+        Ok(false) => Err(Failure::new(Code::NameTaken, format!("{} has another cluster of that name", home.display()))),
         Err(error) => Err(unusable(&home, &error)),
     }
 }

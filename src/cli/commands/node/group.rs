@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_cluster::spec::{MemberRole, NODES_MAX, Spec};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Presence, ordinal};
 use raftctl_peers::channel::Secret;
 use raftctl_peers::kubernetes::StatefulSet;
@@ -16,7 +17,6 @@ use tokio::task::JoinSet;
 
 use super::{Args, cluster_of, pod_file};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 use crate::targets::node_settings::{self, NodeFlags, Sources};
 
@@ -86,7 +86,7 @@ pub(super) struct Group {
 }
 
 fn invalid(what: String) -> Failure {
-    Failure::new("E0630", what)
+    Failure::new(Code::InvalidSettings, what)
 }
 
 impl Group {

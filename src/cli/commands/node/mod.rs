@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use raftctl_cluster::make::AUTHORITY_DIRECTORY;
 use raftctl_cluster::spec::{MemberRole, NodeSpec, Spec};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::Supervision;
 use raftctl_raft::ENTRY_VERSION_NEWEST;
 use raftctl_storage::layout::NodeFile;
@@ -11,7 +12,6 @@ use raftctl_storage::layout::NodeFile;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::local::node_process::{Said, run as run_node, save, save_other_hosts, start};
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
@@ -222,7 +222,7 @@ fn check_first(file: &Spec, name: &str) -> Result<(), Failure> {
         return Ok(());
     }
     let voters: Vec<&str> = file.nodes.iter().filter(|node| !is_learner(node)).map(|node| node.name.as_str()).collect();
-    Err(Failure::new("E0630", format!("{name} cannot be the first node of the cluster"))
+    Err(Failure::new(Code::InvalidSettings, format!("{name} cannot be the first node of the cluster"))
         .cause("the cluster file makes it a learner, and the first node must be a voter")
         .fix(format!("start with one of these: {}", voters.join(" "))))
 }

@@ -6,6 +6,8 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::failures::unusable;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Presence, ordinal};
 use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::{Signal, getpid, kill_process};
@@ -13,8 +15,7 @@ use rustix::process::{Signal, getpid, kill_process};
 use super::admin::{as_admin, with_leader};
 use super::group::{Group, POD_PORT, Question, Reply, ask};
 use crate::Context;
-use crate::base::failure::Failure;
-use crate::base::files::{Temporary, unusable};
+use crate::base::files::Temporary;
 use crate::targets::selection;
 use crate::targets::waiting::Conflict;
 
@@ -61,7 +62,7 @@ impl PeerWatch {
         let reason = format!("another cluster of this name, which may accept writes too, runs on {names}");
         let conflict = Conflict { cluster: group.cluster.clone(), name: group.name.clone(), reason: reason.clone() };
         self.conflict_note = Some(conflict.note(&selection::home(&context.environment)?)?);
-        Err(Failure::new("E0631", "its peers are in different clusters").cause(reason))
+        Err(Failure::new(Code::WaitsForPeers, "its peers are in different clusters").cause(reason))
     }
 }
 
@@ -95,5 +96,6 @@ fn was_removed(group: &Group, own: &NodeFile, members: &[(String, String)]) -> R
 fn leave(context: &Context, group: &Group) -> Result<(), Failure> {
     layout::note_removed(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
     context.printer.warning("a peer reports that this node was removed from the cluster, so it stops");
-    kill_process(getpid(), Signal::TERM).map_err(|error| Failure::new("E0631", "it cannot stop").because(&error))
+    kill_process(getpid(), Signal::TERM)
+        .map_err(|error| Failure::new(Code::WaitsForPeers, "it cannot stop").because(&error))
 }

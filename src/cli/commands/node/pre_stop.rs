@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 use raftctl_client::Client;
 use raftctl_client::view::ClusterReport;
 use raftctl_cluster::process;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use super::admin::{as_admin, context_of, with_client};
 use super::group::Group;
 use crate::Context;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{remote, status_report};
 
@@ -82,7 +82,7 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
         match refusal {
             Ok(None) => return Ok(Exit::Done),
             // `limits.max_value_size` is too small for any permit.
-            Err(failure) if failure.kind() == FailureKind::TooLarge && can_spare => return Ok(Exit::Done),
+            Err(failure) if failure.code == Code::TooLarge && can_spare => return Ok(Exit::Done),
             _ => {}
         }
     }

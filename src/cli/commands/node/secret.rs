@@ -3,12 +3,12 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::SecretFingerprint;
 
 use super::duties;
 use super::group::Group;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::text::words::quoted_path;
 
 /// Keeps the fingerprint in the node's status up to date, and warns of a secret that is unusable or not private.
@@ -29,7 +29,7 @@ pub(super) fn watch(context: &Context, group: &Arc<Group>) -> Result<SecretFinge
 
 fn fingerprint(group: &Group) -> Result<String, Failure> {
     group.secret.fingerprint().map_err(|error| {
-        Failure::new("E0630", "cannot use the secret")
+        Failure::new(Code::InvalidSettings, "cannot use the secret")
             .because(&error)
             .fix("give all nodes the same random text, such as the output of `openssl rand -hex 32`")
     })
@@ -43,5 +43,5 @@ fn check_private(group: &Group) -> Result<(), Failure> {
         return Ok(());
     }
     let cause = format!("whoever has it can join and get the CA key; run `chmod o= {}`", quoted_path(file));
-    Err(Failure::new("E0630", "the shared secret is accessible to other users").cause(cause))
+    Err(Failure::new(Code::InvalidSettings, "the shared secret is accessible to other users").cause(cause))
 }

@@ -3,10 +3,10 @@
 
 use std::io::{self, Write as _};
 
+use raftctl_diagnostic::Failure;
 use raftctl_kv::codec::text::json::in_one_line;
 use tokio::sync::mpsc;
 
-use crate::base::failure::Failure;
 use crate::base::threads;
 
 /// Size of the unwritten lines from which the pipe sends no new requests, in bytes.

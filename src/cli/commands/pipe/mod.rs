@@ -11,6 +11,7 @@ use raftctl_client::{
     Call, Cause, Client, ClientError, ClientOptions, Completion, Done, LockError, LockOptions, REQUESTS_OPEN_MAX,
     ReplyKind,
 };
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
@@ -18,7 +19,6 @@ use tokio::sync::mpsc;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::input_lines::{Input, read_lines};
 use crate::connection::background_locks::{HeldLocks, LOCKS_MAX, LockChange, LockEnd};
 use crate::connection::remote;
@@ -218,7 +218,7 @@ impl<'a> Pipe<'a> {
             match input {
                 Input::TooLong => {
                     let message = format!("the line is longer than {LINE_BYTES_MAX} bytes and was skipped");
-                    let mut answer = protocol::refusal(&Value::Null, "too_large", "E0505", &message, false);
+                    let mut answer = protocol::refusal(&Value::Null, "too_large", Code::TooLarge, &message, false);
                     answer["line"] = self.line.into();
                     self.print(&answer);
                 }
@@ -261,7 +261,7 @@ impl<'a> Pipe<'a> {
             PipeRequest::Lock(options) => self.lock(open, options, timeout),
             PipeRequest::Watch { .. } if self.watches.len() >= WATCHES_MAX => {
                 let message = format!("{WATCHES_MAX} watches are already open");
-                self.print(&protocol::refusal(&open.id, "unavailable", "E0502", &message, true));
+                self.print(&protocol::refusal(&open.id, "unavailable", Code::NoEffect, &message, true));
             }
             PipeRequest::Watch { keys, start, previous } => {
                 let token = self.register(open);
@@ -296,7 +296,7 @@ impl<'a> Pipe<'a> {
     fn request_status(&mut self, id: Value, timeout: Duration) {
         if self.status_requests.len() >= STATUS_REQUESTS_MAX {
             let message = format!("{STATUS_REQUESTS_MAX} status requests are already open");
-            return self.print(&protocol::refusal(&id, "unavailable", "E0502", &message, true));
+            return self.print(&protocol::refusal(&id, "unavailable", Code::NoEffect, &message, true));
         }
         let context = self.context;
         let token = self.register(Open { id, base64: false, reply: None, hides_values: false });
@@ -362,7 +362,7 @@ impl<'a> Pipe<'a> {
     fn lock(&mut self, open: Open, mut options: LockOptions, timeout: Duration) {
         if self.locks.is_full() {
             let message = format!("{LOCKS_MAX} locks are already open");
-            return self.print(&protocol::refusal(&open.id, "unavailable", "E0502", &message, true));
+            return self.print(&protocol::refusal(&open.id, "unavailable", Code::NoEffect, &message, true));
         }
         let token = self.register(open);
         options.timeout = timeout;
@@ -454,7 +454,7 @@ impl<'a> Pipe<'a> {
             self.print(&last);
         }
         self.answers.finish().await?;
-        let failure = Failure::new("E0513", "the pipe was interrupted");
+        let failure = Failure::new(Code::Interrupted, "the pipe was interrupted");
         let advice = Ticket::of_all_writes(&self.client).map_or_else(repeat_only_if_harmless, |ticket| {
             let then = "; then read their keys, and repeat only the missing writes";
             ("they can still be applied, so first run: ", ticket.command(), then).into()

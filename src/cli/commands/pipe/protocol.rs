@@ -10,6 +10,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftctl_client::{Cause, ClientError, DataReply, DataRequest, Done, LockOptions, NotDone};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Consistency, Item, KeyChange, Keys};
 use raftctl_kv::codec::text;
 use raftctl_kv::codec::text::transaction::{self, ConditionText, StepText, TransactionText};
@@ -395,13 +396,13 @@ impl Fields {
 }
 
 /// An answer with an error; `code` is that of `raftctl explain`.
-pub(crate) fn refusal(id: &Value, error: &str, code: &str, message: &str, retry: bool) -> Value {
+pub(crate) fn refusal(id: &Value, error: &str, code: Code, message: &str, retry: bool) -> Value {
     json!({"id": id, "ok": false, "error": error, "code": code, "message": message, "retry": retry})
 }
 
 /// The answer to an invalid line.
 pub(crate) fn invalid(refused: &Refused, line: u64) -> Value {
-    let mut answer = refusal(&refused.id, "invalid", "E0506", &refused.message, false);
+    let mut answer = refusal(&refused.id, "invalid", Code::InvalidRequest, &refused.message, false);
     answer["line"] = json!(line);
     answer
 }
@@ -410,22 +411,28 @@ pub(crate) fn invalid(refused: &Refused, line: u64) -> Value {
 pub(crate) fn failed(id: &Value, error: &ClientError) -> Value {
     let message = error.to_string();
     match error {
-        ClientError::Unavailable(Cause::DiskFull { .. }) => refusal(id, "unavailable", "E0515", &message, true),
-        ClientError::Unavailable(_) if error.lacks_memory() => refusal(id, "unavailable", "E0522", &message, true),
-        ClientError::Unavailable(_) => refusal(id, "unavailable", "E0502", &message, true),
-        ClientError::Unknown(_) => refusal(id, "unknown", "E0503", &message, false),
-        ClientError::SessionExpired => refusal(id, "session_expired", "E0514", &message, true),
-        ClientError::Denied(_) => refusal(id, "denied", "E0303", &message, false),
+        ClientError::Unavailable(Cause::DiskFull { .. }) => {
+            refusal(id, "unavailable", Code::LeaderDiskFull, &message, true)
+        }
+        ClientError::Unavailable(_) if error.lacks_memory() => {
+            refusal(id, "unavailable", Code::MemoryFull, &message, true)
+        }
+        ClientError::Unavailable(_) => refusal(id, "unavailable", Code::NoEffect, &message, true),
+        ClientError::Unknown(_) => refusal(id, "unknown", Code::OutcomeUnknown, &message, false),
+        ClientError::SessionExpired => refusal(id, "session_expired", Code::SessionExpired, &message, true),
+        ClientError::Denied(_) => refusal(id, "denied", Code::CertificateRefused, &message, false),
         ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => {
-            refusal(id, "too_large", "E0505", &message, false)
+            refusal(id, "too_large", Code::TooLarge, &message, false)
         }
         ClientError::Compacted { oldest } => {
-            let mut answer = refusal(id, "compacted", "E0516", &message, false);
+            let mut answer = refusal(id, "compacted", Code::Compacted, &message, false);
             answer["oldest"] = json!(oldest);
             answer
         }
-        ClientError::Forbidden { .. } => refusal(id, "denied", "E0304", &message, false),
-        ClientError::Unchanged { .. } | ClientError::Invalid { .. } => refusal(id, "invalid", "E0506", &message, false),
+        ClientError::Forbidden { .. } => refusal(id, "denied", Code::PermissionDenied, &message, false),
+        ClientError::Unchanged { .. } | ClientError::Invalid { .. } => {
+            refusal(id, "invalid", Code::InvalidRequest, &message, false)
+        }
     }
 }
 
@@ -499,7 +506,7 @@ fn values_of(id: &Value, item: Option<&Item>, base64: bool) -> Value {
 fn not_done(id: &Value, at: Index, why: NotDone, base64: bool) -> Value {
     match why {
         NotDone::ConditionFailed { current } => {
-            let mut answer = refusal(id, "condition", "E0504", "the condition does not hold", false);
+            let mut answer = refusal(id, "condition", Code::ConditionFailed, "the condition does not hold", false);
             answer["found"] = json!(current.is_some());
             answer["at"] = json!(at.0);
             if let Some(current) = current {
@@ -525,20 +532,20 @@ fn not_done(id: &Value, at: Index, why: NotDone, base64: bool) -> Value {
 
 /// The answer for a reply that only a node of another version could send.
 fn unexpected(id: &Value) -> Value {
-    refusal(id, "invalid", "E0506", "the node sent an unexpected response", false)
+    refusal(id, "invalid", Code::InvalidRequest, "the node sent an unexpected response", false)
 }
 
 fn rejected(id: &Value, because: Rejection) -> Value {
     match because {
-        Rejection::NotANumber => refusal(id, "invalid", "E0507", "the value is not a decimal number", false),
-        Rejection::Overflow => refusal(id, "invalid", "E0507", "the result would not fit in 64 bits", false),
+        Rejection::NotANumber => refusal(id, "invalid", Code::Inapplicable, "the value is not a decimal number", false),
+        Rejection::Overflow => refusal(id, "invalid", Code::Inapplicable, "the result would not fit in 64 bits", false),
         Rejection::ValueTooLarge { size_bytes, limit_bytes } => {
             let message = format!("the value would have {size_bytes} bytes; the maximum is {limit_bytes}");
-            refusal(id, "too_large", "E0507", &message, false)
+            refusal(id, "too_large", Code::Inapplicable, &message, false)
         }
         Rejection::ResultTooLarge { limit_bytes } => {
             let message = format!("the values read would have more than {limit_bytes} bytes in total");
-            refusal(id, "too_large", "E0507", &message, false)
+            refusal(id, "too_large", Code::Inapplicable, &message, false)
         }
     }
 }

@@ -6,7 +6,8 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum as _;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::program::lines::{as_json, json};
 use raftctl_simulator::sim::rng::SeededRng;
 use serde::Serialize;
@@ -19,7 +20,6 @@ use super::situation::Situation;
 use super::times::{TimedCall, timed};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::processes::program_copy::{ANSWER_TIMEOUT, own_command, place_for_copies, serve_command};
 use crate::processes::program_examples::Example;
@@ -115,7 +115,7 @@ fn command_of(context: &Context, arguments: &Args) -> Result<Vec<OsString>, Fail
     match (arguments.command.is_empty(), own) {
         (false, _) => Ok(arguments.command.clone()),
         (true, Some(own)) => Ok(["sh", "-c", &own].map(OsString::from).to_vec()),
-        (true, None) => Err(Failure::new("E0101", "no program was specified")
+        (true, None) => Err(Failure::new(Code::Usage, "no program was specified")
             .fix(("write its command after --, as in ", raftctl("program check").with("-- python3 bank.py")))),
     }
 }
@@ -124,7 +124,7 @@ fn command_of(context: &Context, arguments: &Args) -> Result<Vec<OsString>, Fail
 fn examples(path: &Path, bytes_max: u64) -> Result<Vec<Box<RawValue>>, Failure> {
     let (is_stdin, mut bytes) = (path.as_os_str() == "-", Vec::new());
     let shown = if is_stdin { "stdin".to_owned() } else { path.display().to_string() };
-    let unreadable = || Failure::new("E0107", format!("cannot read {shown}"));
+    let unreadable = || Failure::new(Code::Unreadable, format!("cannot read {shown}"));
     let read = match is_stdin {
         true => std::io::stdin().lock().take(bytes_max + 1).read_to_end(&mut bytes),
         false => std::fs::File::open(path).and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes)),
@@ -138,7 +138,7 @@ fn examples(path: &Path, bytes_max: u64) -> Result<Vec<Box<RawValue>>, Failure> 
     let lines = text.lines().filter(|line| !line.trim().is_empty());
     let examples: Vec<Box<RawValue>> = lines.map(request).collect();
     match examples.is_empty() {
-        true => Err(Failure::new("E0101", "there are no calls")
+        true => Err(Failure::new(Code::Usage, "there are no calls")
             .fix(("write some into a file, one per line, as for ", raftctl("call")))),
         false => Ok(examples),
     }
@@ -213,9 +213,9 @@ mod tests {
             Ok(read) => Ok(read.iter().map(ToString::to_string).collect::<Vec<_>>()),
             Err(failure) => Err((failure.code, failure.exit)),
         };
-        assert_eq!(read(100), Err(("E0107", Exit::Usage)));
+        assert_eq!(read(100), Err((Code::Unreadable, Exit::Usage)));
         std::fs::write(&path, "\u{feff}{\"open\": 1e999}\r\nplain\n").expect("it can be written");
         assert_eq!(read(100), Ok(vec!["{\"open\": 1e999}".to_owned(), "\"plain\"".to_owned()]));
-        assert_eq!(read(10), Err(("E0107", Exit::Usage)));
+        assert_eq!(read(10), Err((Code::Unreadable, Exit::Usage)));
     }
 }

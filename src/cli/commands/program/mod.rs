@@ -7,9 +7,10 @@ mod search;
 mod situation;
 mod times;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
+
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::processes::program_examples::Example;
 
 /// Check your own program before nodes run it
@@ -40,7 +41,7 @@ pub fn run(context: &Context, command: &Command) -> Result<Exit, Failure> {
 fn serve(context: &Context, example: Option<Example>) -> Result<Exit, Failure> {
     let program = example.map(Example::program).or_else(|| context.program.clone());
     let program = program.ok_or_else(|| {
-        Failure::new("E0101", "no program is built into this binary")
+        Failure::new(Code::Usage, "no program is built into this binary")
             .fix("docs/develop/programs.md shows how to build a Rust program into it")
     })?;
     // The user may end the program at any time, so an error is no failure here.

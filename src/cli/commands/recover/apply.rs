@@ -7,12 +7,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::make::{self, Backup, NewCluster};
 use raftctl_cluster::spec::{self, NodeConfig, Source as SpecSource, Spec};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::survivor::Survivor;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_node::wall_ms;
 use raftctl_storage::layout::{self, ProgramCommand};
 
@@ -21,8 +23,7 @@ use super::{name_after, read_plan, read_survivor, witness};
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
-use crate::base::files::{is_free, unusable, write_open_file};
+use crate::base::files::{is_free, write_open_file};
 use crate::local::clusters::losses::ArchiveEnd;
 use crate::targets::new_cluster::{creation_failure, exists};
 use crate::targets::program_calls::{PROGRAM_OFF, complete_program, has_calls};
@@ -84,7 +85,7 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     let source = Source::at(arguments.data_dir.clone());
     let mut survivor = read_survivor(context, &source)?;
     plan.check_against(&survivor.scan).map_err(|error| {
-        Failure::new("E0414", "the plan does not match this directory").because(&error).fix(format!(
+        Failure::new(Code::OtherDirectory, "the plan does not match this directory").because(&error).fix(format!(
             "apply it on the machine of {}; if its node has run since, create a new scan and plan",
             plan.chosen
         ))
@@ -161,9 +162,9 @@ fn question(plan: &Plan, closes_witness: bool, dropped: Option<String>) -> Strin
 fn refuse_second_recovery(directory: &Path, own_note: &str) -> Result<(), Failure> {
     let file = layout::superseded_file(directory);
     let found = layout::superseded(directory)
-        .map_err(|error| Failure::new("E0107", format!("cannot read {}", file.display())).because(&error))?;
+        .map_err(|error| Failure::new(Code::Unreadable, format!("cannot read {}", file.display())).because(&error))?;
     let Some(note) = found.filter(|note| note != own_note.trim()) else { return Ok(()) };
-    Err(Failure::new("E0247", "an earlier recovery has already replaced this cluster").cause(note).fix(format!(
+    Err(Failure::new(Code::NotRecovered, "an earlier recovery has already replaced this cluster").cause(note).fix(format!(
         "use that cluster, which may have later writes; only if it is lost too, or was never used, delete {} and run \
          the same command again",
         quoted_path(&file)
@@ -192,7 +193,7 @@ fn refuse_running(context: &Context, directories: &[PathBuf], plan: &Plan, is_dr
         return Ok(());
     }
     let status = raftctl("status").with(format_args!("--cluster {}", plan.cluster));
-    Err(Failure::new("E0411", format!("the node in {} is running", running.display()))
+    Err(Failure::new(Code::NodeRunning, format!("the node in {} is running", running.display()))
         .cause("the plan gives it up, but it may have newer writes, and may still accept more")
         .fix(("see whether the cluster works: ", status, "\nif not, stop that node, scan it, and create a new plan")))
 }
@@ -206,13 +207,15 @@ fn refuse_unusable_address(context: &Context, spec: &Spec, survivor: &Path, is_d
         context.printer.alert(format_args!("without --dry-run, this is refused: {error}\n{fix}"));
         return Ok(());
     }
-    Err(Failure::new("E0210", "the new node cannot use the address of the survivor").because(&error).fix(fix))
+    Err(Failure::new(Code::AddressTaken, "the new node cannot use the address of the survivor")
+        .because(&error)
+        .fix(fix))
 }
 
 /// The failure for a plan whose new cluster is complete. Its user may not have seen that, because the connection to the
 /// machine was lost.
 fn applied_before(cluster: &str, plan: &Plan) -> Failure {
-    Failure::new("E0219", format!("this plan was applied before: {cluster} exists"))
+    Failure::new(Code::ClusterExists, format!("this plan was applied before: {cluster} exists"))
         .cause(format!("it continues from the data of {}", plan.chosen))
         .fix(("start it: ", raftctl("cluster start").with(format_args!("{} --cluster {cluster}", plan.chosen))))
 }
@@ -221,7 +224,7 @@ fn applied_before(cluster: &str, plan: &Plan) -> Failure {
 fn empty_place(directory: &Path) -> Result<PathBuf, Failure> {
     match is_free(directory) {
         true => std::path::absolute(directory).map_err(|error| unusable(directory, &error)),
-        false => Err(Failure::new("E0219", format!("{} is not empty", directory.display()))
+        false => Err(Failure::new(Code::ClusterExists, format!("{} is not empty", directory.display()))
             .cause("a new node needs its own directory")
             .fix("choose another one with --new-data-dir")),
     }

@@ -7,10 +7,10 @@ use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::site::{Node, Site};
 use raftctl_cluster::spec::{self, Source};
 use raftctl_cluster::steps::Description;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::hosts::machines::{HostMachines, Options};
 use crate::terminal::output::object;
 use crate::terminal::plan;
@@ -47,7 +47,7 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
         false => Failure::from(&error).fix(("name a cluster file; ", steps())),
     })?;
     if !spec.has_hosts() {
-        return Err(Failure::new("E0101", format!("the nodes in {} have no hosts", path.display())).fix(steps()));
+        return Err(Failure::new(Code::Usage, format!("the nodes in {} have no hosts", path.display())).fix(steps()));
     }
     let goal =
         Goal::Recovered(Box::new(Description { spec: spec.clone(), file: source.stored_path(), is_fresh: false }));

@@ -13,19 +13,19 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::spec::NAME_LENGTH_MAX;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::survivor::{MemberIds, Scan, Survivor, SurvivorError, survivor};
 use raftctl_inspect::unreadable::is_unreadable;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_storage::disk::{self, RealDisk};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{self, check_output_file, write_file};
 use crate::targets::log_source::{damaged, source, walk_failure};
 use crate::terminal::progress::Progress;
@@ -145,7 +145,7 @@ pub fn run(context: &Context, Args { hosts, command }: Args) -> Result<Exit, Fai
         (Some(path), None) => return hosts::run(context, path, &hosts),
         (None, Some(command)) => command,
         _ => {
-            let failure = Failure::new("E0101", "`recover` needs either a cluster file or a subcommand");
+            let failure = Failure::new(Code::Usage, "`recover` needs either a cluster file or a subcommand");
             return Err(failure.fix(raftctl("recover").with("--help")));
         }
     };
@@ -219,21 +219,23 @@ fn read_survivor(context: &Context, source: &Source) -> Result<Survivor, Failure
 
 fn refused(source: &Source, error: &SurvivorError) -> Failure {
     match error {
-        SurvivorError::Running { .. } => Failure::new("E0411", format!("{} is running", source.name()))
+        SurvivorError::Running { .. } => Failure::new(Code::NodeRunning, format!("{} is running", source.name()))
             .because(error)
             .fix(("stop it first: ", raftctl("cluster stop"), ", or SIGTERM to its process")),
-        SurvivorError::Redacted { .. } => Failure::new("E0416", format!("cannot recover from {}", source.name()))
-            .because(error)
-            .fix("scan the node's own directory, or a bundle created without --redact-values"),
+        SurvivorError::Redacted { .. } => {
+            Failure::new(Code::Redacted, format!("cannot recover from {}", source.name()))
+                .because(error)
+                .fix("scan the node's own directory, or a bundle created without --redact-values")
+        }
         SurvivorError::Walk(walk) | SurvivorError::Replay(ReplayError::Walk(walk)) => walk_failure(source, walk),
         SurvivorError::Replay(ReplayError::Damaged { damage, .. }) if is_unreadable(damage) => damaged(damage),
         SurvivorError::NoNode { .. } | SurvivorError::File(_) => {
-            Failure::new("E0601", format!("cannot recover from {}", source.name())).because(error).fix((
+            Failure::new(Code::NoNodeDirectory, format!("cannot recover from {}", source.name())).because(error).fix((
                 "specify the directory that contains node.yaml and data/; for etcd: ",
                 raftctl("snapshot save").with("FILE --from DIR"),
             ))
         }
-        SurvivorError::Replay(_) => Failure::new("E0401", format!("cannot recover from {}", source.name()))
+        SurvivorError::Replay(_) => Failure::new(Code::Damaged, format!("cannot recover from {}", source.name()))
             .because(error)
             .fix(("check what is readable with ", raftctl("inspect"), "; try another surviving node, or a backup")),
     }
@@ -256,8 +258,8 @@ fn save<T: Serialize>(path: &Path, force: bool, schema: &str, value: &T) -> Resu
 
 fn read_document<T: DeserializeOwned>(path: &Path, schema: &str, what: &str) -> Result<T, Failure> {
     let bytes = disk::read_whole(&RealDisk, path, DOCUMENT_BYTES_MAX)
-        .map_err(|error| Failure::new("E0107", format!("cannot read {}", path.display())).because(&error))?;
-    let is_not = || Failure::new("E0412", format!("{} is not {what}", path.display()));
+        .map_err(|error| Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(&error))?;
+    let is_not = || Failure::new(Code::InvalidPlan, format!("{} is not {what}", path.display()));
     let text = files::text_in(&path.display().to_string(), &bytes)?;
     let document: Document<T> = serde_json::from_str(&text).map_err(|error| is_not().because(&error))?;
     match document.schema == schema {
@@ -269,7 +271,7 @@ fn read_document<T: DeserializeOwned>(path: &Path, schema: &str, what: &str) -> 
 fn read_plan(path: &Path) -> Result<Plan, Failure> {
     let plan: Plan = read_document(path, PLAN_SCHEMA, "a recovery plan")?;
     plan.verify().map_err(|error| {
-        Failure::new("E0412", format!("cannot use {}", path.display()))
+        Failure::new(Code::InvalidPlan, format!("cannot use {}", path.display()))
             .because(&error)
             .exit(Exit::Corrupt)
             .fix(("create the plan again: ", raftctl("recover plan")))

@@ -3,16 +3,16 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::recovery_plan::{Dropped, Loss, Plan, PlanError};
 use raftctl_inspect::survivor::Scan;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_storage::layout::{self, NodeFile};
 
 use super::{PLAN_SCHEMA, SCAN_SCHEMA, ScanWithIds, name_after, read_document, read_scan, save};
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::targets::log_source::source;
 use crate::targets::selection::{self, About};
 use crate::terminal::output::{Cell, Table};
@@ -140,7 +140,7 @@ fn refused_for_outdated(arguments: &Args, scans: &[Scan], directories: &[Option<
         return None;
     }
     let lost = [names.as_slice(), arguments.lost.as_slice()].concat();
-    let failure = Failure::new("E0413", "cannot create a plan");
+    let failure = Failure::new(Code::NoRecoveryPlan, "cannot create a plan");
     let copies = format!("{} cannot start: an outdated copy (E0611) may have writes of its own", names.join(" "));
     let save = format!("save its state: {}", saves.join("; "));
     Some(match Plan::make(others, &lost) {
@@ -159,7 +159,7 @@ fn refused_for_outdated(arguments: &Args, scans: &[Scan], directories: &[Option<
 }
 
 fn refused(error: &PlanError, scans: &[Scan], directories: &[Option<PathBuf>]) -> Failure {
-    let failure = Failure::new("E0413", "cannot create a plan").because(error);
+    let failure = Failure::new(Code::NoRecoveryPlan, "cannot create a plan").because(error);
     match error {
         PlanError::Quorum { nodes } => {
             // A node that does not start may have the newest writes, so it must not be declared lost.

@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
 
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::moment::{EarlierState, Target};
 use raftctl_inspect::restore_plan::{Action, KeyPlan, LeasePlan};
 use raftctl_inspect::stopped_nodes::are_of_etcd;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::text::values::encode_base64;
 use raftctl_kv::state_machine::{Entry, KeyRange};
@@ -22,7 +23,6 @@ use raftctl_storage::restore::ETCD_CLUSTER;
 use crate::Context;
 use crate::base::arguments::{bytes, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::threads;
 use crate::connection::archives::{Archive, KeyArgs};
 use crate::connection::backup::rescued::read_with_warnings;
@@ -194,7 +194,7 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         let write = async |client: &mut _| restore.carry_out(context, client, plan, &mut outcome).await;
         tokio::select! {
             done = remote::with_client(context, None, write) => done,
-            () = interrupt.wait() => Err(Interrupt::interrupted("the restore").cause("the last transaction may or may not have been applied")),
+            () = interrupt.wait() => Err(Failure::interrupted("the restore").cause("the last transaction may or may not have been applied")),
         }
     });
     done.map_err(|failure| unfinished(failure, &outcome, fixed.as_deref()))?;
@@ -234,7 +234,7 @@ fn listen(context: &Context) -> Result<(Interrupt, Arc<Mutex<bool>>), Failure> {
         // The lock is held until the process ends, so no write can begin after the message.
         let is_writing = flag.lock().expect("no holder of the lock panics");
         if !*is_writing {
-            let failure = Interrupt::interrupted("the restore").cause("nothing was changed");
+            let failure = Failure::interrupted("the restore").cause("nothing was changed");
             printer
                 .failure(&failure.fix("run the command again; a relative time such as 10m then means a later moment"));
             std::process::exit(i32::from(Exit::Interrupted.code()));
@@ -259,14 +259,14 @@ fn wanted(arguments: &Args) -> Result<KeyRange, Failure> {
     let read = |word: &OsString| bytes(word, arguments.base64);
     if let Some(key) = &arguments.key {
         return match read(key)? {
-            key if key.is_empty() => Err(Failure::new("E0101", "the empty key cannot be restored")
+            key if key.is_empty() => Err(Failure::new(Code::Usage, "the empty key cannot be restored")
                 .cause("transactions do not accept it; perhaps a variable is not set")
                 .fix(EMPTY_KEY_ADVICE)),
             key => Ok(KeyRange::one(key)),
         };
     }
     if arguments.prefix.is_none() && !arguments.all {
-        let failure = Failure::new("E0101", "the key to restore is missing");
+        let failure = Failure::new(Code::Usage, "the key to restore is missing");
         return Err(match arguments.from.as_slice() {
             [first, .., last] if !last.exists() => failure
                 .cause("--from takes all words after it as files and directories")
@@ -276,7 +276,7 @@ fn wanted(arguments: &Args) -> Result<KeyRange, Failure> {
     }
     let prefix = arguments.prefix.as_ref().map(read).transpose()?;
     if prefix.as_ref().is_some_and(Vec::is_empty) {
-        return Err(Failure::new("E0101", "the prefix is empty")
+        return Err(Failure::new(Code::Usage, "the prefix is empty")
             .cause("this would restore every key; perhaps a variable is not set")
             .fix("use --all to restore every key"));
     }
@@ -325,7 +325,7 @@ fn earlier_state(
 
 fn no_moment(arguments: &Args) -> Failure {
     let file = arguments.key.as_ref().map(Path::new).filter(|path| path.is_file());
-    let failure = Failure::new("E0101", "the time or revision to restore is missing");
+    let failure = Failure::new(Code::Usage, "the time or revision to restore is missing");
     match file {
         Some(file) => {
             let file = quoted_path(file);
@@ -463,7 +463,7 @@ mod tests {
     #[test]
     fn an_interrupted_restore_to_a_time_is_finished_with_the_index_of_that_time() {
         let (outcome, fixed) = (Outcome { put: 2, ..Outcome::default() }, "--at index:7 instead of the time");
-        let failure = unfinished(Interrupt::interrupted("the restore"), &outcome, Some(fixed));
+        let failure = unfinished(Failure::interrupted("the restore"), &outcome, Some(fixed));
         assert_eq!(failure.fix_text(), format!("to finish, run the command again with {fixed}"));
     }
 }

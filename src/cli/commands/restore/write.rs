@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftctl_client::{Aim, Client, DataRequest, Done, random_lease_id};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::moment::EarlierState;
 use raftctl_inspect::restore_plan::{Action, KeyPlan, LeasePlan, Present, plan};
 use raftctl_inspect::restore_writes::{Change, Piece, pieces};
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::api::{Answer, Consistency, KEY_SIZE_MAX, NodeStatus, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::{
@@ -18,7 +19,6 @@ use raftctl_node::wall_ms;
 use raftctl_raft::Index;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::earlier_state::clock_ahead_ms;
 use crate::connection::remote;
 use crate::connection::store;
@@ -106,7 +106,7 @@ impl Restore<'_> {
         let bytes_max = settings(client, timeout).await.max_value_size;
         let mut written = plan.iter().filter(|key| matches!(key.action, Action::Put(_))).flat_map(|key| &key.then);
         if let Some(entry) = written.clone().find(|entry| entry.key().len() > KEY_SIZE_MAX) {
-            return Err(Failure::new("E0505", format!("the key {} is too long", printable(entry.key(), true)))
+            return Err(Failure::new(Code::TooLarge, format!("the key {} is too long", printable(entry.key(), true)))
                 .cause(format!("it has {} bytes, and a write accepts {KEY_SIZE_MAX}", entry.key().len()))
                 .fix((
                     "restore other prefixes; or create a cluster with all keys: ",
@@ -116,7 +116,7 @@ impl Restore<'_> {
         match written.find(|entry| entry.value().len() as u64 > bytes_max) {
             None => Ok(plan),
             Some(entry) => {
-                Err(Failure::new("E0505", format!("the value of {} is too large", printable(entry.key(), true)))
+                Err(Failure::new(Code::TooLarge, format!("the value of {} is too large", printable(entry.key(), true)))
                     .cause(format!("it has {} bytes, and the cluster accepts {bytes_max}", entry.value().len()))
                     .fix("raise limits.max_value_size, or restore other keys"))
             }
@@ -174,7 +174,7 @@ impl Restore<'_> {
             plan.retain(|key| refused.contains(key.key()));
         }
         Err(Failure::new(
-            "E0504",
+            Code::ConditionFailed,
             format!("could not restore {}: other clients keep writing there", counted(plan.len(), "key")),
         )
         .fix("stop the clients that write them"))
@@ -278,7 +278,7 @@ async fn send(
             result => return Ok((result.map_err(|error| store::refused(WHAT, error))?, answered.revision)),
         }
     }
-    Err(Failure::new("E0504", "leases keep expiring during the restore").fix("restore smaller prefixes"))
+    Err(Failure::new(Code::ConditionFailed, "leases keep expiring during the restore").fix("restore smaller prefixes"))
 }
 
 /// Sends the changes; returns the keys of the groups that had no effect, because one of their keys was written.

@@ -8,9 +8,9 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use raftctl_client::ClientError;
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::status_report as status;
 use crate::processes::interrupt::ctrl_c;
 
@@ -76,7 +76,7 @@ async fn explain_wait(context: &Context) -> Infallible {
 
 /// The error for a write that the user has abandoned.
 pub(super) fn abandoned(what: &str, error: &ClientError) -> Failure {
-    let failure = Failure::new("E0513", format!("{what} was abandoned"));
+    let failure = Failure::new(Code::Interrupted, format!("{what} was abandoned"));
     match error {
         ClientError::Unknown(_) => failure.cause("it had already been sent, and may or may not be applied"),
         _ => failure.cause("it had not been sent yet, and will not be applied"),

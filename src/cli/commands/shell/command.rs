@@ -7,13 +7,13 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{FromArgMatches as _, Subcommand as _};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::Consistency;
-use raftctl_kv::api::advice::raftctl;
 
 use super::locks::{LockArgs, UnlockArgs};
 use crate::base::arguments;
 use crate::base::facts::Facts;
-use crate::base::failure::Failure;
 use crate::connection::requests::write::Operation;
 use crate::connection::requests::write::{one::options_of, parse::takes_stdin};
 use crate::connection::requests::{get, leases, scan, watch};
@@ -126,8 +126,9 @@ pub(super) fn parse(line: &[u8], defaults: &Defaults) -> Result<ShellCommand, Fa
         Some(rest) => (true, rest),
         None => (false, line),
     };
-    let words = words::split(rest)
-        .map_err(|error| Failure::new("E0101", "invalid command").because(&error).fix("quotes work as in a shell"))?;
+    let words = words::split(rest).map_err(|error| {
+        Failure::new(Code::Usage, "invalid command").because(&error).fix("quotes work as in a shell")
+    })?;
     let texts: Vec<String> = words.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     let Some((first, arguments)) = texts.split_first() else {
         return if is_meta { Err(unknown("\\")) } else { Ok(ShellCommand::Nothing) };
@@ -195,16 +196,14 @@ fn verb(first: &str, words: Vec<OsString>, defaults: &Defaults) -> Result<ShellC
     };
     Ok(match verb {
         Verb::Write(operation) if takes_stdin(&operation) => {
-            return Err(Failure::new("E0101", "invalid command")
+            return Err(Failure::new(Code::Usage, "invalid command")
                 .cause("`-f -` would read the commands of the shell")
                 .fix("use a file, or for a transaction `txn` without arguments"));
         }
         Verb::Write(operation) if options_of(&operation).node.is_some() => {
-            return Err(Failure::new("E0101", "invalid command").cause("writes of the shell go to the leader").fix((
-                "outside the shell, use ",
-                raftctl("submit"),
-                " with --node",
-            )));
+            return Err(Failure::new(Code::Usage, "invalid command")
+                .cause("writes of the shell go to the leader")
+                .fix(("outside the shell, use ", raftctl("submit"), " with --node")));
         }
         Verb::Write(operation) => ShellCommand::Write(Box::new(operation)),
         Verb::Get(arguments) => reading(Reading::Get(arguments), defaults),
@@ -229,7 +228,7 @@ fn meta(word: &str, arguments: &[String]) -> Result<ShellCommand, Failure> {
         return Err(unknown(&format!("\\{word}")));
     };
     let wrong = |why: String| {
-        Failure::new("E0101", format!("invalid arguments for \\{name}"))
+        Failure::new(Code::Usage, format!("invalid arguments for \\{name}"))
             .cause(why)
             .fix(format!("\\{name} {usage}").trim())
     };
@@ -294,8 +293,10 @@ fn overview() -> String {
 }
 
 fn unknown(word: &str) -> Failure {
-    let failure =
-        Failure::new("E0102", format!("unknown command `{}`", printable(word.as_bytes(), true).replace("\\\\", "\\")));
+    let failure = Failure::new(
+        Code::UnknownCommand,
+        format!("unknown command `{}`", printable(word.as_bytes(), true).replace("\\\\", "\\")),
+    );
     let bare = word.trim_start_matches('\\');
     if bare == "raftctl" {
         return failure.cause("in the shell, a line begins with the word after `raftctl`").fix("omit it");
@@ -333,7 +334,7 @@ mod tests {
         parse(line.as_bytes(), &defaults()).unwrap()
     }
 
-    fn wrong(line: &str) -> (&'static str, String) {
+    fn wrong(line: &str) -> (Code, String) {
         let failure = parse(line.as_bytes(), &defaults()).unwrap_err();
         (failure.code, failure.fix_text())
     }
@@ -396,30 +397,30 @@ mod tests {
         for line in ["help", "?", "\\?", "help put"] {
             assert!(matches!(command(line), ShellCommand::Help(_)), "{line}");
         }
-        assert_eq!(wrong("\\timing maybe"), ("E0101", "\\timing [on|off]".to_owned()));
-        assert_eq!(wrong("\\status now"), ("E0101", "\\status".to_owned()));
-        assert_eq!(wrong("\\node N2").0, "E0101");
-        assert_eq!(wrong("\\consistency strong").0, "E0101");
+        assert_eq!(wrong("\\timing maybe"), (Code::Usage, "\\timing [on|off]".to_owned()));
+        assert_eq!(wrong("\\status now"), (Code::Usage, "\\status".to_owned()));
+        assert_eq!(wrong("\\node N2").0, Code::Usage);
+        assert_eq!(wrong("\\consistency strong").0, Code::Usage);
     }
 
     #[test]
     fn errors_name_the_command_that_the_user_probably_meant() {
         for (line, code, fix) in [
-            ("ptu k v", "E0102", "put"),
-            ("\\stauts", "E0102", "\\status"),
-            ("status", "E0102", "\\status"),
-            ("exit now", "E0101", "\\quit"),
-            ("\\put k v", "E0102", "put"),
-            ("set k v", "E0102", "put KEY VALUE"),
-            ("raftctl get k", "E0102", "omit it"),
-            ("frobnicate", "E0102", "\\help lists the commands"),
-            ("\\", "E0102", "\\help lists the commands"),
-            ("put k", "E0101", "\\help put"),
-            ("lease list", "E0101", "leases list"),
-            ("leases grant", "E0101", "\\help leases"),
-            ("get k --consistancy stale", "E0101", "\\help get"),
-            ("put k 'open", "E0101", "quotes work as in a shell"),
-            ("put k -f -", "E0101", "use a file, or for a transaction `txn` without arguments"),
+            ("ptu k v", Code::UnknownCommand, "put"),
+            ("\\stauts", Code::UnknownCommand, "\\status"),
+            ("status", Code::UnknownCommand, "\\status"),
+            ("exit now", Code::Usage, "\\quit"),
+            ("\\put k v", Code::UnknownCommand, "put"),
+            ("set k v", Code::UnknownCommand, "put KEY VALUE"),
+            ("raftctl get k", Code::UnknownCommand, "omit it"),
+            ("frobnicate", Code::UnknownCommand, "\\help lists the commands"),
+            ("\\", Code::UnknownCommand, "\\help lists the commands"),
+            ("put k", Code::Usage, "\\help put"),
+            ("lease list", Code::Usage, "leases list"),
+            ("leases grant", Code::Usage, "\\help leases"),
+            ("get k --consistancy stale", Code::Usage, "\\help get"),
+            ("put k 'open", Code::Usage, "quotes work as in a shell"),
+            ("put k -f -", Code::Usage, "use a file, or for a transaction `txn` without arguments"),
         ] {
             assert_eq!(wrong(line), (code, fix.to_owned()), "{line}");
         }

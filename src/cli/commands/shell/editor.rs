@@ -12,6 +12,7 @@ use std::sync::mpsc as blocking;
 use std::time::Duration;
 
 use raftctl_client::Client;
+use raftctl_diagnostic::{Code, Failure};
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
@@ -22,7 +23,6 @@ use tokio::sync::mpsc;
 
 use super::complete::{self, Completions};
 use super::history::{History, LINES_MAX};
-use crate::base::failure::Failure;
 use crate::base::threads;
 use crate::entry::completions;
 
@@ -107,7 +107,7 @@ impl Editor {
         let newest = self.history.lines().last().cloned();
         let new_line = newest.clone().filter(|_| newest != self.newest_sent);
         self.newest_sent = newest;
-        let no_terminal = || Failure::new("E0510", "the terminal is gone");
+        let no_terminal = || Failure::new(Code::LinesUnreadable, "the terminal is gone");
         let restart = std::mem::take(&mut self.drops_typed_ahead).then(|| self.history.lines().cloned().collect());
         self.requests
             .send(ReadLineRequest { prompt: prompt.to_owned(), new_line, restart })
@@ -185,7 +185,9 @@ fn read_lines(
 }
 
 fn unreadable(error: &ReadlineError) -> Failure {
-    Failure::new("E0510", "cannot use the terminal").because(error).fix("pass the commands through a pipe")
+    Failure::new(Code::LinesUnreadable, "cannot use the terminal")
+        .because(error)
+        .fix("pass the commands through a pipe")
 }
 
 /// Finds completions for the editor while the user types.

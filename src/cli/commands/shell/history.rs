@@ -11,8 +11,7 @@ use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::atomic_file::write_private;
-
-use crate::base::failure::Failure;
+use raftctl_diagnostic::{Code, Failure};
 
 /// Maximum number of lines.
 pub(super) const LINES_MAX: usize = 1_000;
@@ -45,7 +44,7 @@ impl History {
     pub(super) fn load(home: &Path) -> Result<History, Failure> {
         let path = home.join(FILE_NAME);
         let lines = read(&path).map_err(|error| {
-            Failure::new("E0107", format!("cannot read the history in {}", path.display())).because(&error)
+            Failure::new(Code::Unreadable, format!("cannot read the history in {}", path.display())).because(&error)
         })?;
         Ok(History { path, file_lines: lines.len(), lines, is_on: true })
     }
@@ -73,8 +72,9 @@ impl History {
         while self.lines.len() > LINES_MAX {
             self.lines.pop_front();
         }
-        self.append(line)
-            .map_err(|error| Failure::new("E0108", format!("cannot write {}", self.path.display())).because(&error))
+        self.append(line).map_err(|error| {
+            Failure::new(Code::Unwritable, format!("cannot write {}", self.path.display())).because(&error)
+        })
     }
 
     fn append(&mut self, line: &str) -> io::Result<()> {

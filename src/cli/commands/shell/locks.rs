@@ -4,11 +4,11 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use raftctl_client::LockOptions;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use super::Shell;
 use super::attend::{WaitNotes, attend};
 use crate::base::arguments::{self, bytes};
-use crate::base::failure::{Exit, Failure};
 use crate::connection::background_locks::{LockChange, LockEnd};
 use crate::connection::locks as lock;
 use crate::connection::remote;
@@ -52,7 +52,7 @@ impl Shell<'_> {
                 drop(self.client.abandon());
                 match is_endless && self.source.is_terminal() {
                     true => Ok(Exit::Done),
-                    false => Err(Failure::new("E0513", "the request was abandoned")),
+                    false => Err(Failure::new(Code::Interrupted, "the request was abandoned")),
                 }
             }
         }
@@ -63,10 +63,12 @@ impl Shell<'_> {
         let shown = printable(&name, true);
         self.report_lost_locks();
         if self.lock_names.contains_key(&name) {
-            return Err(Failure::new("E0504", format!("this shell already holds {shown}")).fix("unlock it first"));
+            return Err(
+                Failure::new(Code::ConditionFailed, format!("this shell already holds {shown}")).fix("unlock it first")
+            );
         }
         if self.locks.is_full() {
-            return Err(Failure::new("E0504", "this shell holds too many locks").fix("unlock one first"));
+            return Err(Failure::new(Code::ConditionFailed, "this shell holds too many locks").fix("unlock one first"));
         }
         let mut options = LockOptions::new(name.clone());
         options.value = arguments.value.as_deref().map(|value| bytes(value, false)).transpose()?.unwrap_or_default();
@@ -84,7 +86,7 @@ impl Shell<'_> {
         };
         let Some(change) = attend(context, WaitNotes::Hidden, change).await? else {
             self.locks.release(number);
-            return Err(Failure::new("E0513", format!("waiting for {shown} was abandoned")));
+            return Err(Failure::new(Code::Interrupted, format!("waiting for {shown} was abandoned")));
         };
         match change {
             LockChange::Held { key, token, lease } => {
@@ -103,7 +105,9 @@ impl Shell<'_> {
         self.report_lost_locks();
         let Some(number) = self.lock_names.remove(&name) else {
             let shown = printable(&name, true);
-            return Err(Failure::new("E0504", format!("this shell does not hold {shown}")).fix("lock NAME"));
+            return Err(
+                Failure::new(Code::ConditionFailed, format!("this shell does not hold {shown}")).fix("lock NAME")
+            );
         };
         self.locks.release(number);
         // The lock is free when the command returns.

@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use raftctl_client::{Client, ClientError, DataReply, DataRequest};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::Consistency;
-use raftctl_kv::api::advice::{Advice, raftctl};
 use raftctl_kv::state_machine::Transaction;
 
 use crate::Context;
 use crate::base::arguments::{ReadOptions, consistency_word};
 use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::background_locks::HeldLocks;
 use crate::connection::leadership::Said;
 use crate::connection::outage;
@@ -200,9 +200,12 @@ impl Shell<'_> {
                         return Ok(Typed::Command(command));
                     }
                     if lines.byte_count() > LINE_BYTES_MAX {
-                        return Err(Failure::new("E0508", "a quoted string is too long; none of it was sent")
-                            .cause(format!("over {LINE_BYTES_MAX} bytes; perhaps its closing quote is missing"))
-                            .fix("close the quote, or use `-f FILE` for the value"));
+                        return Err(Failure::new(
+                            Code::InvalidLine,
+                            "a quoted string is too long; none of it was sent",
+                        )
+                        .cause(format!("over {LINE_BYTES_MAX} bytes; perhaps its closing quote is missing"))
+                        .fix("close the quote, or use `-f FILE` for the value"));
                     }
                 }
                 Next::Cleared => {
@@ -213,7 +216,7 @@ impl Shell<'_> {
                 }
                 Next::End => {
                     let Some(first_line) = open_since else { return Ok(Typed::End) };
-                    let failure = Failure::new("E0508", "incomplete command; none of it was sent")
+                    let failure = Failure::new(Code::InvalidLine, "incomplete command; none of it was sent")
                         .cause("the input ended before the closing quote")
                         .fix("close the quote");
                     let number = Some(first_line).filter(|_| !self.source.is_terminal());
@@ -377,13 +380,13 @@ impl Shell<'_> {
                     return Ok(Exit::Done);
                 }
                 Next::End => {
-                    return Err(Failure::new("E0508", "incomplete transaction; nothing was sent")
+                    return Err(Failure::new(Code::InvalidLine, "incomplete transaction; nothing was sent")
                         .cause("the input ended before a line with a single `.`"));
                 }
             }
         }
         if bytes > BLOCK_BYTES_MAX {
-            return Err(Failure::new("E0505", "the transaction is too large; nothing was sent")
+            return Err(Failure::new(Code::TooLarge, "the transaction is too large; nothing was sent")
                 .cause(format!("its text has more than {BLOCK_BYTES_MAX} bytes")));
         }
         // If a quote or a bracket is open, the line with `.` may have been a part of the text, and so may the next ones.
@@ -395,7 +398,7 @@ impl Shell<'_> {
     async fn read(&mut self, reading: &Reading) -> Result<Exit, Failure> {
         let context = self.context;
         if matches!(reading, Reading::Get(get) if get.raw) && context.printer.stdout_is_terminal() {
-            return Err(Failure::new("E0101", "--raw cannot be used in a terminal")
+            return Err(Failure::new(Code::Usage, "--raw cannot be used in a terminal")
                 .cause("the bytes of a value could disrupt the terminal")
                 .fix((raftctl("get").with("KEY --raw"), " > FILE, outside the shell")));
         }
@@ -418,8 +421,8 @@ impl Shell<'_> {
         match (outcome, reading) {
             (Some(outcome), _) => outcome,
             (None, Reading::Watch(_)) if self.source.is_terminal() => Ok(Exit::Done),
-            (None, Reading::Watch(_)) => Err(Failure::new("E0513", "the watch was interrupted")),
-            (None, _) => Err(Failure::new("E0513", "the read was abandoned").cause("it has no effect")),
+            (None, Reading::Watch(_)) => Err(Failure::new(Code::Interrupted, "the watch was interrupted")),
+            (None, _) => Err(Failure::new(Code::Interrupted, "the read was abandoned").cause("it has no effect")),
         }
     }
 
@@ -429,7 +432,7 @@ impl Shell<'_> {
         let Some(view) = attend(context, WaitNotes::Hidden, status::view_through(context, &mut self.client)).await?
         else {
             drop(self.client.abandon());
-            return Err(Failure::new("E0513", "the status request was abandoned"));
+            return Err(Failure::new(Code::Interrupted, "the status request was abandoned"));
         };
         let view = view?;
         if !leader_only {
@@ -437,7 +440,8 @@ impl Shell<'_> {
             return Ok(if view.any_reachable() { Exit::Done } else { Exit::Unavailable });
         }
         let leader = view.leader.as_deref().ok_or_else(|| {
-            Failure::new("E0502", "no leader is known").fix("\\status shows which nodes answer, and what is missing")
+            Failure::new(Code::NoEffect, "no leader is known")
+                .fix("\\status shows which nodes answer, and what is missing")
         })?;
         match context.printer.is_table() {
             true => context.printer.line(leader)?,
@@ -468,7 +472,9 @@ impl Shell<'_> {
     fn history(&mut self, wanted: Option<bool>) -> Result<(), Failure> {
         let context = self.context;
         let Some(history) = self.source.history() else {
-            return Err(Failure::new("E0101", "there is no history").cause("stdin and stdout are not both a terminal"));
+            return Err(
+                Failure::new(Code::Usage, "there is no history").cause("stdin and stdout are not both a terminal")
+            );
         };
         if let Some(wanted) = wanted {
             history.is_on = wanted;

@@ -6,12 +6,12 @@ use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
 
 use raftctl_client::Client;
+use raftctl_diagnostic::{Code, Failure};
 use tokio::sync::mpsc;
 
 use super::editor::{Editor, Next};
 use super::history::History;
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::input_lines::{Input, read_lines};
 use crate::connection::requests::write::parse::LINE_BYTES_MAX;
 use crate::processes::interrupt::ctrl_c;
@@ -116,7 +116,7 @@ impl Pipe {
                     None => return Ok(Next::End),
                 },
                 _ = self.interrupt.next() => {
-                    return Err(Failure::new("E0513", format!("the shell was interrupted after line {}", self.line))
+                    return Err(Failure::new(Code::Interrupted, format!("the shell was interrupted after line {}", self.line))
                         .cause("no request was in flight"));
                 }
                 // No call is open, so this never completes. It only keeps the connection alive.
@@ -131,9 +131,11 @@ impl Pipe {
                 }
                 Ok(Next::Line(line))
             }
-            Input::TooLong => Err(Failure::new("E0508", format!("line {} is too long", self.line))
+            Input::TooLong => Err(Failure::new(Code::InvalidLine, format!("line {} is too long", self.line))
                 .cause(format!("over {} bytes", LINE_BYTES_MAX))),
-            Input::Unreadable(error) => Err(Failure::new("E0510", "cannot read the input").because(&error)),
+            Input::Unreadable(error) => {
+                Err(Failure::new(Code::LinesUnreadable, "cannot read the input").because(&error))
+            }
         }
     }
 }

@@ -4,9 +4,10 @@ mod report;
 mod run;
 mod swarm;
 
+use raftctl_diagnostic::{Exit, Failure};
+
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 pub use crate::targets::worlds::WorldOptions;
 
 /// Simulate clusters with faults, from a seed or a script

@@ -3,7 +3,8 @@
 use std::ffi::OsString;
 use std::path::Path;
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::Rules;
 use raftctl_simulator::sim::script::{self, SeededWorld, shortened};
 use raftctl_simulator::sim::{FAULTS, Report, RunOptions};
@@ -12,7 +13,6 @@ use serde::Serialize;
 use super::report::{self, RunView};
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::targets::worlds::{WorldOptions, failure, replay_command, run_guarded, script_failure, warn_of_ignored};
 use crate::terminal::output::{Cell, Table};
@@ -66,20 +66,20 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     }
     let path = Path::new(&arguments.what);
     let bytes = std::fs::read(path).map_err(|error| {
-        Failure::new("E0107", format!("cannot read {}", path.display()))
+        Failure::new(Code::Unreadable, format!("cannot read {}", path.display()))
             .because(&error)
             .fix("specify a number, or the path of a script")
     })?;
     let text = files::text_in(&path.display().to_string(), &bytes)?;
     if path.extension().is_none_or(|ending| !ending.eq_ignore_ascii_case("script")) {
-        return Err(Failure::new("E0802", format!("{} is not a script", path.display())).fix((
+        return Err(Failure::new(Code::OtherSimulation, format!("{} is not a script", path.display())).fix((
             "specify a file that ends in .script, such as one written by `",
             raftctl("sim swarm").with("--save FAILURE.script"),
             "`",
         )));
     }
     if text.lines().all(|line| line.trim().is_empty() || line.starts_with('#')) {
-        return Err(Failure::new("E0802", format!("{} is empty", path.display()))
+        return Err(Failure::new(Code::OtherSimulation, format!("{} is empty", path.display()))
             .cause("it contains no commands")
             .fix("start with `cluster 3`; there are examples in tests/scripts"));
     }

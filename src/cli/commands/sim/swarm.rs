@@ -11,6 +11,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::sim::script::{SeededWorld, shortened};
 use raftctl_simulator::sim::shrink::shrink;
 use raftctl_simulator::sim::{Report, RunOptions, Violation, run_seed};
@@ -19,7 +20,6 @@ use serde::{Deserialize, Serialize};
 use super::report::RunView;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{check_output_file, write_file};
 use crate::base::threads;
 use crate::targets::worlds::{WorldOptions, failure, guarded, replay_command, run_guarded};
@@ -129,7 +129,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         arguments.save.as_deref().filter(|path| path.extension().is_none_or(|ending| ending != "script"))
     {
         return Err(Failure::new(
-            "E0107",
+            Code::Unreadable,
             format!("failures are saved as scripts, and {} is not the name of one", path.display()),
         )
         .fix(format!("--save {}", quoted_path(&path.with_extension("script")))));
@@ -296,9 +296,11 @@ impl<'a> Swarm<'a> {
         }
         match self.state.failed.first() {
             None => Ok(Exit::Done),
-            Some(seed) => Err(Failure::new("E0801", format!("{} failed", counted(self.state.failures(), "seed")))
-                .cause(format!("seed {seed} was the first, in an earlier run"))
-                .fix(replay_command(*seed, &self.options))),
+            Some(seed) => {
+                Err(Failure::new(Code::InvariantViolated, format!("{} failed", counted(self.state.failures(), "seed")))
+                    .cause(format!("seed {seed} was the first, in an earlier run"))
+                    .fix(replay_command(*seed, &self.options)))
+            }
         }
     }
 
@@ -416,7 +418,7 @@ fn work(next: &AtomicU64, end: u64, stop: &AtomicBool, options: &RunOptions, rep
 fn load(arguments: &Args, options: &RunOptions) -> Result<State, Failure> {
     if arguments.seed.checked_add(arguments.count).is_none() {
         let what = format!("there are fewer than {} seeds from {} on", arguments.count, arguments.seed);
-        return Err(Failure::new("E0101", what).fix("use a smaller --seed"));
+        return Err(Failure::new(Code::Usage, what).fix("use a smaller --seed"));
     }
     let fresh = State {
         schema: STATE_SCHEMA.to_owned(),
@@ -428,27 +430,33 @@ fn load(arguments: &Args, options: &RunOptions) -> Result<State, Failure> {
     };
     let Some(path) = arguments.resume.as_deref().filter(|path| path.exists()) else { return Ok(fresh) };
     let unreadable = |error: &(dyn std::error::Error + 'static)| {
-        Failure::new("E0802", format!("{} does not contain the progress of a swarm", path.display()))
+        Failure::new(Code::OtherSimulation, format!("{} does not contain the progress of a swarm", path.display()))
             .because(error)
             .fix("use another file, or delete this one to start over")
     };
     let length = std::fs::metadata(path).map_err(|error| unreadable(&error))?.len();
     if length > STATE_BYTES_MAX {
-        return Err(Failure::new("E0802", format!("{} is too large for the progress of a swarm", path.display())));
+        return Err(Failure::new(
+            Code::OtherSimulation,
+            format!("{} is too large for the progress of a swarm", path.display()),
+        ));
     }
     let bytes = std::fs::read(path).map_err(|error| unreadable(&error))?;
     let state: State = serde_json::from_slice(&bytes).map_err(|error| unreadable(&error))?;
     let is_same =
         (state.schema.as_str(), state.first, state.world.as_str()) == (STATE_SCHEMA, fresh.first, fresh.world.as_str());
     if !is_same || state.next < state.first {
-        return Err(Failure::new("E0802", format!("{} contains the progress of another swarm", path.display()))
-            .cause(format!("it started at seed {} with `{}`", state.first, state.world))
-            .fix("use the same --seed and options, or another file"));
+        return Err(Failure::new(
+            Code::OtherSimulation,
+            format!("{} contains the progress of another swarm", path.display()),
+        )
+        .cause(format!("it started at seed {} with `{}`", state.first, state.world))
+        .fix("use the same --seed and options, or another file"));
     }
     let done = state.done();
     if done > arguments.count {
         let what = format!("{} contains the progress of more than {} seeds", path.display(), arguments.count);
-        return Err(Failure::new("E0802", what)
+        return Err(Failure::new(Code::OtherSimulation, what)
             .cause(format!("{done} seeds are done"))
             .fix(format!("use --count {done} or more, or another file")));
     }
@@ -520,7 +528,7 @@ mod tests {
     #[test]
     fn seeds_that_do_not_exist_are_not_reported_as_passed() {
         assert!(loaded(&arguments(u64::MAX - 10, 10, None)).is_ok());
-        assert_eq!(loaded(&arguments(u64::MAX, 10, None)).unwrap_err().code, "E0101");
+        assert_eq!(loaded(&arguments(u64::MAX, 10, None)).unwrap_err().code, Code::Usage);
     }
 
     #[test]

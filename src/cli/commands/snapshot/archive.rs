@@ -2,12 +2,12 @@
 
 use raftctl_archive::rules::catalog::gaps;
 use raftctl_client::view::BackupView;
+use raftctl_diagnostic::Failure;
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::moment::{Numbering, Target};
 use serde::Serialize;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::archives::Archive;
 use crate::connection::earlier_state::{Found, ProgramUse, replay_archive};
 use crate::terminal::progress::with_spinner;

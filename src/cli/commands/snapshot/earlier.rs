@@ -1,6 +1,7 @@
 //! `raftctl snapshot save --at` and `--before`: makes a backup of an earlier state, from the logs of a running cluster or
 //! from directories of nodes.
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
 use raftctl_storage::snapshot_file::label::BackupLabel;
@@ -8,7 +9,6 @@ use raftctl_storage::snapshot_file::write_backup;
 
 use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, check_output_file, unwritable};
 use crate::connection::archives::Archive;
 use crate::connection::backup::add_label;
@@ -22,7 +22,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let place = place.as_path();
 
     if place.is_dir() {
-        return Err(Failure::new("E0101", "--at, --before and --from need the name of a new file")
+        return Err(Failure::new(Code::Usage, "--at, --before and --from need the name of a new file")
             .fix("use a name such as before.snap"));
     }
     check_output_file(place, to_stdout || arguments.force)?;

@@ -6,6 +6,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::rescue::Report;
 use raftctl_kv::codec::Settings;
@@ -18,7 +19,6 @@ use serde::Serialize;
 
 use super::save::SaveArgs;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, check_output_file, publish, publish_new, unwritable};
 use crate::base::private_file;
 use crate::connection::backup::rescued::{explain, members_at, read, verdict};
@@ -51,10 +51,12 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
             true => "check the path; the data of etcd needs the name of a new file, such as rescued.db".to_owned(),
             false => format!("check the path; these directories have nodes: {}", nodes.join(" ")),
         };
-        return Err(Failure::new("E0101", "--from names no directory with the log of a raftctl node").fix(fix));
+        return Err(Failure::new(Code::Usage, "--from names no directory with the log of a raftctl node").fix(fix));
     }
     if place.is_dir() {
-        return Err(Failure::new("E0101", "--from needs the name of a new file").fix("use a name such as rescued.db"));
+        return Err(
+            Failure::new(Code::Usage, "--from needs the name of a new file").fix("use a name such as rescued.db")
+        );
     }
     check_output_file(place, arguments.force)?;
     let target = arguments.moment.moment().unwrap_or(Target::End);

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_client::{Aim, Reply};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Answer, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_raft::{ClusterId, SnapshotId};
@@ -19,7 +20,6 @@ use raftctl_storage::snapshot_file::{self, SnapshotError};
 use super::save::{SaveArgs, Saved, interrupted, report, unless_interrupted};
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, publish_new, unwritable};
 use crate::connection::backup::{fetch, not_as_announced, read_for_cluster};
 use crate::connection::remote;
@@ -55,7 +55,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, count: usize) -> Resu
     let directory = arguments.file.as_path();
     if !directory.is_dir() {
         let is = if directory.exists() { "is not a directory" } else { "does not exist" };
-        return Err(Failure::new("E0107", format!("{} {is}", directory.display()))
+        return Err(Failure::new(Code::Unreadable, format!("{} {is}", directory.display()))
             .cause("with --keep, the backup is written to an existing directory")
             .fix("specify a directory, or omit --keep to write a single file"));
     }
@@ -80,7 +80,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, count: usize) -> Resu
     let removed = removed.iter().map(|path| path.display().to_string()).collect();
     let reported = report(context, Saved::new(Some(&place), node, cluster.to_string(), id, removed));
     outcome.map_err(|error| {
-        Failure::new("E0417", "the backup was saved, but some older ones could not be deleted")
+        Failure::new(Code::BackupsKept, "the backup was saved, but some older ones could not be deleted")
             .because(&error)
             .fix(format!("check the permissions of {}", directory.display()))
     })?;

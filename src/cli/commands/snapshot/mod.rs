@@ -10,6 +10,7 @@ mod save;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::make::Backup;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::entry::{ConfigView, MemberView, time_text};
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::stopped_nodes::{are_of_etcd, logs_at};
@@ -20,7 +21,6 @@ use serde::Serialize;
 use self::archive::ArchiveView;
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::archives::{Archive, KeyArgs, is_archive};
 use crate::connection::backup::{file_or_stdin, open_etcd, read_any, read_label, refused};
 use crate::connection::earlier_state::{Found, ProgramUse, in_archive};
@@ -161,7 +161,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
     match command {
         // A terminal changes line feeds, also when `ssh -t` or `kubectl exec -t` passes its output on to a file.
         Command::Save(arguments) if arguments.file.as_os_str() == "-" && context.printer.stdout_is_terminal() => {
-            Err(Failure::new("E0101", "a terminal would damage the backup")
+            Err(Failure::new(Code::Usage, "a terminal would damage the backup")
                 .fix("redirect it to a file; with `kubectl exec`, `docker exec` or `ssh`, leave out -t"))
         }
         Command::Save(arguments) if are_of_etcd(&arguments.from) => from::run(context, &arguments),
@@ -391,7 +391,7 @@ mod tests {
         let packed = tempfile::NamedTempFile::new().expect("a file can be made");
         std::fs::write(packed.path(), b"\x1f\x8b\x08").expect("it can be written");
         let failure = check(&context, packed.path()).map(drop).expect_err("it is compressed");
-        assert!(failure.code == "E0404" && failure.exit != Exit::Corrupt, "{failure:?}");
+        assert!(failure.code == Code::UnknownFormat && failure.exit != Exit::Corrupt, "{failure:?}");
         assert!(failure.what.ends_with("is compressed"), "{failure:?}");
     }
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::process;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::wall_ms;
 use raftctl_raft::ClusterId;
 use raftctl_storage::layout::NodeFile;
@@ -16,7 +17,6 @@ use raftctl_storage::layout::NodeFile;
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{Temporary, unwritable};
 use crate::base::private_file;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
@@ -94,7 +94,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     if let Ok(file) = NodeFile::read(&arguments.data_dir) {
         let (directory, name) = (arguments.data_dir.display(), &file.name);
         return Err(Failure::new(
-            "E0219",
+            Code::ClusterExists,
             format!("{directory} is not empty: it has {name} of cluster {}", file.cluster),
         )
         .fix(
@@ -130,7 +130,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         let home = selection::home(&context.environment)?;
         if !joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))? {
             return Err(Failure::new(
-                "E0219",
+                Code::ClusterExists,
                 format!("{} still belongs to the old cluster", home.join(cluster).display()),
             )
             .fix("move it out of the state directory, and run the same command again"));
@@ -167,8 +167,11 @@ fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Wait
     let Some(waiting) = near() else { return Ok(None) };
     let Waiting { cluster, name, directory, .. } = &waiting;
     if !is_there(&waiting) || (cluster, name) != (&arguments.new_cluster, &arguments.name) {
-        return Err(Failure::new("E0630", format!("{name} of {cluster} waits here, and could not use that node"))
-            .fix(format!("use --new-cluster {cluster} --name {name} --data-dir {}", directory.display())));
+        return Err(Failure::new(
+            Code::InvalidSettings,
+            format!("{name} of {cluster} waits here, and could not use that node"),
+        )
+        .fix(format!("use --new-cluster {cluster} --name {name} --data-dir {}", directory.display())));
     }
     Waiting::refuse_damaged(&home, cluster)?;
     // A peer may have been restored a moment ago, so only answers from now on count.
@@ -186,7 +189,7 @@ fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Wait
             Some(one) => one.reason,
             None => format!("{name} no longer waits"),
         };
-        return Err(Failure::new("E0630", "a peer already has a restored cluster, or one that works")
+        return Err(Failure::new(Code::InvalidSettings, "a peer already has a restored cluster, or one that works")
             .cause(cause)
             .fix(
                 "one restore is enough, and the other nodes join\n\
@@ -201,7 +204,7 @@ fn piped_file() -> Result<Temporary, Failure> {
     let copied =
         private_file::create(file.path()).and_then(|mut to| std::io::copy(&mut std::io::stdin().lock(), &mut to));
     match copied.map_err(|error| unwritable(file.path(), &error))? {
-        0 => Err(Failure::new("E0101", "stdin is empty")
+        0 => Err(Failure::new(Code::Usage, "stdin is empty")
             .fix("redirect the backup into this command; `kubectl exec` needs -i for that")),
         _ => Ok(file),
     }

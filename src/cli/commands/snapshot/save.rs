@@ -10,14 +10,14 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::SnapshotId;
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::base::files::{Temporary, check_output_file, publish, publish_new, unwritable};
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::fetch;
@@ -133,7 +133,7 @@ pub(super) fn refuse_source_as_output(arguments: &SaveArgs) -> Result<(), Failur
         place.canonicalize().is_ok_and(|place| place == output || is_stored && output.starts_with(place))
     };
     match arguments.from.iter().any(is_source) {
-        true => Err(Failure::new("E0108", format!("{} is one of the sources", arguments.file.display()))
+        true => Err(Failure::new(Code::Unwritable, format!("{} is one of the sources", arguments.file.display()))
             .fix("write the backup to a new file, outside the data directories")),
         false => Ok(()),
     }
@@ -142,11 +142,13 @@ pub(super) fn refuse_source_as_output(arguments: &SaveArgs) -> Result<(), Failur
 pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failure> {
     if arguments.file.is_dir() {
         let place = arguments.file.display();
-        return Err(Failure::new("E0107", format!("{place} is a directory")).cause("a backup is a single file").fix((
-            "use ",
-            raftctl("snapshot save").with(format_args!("{place} --keep 7")),
-            " to write a new file there and keep the last 7",
-        )));
+        return Err(Failure::new(Code::Unreadable, format!("{place} is a directory"))
+            .cause("a backup is a single file")
+            .fix((
+                "use ",
+                raftctl("snapshot save").with(format_args!("{place} --keep 7")),
+                " to write a new file there and keep the last 7",
+            )));
     }
     let (to_stdout, place) = arguments.output();
 
@@ -154,8 +156,8 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
     let temporary = Temporary::beside(&place);
     let saving = fetch(context, arguments.node.as_deref(), temporary.path());
     let (id, node, cluster) = match to_stdout {
-        true => remote::block_on_request("the backup", saving).map_err(|failure| match failure.kind() {
-            FailureKind::Unwritable => failure.fix("free disk space, or set TMPDIR to a directory on another disk"),
+        true => remote::block_on_request("the backup", saving).map_err(|failure| match failure.code {
+            Code::Unwritable => failure.fix("free disk space, or set TMPDIR to a directory on another disk"),
             _ => failure,
         })?,
         false => unless_interrupted(&Interrupt::listen()?, saving)?,
@@ -200,7 +202,7 @@ pub(super) fn unless_interrupted<'a, T: 'a>(
 }
 
 pub(super) fn interrupted() -> Failure {
-    Failure::new("E0513", "the backup was interrupted").cause("its unfinished file was removed")
+    Failure::new(Code::Interrupted, "the backup was interrupted").cause("its unfinished file was removed")
 }
 
 /// Gives a complete backup its name.
@@ -212,7 +214,7 @@ pub(super) fn publish_at(temporary: &Path, place: &Path, may_replace: bool) -> R
 /// The failure for a complete backup that did not get its name.
 fn not_published(place: &Path, error: &io::Error) -> Failure {
     match error.kind() {
-        io::ErrorKind::AlreadyExists => Failure::new("E0108", format!("{} already exists", place.display()))
+        io::ErrorKind::AlreadyExists => Failure::new(Code::Unwritable, format!("{} already exists", place.display()))
             .cause("another command wrote it during the backup")
             .fix("use --force to overwrite it"),
         _ => unwritable(place, error),
@@ -223,7 +225,7 @@ fn not_published(place: &Path, error: &io::Error) -> Failure {
 /// error.
 fn copy_to_stdout(backup: &mut impl Read, stdout: &mut impl Write) -> Result<(), Failure> {
     io::copy(backup, stdout).and_then(|_| stdout.flush()).map_err(|error| {
-        Failure::new("E0109", "the backup on stdout is incomplete")
+        Failure::new(Code::OutputFailed, "the backup on stdout is incomplete")
             .because(&error)
             .fix("check the program that reads it, then save the backup again")
     })

@@ -11,7 +11,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::{HumanCount, ProgressBar, ProgressState, ProgressStyle};
 use raftctl_client::{Call, Client, ClientError, Completion};
-use raftctl_kv::api::advice::Advice;
+use raftctl_diagnostic::advice::Advice;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::{self, TextError};
 use tokio::sync::mpsc;
 
@@ -20,7 +21,6 @@ use super::key_order::KeyOrder;
 use super::line_ranges::LineRanges;
 use crate::Context;
 use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::base::input_lines::{Input, read_lines};
 use crate::connection::remote;
@@ -46,8 +46,9 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) fn run(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure> {
     let source: Box<dyn Read + Send> = match arguments.file.as_deref() {
         Some(path) if path.as_os_str() != "-" => {
-            let file = std::fs::File::open(path)
-                .map_err(|error| Failure::new("E0510", format!("cannot read {}", path.display())).because(&error))?;
+            let file = std::fs::File::open(path).map_err(|error| {
+                Failure::new(Code::LinesUnreadable, format!("cannot read {}", path.display())).because(&error)
+            })?;
             Box::new(file)
         }
         _ => Box::new(std::io::stdin()),
@@ -305,7 +306,7 @@ impl<'a> Run<'a> {
         (self.ended, self.interrupted) = (true, true);
         self.discard_waiting();
         for line in std::mem::take(&mut self.open).into_keys() {
-            let failure = Failure::new("E0513", "the run was interrupted").cause("the write was in flight");
+            let failure = Failure::new(Code::Interrupted, "the run was interrupted").cause("the write was in flight");
             self.leave_unknown(line, failure);
         }
     }
@@ -319,7 +320,7 @@ impl<'a> Run<'a> {
                 {
                     let cause = format!("its quotes are still open in line {}, where this run was to begin", self.line);
                     (self.ended, self.from_line) = (true, first);
-                    return Err(Failure::new("E0508", "the command has several lines").cause(cause));
+                    return Err(Failure::new(Code::InvalidLine, "the command has several lines").cause(cause));
                 }
                 let is_skipped = self.line < self.from_line;
                 if !is_skipped && self.first_binary.is_none() && std::str::from_utf8(&text).is_err() {
@@ -335,11 +336,12 @@ impl<'a> Run<'a> {
             Input::TooLong if self.line < self.from_line => Ok(None),
             Input::TooLong => {
                 self.ended = true;
-                Err(Failure::new("E0508", "the line is too long").cause(format!("over {LINE_BYTES_MAX} bytes")))
+                Err(Failure::new(Code::InvalidLine, "the line is too long")
+                    .cause(format!("over {LINE_BYTES_MAX} bytes")))
             }
             Input::Unreadable(error) => {
                 self.ended = true;
-                Err(files::unreadable("E0510", "the input", &error))
+                Err(files::unreadable(Code::LinesUnreadable, "the input", &error))
             }
         }
     }
@@ -373,7 +375,7 @@ impl<'a> Run<'a> {
     /// The error for a quote that is never closed.
     fn open_quote(&mut self, why: &str) -> Failure {
         self.ended = true;
-        Failure::new("E0508", "a quote is not closed").cause(format!("{why}; none of it was submitted"))
+        Failure::new(Code::InvalidLine, "a quote is not closed").cause(format!("{why}; none of it was submitted"))
     }
 
     /// The first line that was not parsed, if parsing stopped early: all lines from there on are not confirmed.
@@ -433,7 +435,7 @@ impl<'a> Run<'a> {
         }
         let advice = self.results.advice(next, ticket);
         if self.interrupted {
-            return Err(Failure::new("E0513", format!("the run was interrupted after line {}", self.line))
+            return Err(Failure::new(Code::Interrupted, format!("the run was interrupted after line {}", self.line))
                 .cause(match unknown {
                     0 => "no write was in flight".to_owned(),
                     _ => format!("{} may or may not have been applied", self.results.unknown.to_sentence()),
@@ -442,7 +444,7 @@ impl<'a> Run<'a> {
         }
         let Some((line, failure)) = self.first_failure else { return Ok(Exit::Done) };
         let exit = if unknown > 0 { Exit::Unknown } else { failure.exit };
-        Err(Failure::new("E0509", format!("line {line} failed: {}", failure.what))
+        Err(Failure::new(Code::LinesFailed, format!("line {line} failed: {}", failure.what))
             .cause(failure.cause.unwrap_or_default())
             .fix(advice)
             .exit(exit))

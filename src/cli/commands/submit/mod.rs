@@ -4,12 +4,12 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::Branch;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::connection::requests::write;
 use crate::connection::requests::write::one::{intended_command, options_of, report, write_of};
@@ -88,11 +88,11 @@ pub struct LinesArgs {
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if arguments.operation.is_some() && arguments.lines != LinesArgs::default() {
-        return Err(Failure::new("E0101", "options for many writes cannot be used with a single one")
+        return Err(Failure::new(Code::Usage, "options for many writes cannot be used with a single one")
             .fix(("omit them, or use ", raftctl("submit").with("-f FILE"))));
     }
     if arguments.operation.is_some() && arguments.settle.is_some() {
-        return Err(Failure::new("E0101", "--settle cannot be used with a write")
+        return Err(Failure::new(Code::Usage, "--settle cannot be used with a write")
             .fix("run it alone, and repeat the write only if it was not applied"));
     }
     selection::print_cluster_unless_named(context);
@@ -134,7 +134,7 @@ fn settle_ticket(context: &Context, ticket: Ticket) -> Result<Exit, Failure> {
     let what = "the request to settle";
     let result = remote::request_with_client(context, None, what, async |client| {
         if !ticket.belongs_to(client.cluster()) {
-            return Err(Failure::new("E0101", "this ticket is mistyped, or belongs to another cluster").fix(
+            return Err(Failure::new(Code::Usage, "this ticket is mistyped, or belongs to another cluster").fix(
                 "copy the whole ticket, and name the cluster of the write with --cluster\n\
                  if a recovery or a restore has replaced that cluster, a read shows whether the new one has the write",
             ));

@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use raftctl_client::Client;
 use raftctl_client::story::Closeness;
 use raftctl_client::view::ClusterReport;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::NodeId;
 use raftctl_story::Record;
 use raftctl_system::process::own_program;
@@ -20,7 +21,6 @@ use tokio::time::interval;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::remote;
 use crate::connection::status_report as status;
@@ -63,7 +63,7 @@ const KEYS: &str = "q quit  ↑↓ node  ←→ time  k kill  p pause  i isolate
 
 pub fn run(context: &Context, _: &Args) -> Result<Exit, Failure> {
     if !context.printer.is_table() {
-        return Err(Failure::new("E0101", "`top` has no machine-readable output").fix((
+        return Err(Failure::new(Code::Usage, "`top` has no machine-readable output").fix((
             raftctl("status"),
             ", or ",
             raftctl("events"),
@@ -115,7 +115,7 @@ async fn draw_until_quit(
     client: &mut Client,
     cluster: Option<String>,
 ) -> Result<Exit, Failure> {
-    let failed = |error| Failure::new("E0512", "cannot use this terminal").because(&error);
+    let failed = |error| Failure::new(Code::ClientFailed, "cannot use this terminal").because(&error);
     let has_colours = context.printer.stderr_colors() != anstream::ColorChoice::Never;
     // A signal that ended the process at once would leave the terminal without a cursor.
     let mut signals = Signals::listen()?;

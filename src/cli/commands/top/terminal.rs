@@ -3,10 +3,10 @@
 
 use std::io::{self, Read as _, Write as _};
 
+use raftctl_diagnostic::Failure;
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::sync::mpsc;
 
-use crate::base::failure::Failure;
 use crate::base::threads;
 
 /// Control sequences that switch to a separate screen without a cursor, and back.

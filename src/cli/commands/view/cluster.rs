@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use raftctl_client::story::{Closeness, since_boot_us};
 use raftctl_cluster::spec::Source as Spec;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_simulator::sim::RunOptions;
 use raftctl_story::{Header, Record, What};
@@ -17,7 +18,6 @@ use tokio::sync::mpsc;
 
 use super::{Args, keep, program, rules, serve};
 use crate::Context;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::connection::live::{LiveRecords, Standing, Times};
 use crate::connection::remote;
 use crate::connection::remote::block_on;
@@ -49,7 +49,7 @@ const NODES: u64 = 3;
 pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let options = arguments.world.options();
     if !options.rules.are_sound() {
-        return Err(Failure::new("E0804", "real nodes follow every rule")
+        return Err(Failure::new(Code::InvalidStory, "real nodes follow every rule")
             .fix(("use --break with a seed or a story: ", raftctl("view").with("figure_8 --break R47"))));
     }
     let interrupt = Interrupt::listen()?;
@@ -66,7 +66,7 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     let spec = Spec::Size { cluster: TEMPORARY_WORD.to_owned(), nodes };
     let cluster = TemporaryCluster::start(context, TEMPORARY_WORD, &spec, &[], |_| {}, &|| interrupt.is_over())?;
     let outcome = match interrupt.is_over() {
-        true => Err(Failure::new("E0513", "the start was interrupted")),
+        true => Err(Failure::new(Code::Interrupted, "the start was interrupted")),
         false => block_on(watch(&cluster.context(context), arguments, true, interrupt)),
     };
     let removed = cluster.remove(context);
@@ -91,7 +91,7 @@ fn is_running(context: &Context) -> Result<bool, Failure> {
         Err(failure) => {
             let clusters = selection::permanent_clusters(&selection::home(&context.environment)?).unwrap_or_default();
             let is_idle = !clusters.iter().any(selection::is_running);
-            return if is_idle && matches!(failure.kind(), FailureKind::AmbiguousCluster | FailureKind::NoCluster) {
+            return if is_idle && matches!(failure.code, Code::AmbiguousCluster | Code::NoCluster) {
                 Ok(false)
             } else {
                 Err(failure)
@@ -101,9 +101,11 @@ fn is_running(context: &Context) -> Result<bool, Failure> {
     match &target.cluster {
         Some(cluster) if !selection::is_running(cluster) => match target.how {
             How::OnlyOne | How::OnlyRunning => Ok(false),
-            How::Flag | How::Environment | How::Used => Err(Failure::new("E0218", format!("{} is down", cluster.name))
-                .cause("a stopped cluster cannot be shown")
-                .fix(raftctl("cluster start"))),
+            How::Flag | How::Environment | How::Used => {
+                Err(Failure::new(Code::NodeDown, format!("{} is down", cluster.name))
+                    .cause("a stopped cluster cannot be shown")
+                    .fix(raftctl("cluster start")))
+            }
         },
         _ => Ok(true),
     }

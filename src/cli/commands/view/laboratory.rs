@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::learn::{RIDDLES, shipped};
 use raftctl_view::{Course, laboratory_page, laboratory_page_with, laboratory_script};
 
 use super::rules;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::text::catalogue;
 use crate::text::words::quoted_path;
@@ -40,7 +40,7 @@ fn read_module(module: &Path, page: &Path) -> Result<Vec<u8>, Failure> {
 /// The error for a missing module, with the command that makes `page`.
 fn missing(what: &str, page: &Path) -> Failure {
     let arguments = format!("{}{}", quoted_path(page), if page.exists() { " --force" } else { "" });
-    Failure::new("E0807", what).fix(match laboratory_script() {
+    Failure::new(Code::NoLaboratory, what).fix(match laboratory_script() {
         Some(script) => format!("build the page, which takes a few minutes: {} {arguments}", quoted_path(&script)),
         None => format!("build the page in a clone of raftctl's repository: packaging/laboratory.sh {arguments}"),
     })

@@ -1,12 +1,12 @@
 //! `raftctl view --lesson`, which `raftctl learn --view` runs as a child process: it reads each card of the lesson as a
 //! line from stdin, and prints each answer of the reader as a line.
 
+use raftctl_diagnostic::Failure;
 use raftctl_view::LessonCards;
 use tokio::io::{AsyncBufReadExt as _, BufReader, stdin};
 use tokio::sync::mpsc;
 
 use crate::Context;
-use crate::base::failure::Failure;
 
 /// Passes on cards and answers until the lesson ends. Without a lesson it never returns.
 ///

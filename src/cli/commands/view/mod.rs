@@ -15,6 +15,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::learn::{Lesson, shipped};
 use raftctl_story::Story;
 use raftctl_system::process::own_program;
@@ -23,7 +24,6 @@ use tokio::process::Command;
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::base::files::{self, check_output_file};
 use crate::connection::recording;
 use crate::connection::remote::block_on;
@@ -118,7 +118,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
 }
 
 fn program() -> Result<PathBuf, Failure> {
-    own_program().map_err(|error| Failure::new("E0107", "cannot determine the path of this binary").because(&error))
+    own_program()
+        .map_err(|error| Failure::new(Code::Unreadable, "cannot determine the path of this binary").because(&error))
 }
 
 fn keep(context: &Context, path: &Path, story: &Story) -> Result<Exit, Failure> {
@@ -146,7 +147,7 @@ async fn serve(
     let lesson = lesson.map(Arc::new);
     let story_store = story_store.with_lesson(lesson.clone());
     let server = Server::bind(arguments.port, story_store).await.map_err(|error| {
-        let failure = Failure::new("E0805", format!("cannot listen on 127.0.0.1:{}", arguments.port));
+        let failure = Failure::new(Code::CannotServe, format!("cannot listen on 127.0.0.1:{}", arguments.port));
         failure.because(&error).fix("use another --port, or omit it to use a free port")
     })?;
     let url = server.address();

@@ -7,8 +7,9 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::{bundle, node_logs};
-use raftctl_kv::api::advice::raftctl;
 use raftctl_raft::Rules;
 use raftctl_simulator::sim::script::record_script_story;
 use raftctl_simulator::sim::{RunOptions, record_seed};
@@ -18,7 +19,6 @@ use raftctl_view::{EntrySource, StoryCommand, library};
 
 use super::{Args, entries};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::{self, Temporary};
 use crate::base::private_file;
 use crate::connection::logged_events::{compressed_warning, document_time, logs_failure};
@@ -50,7 +50,7 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     let recorded = |(story, entries)| match options.rules.are_sound() {
         true => Ok((story, None, entries)),
         false => Err(Failure::new(
-            "E0804",
+            Code::InvalidStory,
             format!("{word} is a recording, and cannot be played without a rule; only simulations can"),
         )
         .fix("use --break with a seed or a script")),
@@ -66,26 +66,27 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     // Text in UTF-16 contains zeros too; its first two bytes show that it is text.
     let is_utf16 = matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, ..] | [_, 0, ..]);
     if bytes.contains(&0) && !is_utf16 {
-        return Err(Failure::new("E0804", format!("{name} is not a story"))
+        return Err(Failure::new(Code::InvalidStory, format!("{name} is not a story"))
             .cause("it is not a text file")
             .fix("use a .story, a .script, or a support bundle"));
     }
     let text = files::text_in(&name, &bytes)?;
     if text.starts_with('{') {
         let story = Story::read(&text)
-            .map_err(|fault| Failure::new("E0804", format!("{name} cannot be played")).because(&fault))?;
+            .map_err(|fault| Failure::new(Code::InvalidStory, format!("{name} cannot be played")).because(&fault))?;
         return recorded((story, None));
     }
     if text.lines().all(|line| line.trim().is_empty() || line.starts_with('#')) {
-        return Err(Failure::new("E0802", format!("{name} is empty")).cause("it contains no commands"));
+        return Err(Failure::new(Code::OtherSimulation, format!("{name} is empty")).cause("it contains no commands"));
     }
     let story = from_script(&name, &text, options.rules, &format!("raftctl view {name}"))?;
     Ok((story, command(vec!["-".into()], text.into_bytes()), None))
 }
 
 fn from_seed(seed: u64, options: &RunOptions) -> Result<Story, Failure> {
-    let (mut story, _) = guarded(seed, options, || record_seed(seed, options))
-        .map_err(|what| Failure::new("E0801", format!("seed {seed} violates an assertion")).cause(what))?;
+    let (mut story, _) = guarded(seed, options, || record_seed(seed, options)).map_err(|what| {
+        Failure::new(Code::InvariantViolated, format!("seed {seed} violates an assertion")).cause(what)
+    })?;
     story.header.command = Some(format!("raftctl view {}", world_arguments(seed, options)));
     Ok(story)
 }
@@ -129,7 +130,7 @@ fn from_piped_bundle(start: &[u8], rest: &mut impl Read) -> Result<Story, Failur
     let file = Temporary::beside(&std::env::temp_dir().join("raftctl-bundle"));
     private_file::create(file.path())
         .and_then(|mut file| io::copy(&mut start.chain(rest), &mut file))
-        .map_err(|error| Failure::new("E0108", "cannot write a temporary file").because(&error))?;
+        .map_err(|error| Failure::new(Code::Unwritable, "cannot write a temporary file").because(&error))?;
     let (mut story, _) = from_logs(file.path(), "a bundle")?;
     story.header.command = None;
     Ok(story)
@@ -149,14 +150,14 @@ fn read(what: &OsStr) -> Result<FileBeginning, Failure> {
         source.by_ref().take(STORY_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
         Ok(source)
     });
-    let rest = read.map_err(|error| Failure::new("E0107", format!("cannot read {name}")).because(&error))?;
+    let rest = read.map_err(|error| Failure::new(Code::Unreadable, format!("cannot read {name}")).because(&error))?;
     Ok((name, bytes, rest))
 }
 
 fn not_found(word: &str, similar: &[&'static str]) -> Failure {
     const SHOWN_MAX: usize = 8;
     if similar.is_empty() {
-        let failure = Failure::new("E0804", format!("no story is called `{word}`"));
+        let failure = Failure::new(Code::InvalidStory, format!("no story is called `{word}`"));
         return match hints::did_you_mean(word, library::all().map(|script| script.name)) {
             Some(near) => failure.fix(raftctl("view").with(near)),
             None => {
@@ -169,7 +170,8 @@ fn not_found(word: &str, similar: &[&'static str]) -> Failure {
         _ => String::new(),
     };
     let names = similar[..similar.len().min(SHOWN_MAX)].join(", ");
-    Failure::new("E0804", format!("`{word}` could mean {} stories", similar.len())).cause(format!("{names}{more}"))
+    Failure::new(Code::InvalidStory, format!("`{word}` could mean {} stories", similar.len()))
+        .cause(format!("{names}{more}"))
 }
 
 #[cfg(test)]

@@ -4,19 +4,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use raftctl_cluster::make::Backup;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::rescue::{
     History, Keys, Listed, PagesReport, ReasonKind, Report, RescueError, Rescued, Sources, Span, Verdict, rescue_at,
 };
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::codec::Settings;
 use raftctl_raft::{Config, Index, LogId, SnapshotMeta, Term};
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_storage::snapshot_file::Loaded;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::check_readable;
 use crate::terminal::output::printable;
 use crate::terminal::progress::Progress;
@@ -34,7 +34,7 @@ pub fn members_at(paths: &[PathBuf]) -> Result<Sources, Failure> {
         check_readable(path)?;
         let found = Sources::find(std::slice::from_ref(path));
         if found.members.is_empty() {
-            let failure = Failure::new("E0404", format!("{} contains no etcd files", path.display()));
+            let failure = Failure::new(Code::UnknownFormat, format!("{} contains no etcd files", path.display()));
             return Err(match found.unused.first().filter(|_| found.may_have_more()) {
                 Some(_) => {
                     let unused = found.unused.iter().take(SHOWN_MAX).map(|one| format!("{}: {}", one.path, one.reason));
@@ -68,10 +68,11 @@ pub fn read(context: &Context, sources: &Sources, target: Target, settings: &Set
 
 fn refused(error: &RescueError, target: Target) -> Failure {
     match error {
-        RescueError::NoMember { .. } => Failure::new("E0404", error.to_string())
+        RescueError::NoMember { .. } => Failure::new(Code::UnknownFormat, error.to_string())
             .fix("specify etcd data directories, which contain `member/wal` and `member/snap`"),
         RescueError::Histories { histories, are_clusters, .. } => {
-            let (code, what) = if *are_clusters { ("E0405", "clusters") } else { ("E0460", "histories") };
+            let (code, what) =
+                if *are_clusters { (Code::OtherCluster, "clusters") } else { (Code::EtcdHistories, "histories") };
             let commands: Vec<String> =
                 histories.iter().zip(1..).map(|(one, number)| command_for(one, number)).collect();
             let moment = if matches!(target, Target::End) { "" } else { "\nadd your --at or --before to each" };
@@ -83,11 +84,11 @@ fn refused(error: &RescueError, target: Target) -> Failure {
                     commands.join("\n")
                 ))
         }
-        RescueError::NoState { damage } => Failure::new("E0401", "there is no state to start from")
+        RescueError::NoState { damage } => Failure::new(Code::Damaged, "there is no state to start from")
             .cause([error.to_string()].iter().chain(damage).cloned().collect::<Vec<_>>().join("\n"))
             .fix("add copies of the other members, or an etcd backup, to --from"),
         RescueError::NoTimes => {
-            Failure::new("E0461", "cannot go back to a time: the etcd log has no timestamps").fix((
+            Failure::new(Code::NoTimestamps, "cannot go back to a time: the etcd log has no timestamps").fix((
                 "find the entry with ",
                 raftctl("log show").with("DIR"),
                 ", then use --before index:ENTRY; or use a revision that etcdctl printed, as in --at etcd:REVISION",
@@ -95,21 +96,21 @@ fn refused(error: &RescueError, target: Target) -> Failure {
         }
         RescueError::Ambiguous { number, is_before } => {
             let flag = if *is_before { "--before" } else { "--at" };
-            Failure::new("E0440", error.to_string()).fix(format!(
+            Failure::new(Code::AmbiguousRevision, error.to_string()).fix(format!(
                 "use {flag} etcd:{number} for the revision that etcdctl prints, or {flag} index:{number} for the entry that `log show` prints"
             ))
         }
-        RescueError::NotReached { revisions } => Failure::new("E0406", error.to_string()).fix(match revisions {
+        RescueError::NotReached { revisions } => Failure::new(Code::NotInLog, error.to_string()).fix(match revisions {
             Some(Span { first, last, .. }) => format!("use a revision from --at etcd:{first} to --at etcd:{last}"),
             None => "omit --at and --before to get everything that can be rescued".to_owned(),
         }),
-        RescueError::TooLong { .. } => Failure::new("E0505", "cannot read the etcd keys").because(error).fix((
+        RescueError::TooLong { .. } => Failure::new(Code::TooLarge, "cannot read the etcd keys").because(error).fix((
             "keep the directories, and try to start etcd on copies of all of them: it replays the logs\n\
              or restore a copy of the newest intact database with `etcdutl snapshot restore --skip-hash-check`; \
              that LACKS the writes that only the logs have; list them with ",
             raftctl("log show").with("DIR"),
         )),
-        _ => Failure::new("E0401", error.to_string()).fix("add copies of the other members"),
+        _ => Failure::new(Code::Damaged, error.to_string()).fix("add copies of the other members"),
     }
 }
 

@@ -1,14 +1,14 @@
 //! What `get --at` and `scan --at` share: whether the nodes have a state in memory, or only their logs show it.
 
 use raftctl_client::{Aim, Client, DataRequest, NotDone};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::moment::{Numbering, Target};
 use raftctl_kv::api::RequestBody;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_kv::state_machine::StoreError;
 
 use super::send;
 use crate::Context;
-use crate::base::failure::{Failure, FailureKind};
 use crate::connection::backup::STATUS_TIMEOUT;
 use crate::connection::remote;
 
@@ -22,9 +22,7 @@ pub struct InLogs {
 impl InLogs {
     /// The failure to report if the logs cannot be read either. Scripts know a compacted revision by its code.
     pub fn failure(self, failure: Failure) -> Failure {
-        self.compacted
-            .filter(|_| !failure.is_silent() && failure.kind() != FailureKind::AmbiguousRevision)
-            .unwrap_or(failure)
+        self.compacted.filter(|_| !failure.is_silent() && failure.code != Code::AmbiguousRevision).unwrap_or(failure)
     }
 }
 
@@ -67,7 +65,7 @@ async fn serves_etcd(context: &Context, client: &mut Client) -> bool {
 pub(super) fn revision_in_memory(target: Target) -> Result<u64, Failure> {
     match target {
         Target::Revision { number, numbering, .. } if number > 0 && numbering != Numbering::Etcd => Ok(number),
-        _ => Err(Failure::new("E0101", "here --at needs a raftctl revision").fix((
+        _ => Err(Failure::new(Code::Usage, "here --at needs a raftctl revision").fix((
             "for other points in time, use ",
             raftctl("scan"),
             " outside the shell",

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use raftctl_client::{Client, DataReply, DataRequest, Done};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_kv::api::Item;
 use raftctl_kv::codec::text::values::{self, ItemView};
@@ -13,7 +14,6 @@ use super::{is_document_typed, send};
 use crate::Context;
 use crate::base::arguments::{ReadOptions, bytes};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::earlier_state::{ProgramUse, in_cluster, moment};
 use crate::connection::remote;
 use crate::terminal::output::{object, printable};

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use raftctl_client::{Client, DataRequest, Done, NotDone, random_lease_id};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::{LeaseId, LeaseInfo, StoreError};
 use serde::Serialize;
 
@@ -11,7 +12,6 @@ use super::send;
 use crate::Context;
 use crate::base::arguments;
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::{remote, store};
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::values::as_text;
@@ -184,7 +184,9 @@ async fn keep_alive(context: &Context, arguments: &KeepAliveArgs, client: &mut C
 
 fn no_such(id: LeaseId) -> Failure {
     let what = format!("lease {} does not exist", store::lease_text(id));
-    Failure::new("E0519", what).cause("it has expired, was revoked, or never existed").fix(raftctl("leases list"))
+    Failure::new(Code::UnknownLease, what)
+        .cause("it has expired, was revoked, or never existed")
+        .fix(raftctl("leases list"))
 }
 
 async fn revoke(context: &Context, arguments: &RevokeArgs, client: &mut Client) -> Result<Exit, Failure> {

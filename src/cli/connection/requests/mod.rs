@@ -10,9 +10,9 @@ pub mod watch;
 pub mod write;
 
 use raftctl_client::{Client, DataReply, DataRequest};
+use raftctl_diagnostic::Failure;
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 
 /// Sends a read or a write with the time limit of the command line. `what` names it in errors.

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use raftctl_client::{Client, DataRequest, Done};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::text;
 use raftctl_kv::api::{Item, SCAN_BYTES_MAX};
@@ -16,7 +17,6 @@ use crate::Context;
 use crate::base::arguments::refuse_options_as_values;
 use crate::base::arguments::{ReadOptions, bytes};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::earlier_state::{ProgramUse, in_cluster, moment};
 use crate::connection::remote;
 use crate::connection::store;
@@ -135,7 +135,7 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
 }
 
 fn puts_in_document() -> Failure {
-    Failure::new("E0101", "--puts cannot be used with JSON or YAML output")
+    Failure::new(Code::Usage, "--puts cannot be used with JSON or YAML output")
         .cause("it prints lines for `submit -`")
         .fix("omit either --output or --puts")
 }
@@ -159,7 +159,7 @@ impl Args {
         let keys = match read(&self.prefix)? {
             Some(prefix) => store::keys_with(prefix),
             None => store::keys_between(read(&self.from)?.unwrap_or_default(), read(&self.to)?)
-                .map_err(|why| Failure::new("E0101", why))?,
+                .map_err(|why| Failure::new(Code::Usage, why))?,
         };
         let mut query = RangeQuery::new(keys);
         (query.order, query.descending) = (self.sort.unwrap_or_default(), self.reverse);

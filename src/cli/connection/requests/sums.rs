@@ -1,13 +1,13 @@
 //! `raftctl scan --sum`: the number and size of the keys by prefix. The node adds them up, so no value is sent.
 
 use raftctl_client::{Client, ClientError};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::codec::text::values;
 use raftctl_kv::state_machine::{PrefixSum, QueryResponse, StoreQuery};
 use raftctl_raft::Index;
 
 use super::scan::Args;
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::terminal::output::{Cell, Table, object, printable};
 

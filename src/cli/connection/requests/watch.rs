@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, Call, Client, Completion, Initial, Watcher};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Consistency, KeyChange, Keys, RequestBody, State};
 use raftctl_kv::codec::text::values::{self, as_text, event_word};
 use raftctl_raft::Index;
@@ -12,7 +13,6 @@ use serde::Serialize;
 use crate::Context;
 use crate::base::arguments::{ReadOptions, bytes, refuse_options_as_values};
 use crate::base::facts;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 use crate::processes::interrupt::ended;
 use crate::terminal::output::printable;
@@ -122,7 +122,7 @@ pub async fn follow_until_finished(context: &Context, arguments: &Args, client: 
     }
     match arguments.count.filter(|_| watch.left > 0) {
         None => Ok(Exit::Done),
-        Some(count) => Err(Failure::new("E0517", "the watch ended too early")
+        Some(count) => Err(Failure::new(Code::WatchEnded, "the watch ended too early")
             .cause(format!("the timeout expired before {}", counted(count, "change")))),
     }
 }

@@ -7,10 +7,10 @@ use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::plan::releases::{former_binary, left_out};
 use raftctl_cluster::plan::{Goal, has_created};
 use raftctl_cluster::work_error::WorkError;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
 use super::Words;
-use crate::base::failure::Failure;
 use crate::local::clusters::work_failure;
 
 /// Whether the error for this goal says which binaries the nodes have.
@@ -58,7 +58,7 @@ impl Words<'_> {
             WorkError::Unhealthy(report) => {
                 let cause =
                     report.problems.first().map(|problem| problem.message.clone()).or_else(|| report.unfinished());
-                Failure::new("E0711", format!("{} is not healthy", self.hosts.cluster))
+                Failure::new(Code::StateNotReached, format!("{} is not healthy", self.hosts.cluster))
                     .cause(cause.unwrap_or_else(|| "a voter does not keep up".to_owned()))
                     .fix(raftctl("status"))
             }
@@ -71,7 +71,7 @@ impl Words<'_> {
         let empty = empty.map(|site| format!("{} has no node: {}", site.route, site.why_empty()));
         let silent = self.hosts.silent().map(|site| format!("{} does not answer", site.route));
         let causes: Vec<String> = report.judgement.because.clone().into_iter().chain(empty).chain(silent).collect();
-        Failure::new("E0502", format!("{} has no leader, so its members were not changed", self.hosts.cluster))
+        Failure::new(Code::NoEffect, format!("{} has no leader, so its members were not changed", self.hosts.cluster))
             .cause(causes.join("\n"))
             .fix((
                 "mount any missing disks, and see ",
@@ -135,19 +135,20 @@ impl Words<'_> {
     }
 
     fn rolled_back(&self, cause: Halt<Failure>, rollback: Option<Halt<Failure>>) -> Failure {
-        let (reason, binaries) = (self.plain(cause).summary(), self.who_runs_what());
+        let (reason, binaries) = (self.plain(cause).to_string(), self.who_runs_what());
         let is_back =
             matches!(&rollback, Some(Halt::Failed { error, .. }) if matches!(**error, WorkError::Unhealthy(_)));
-        match rollback.map(|halt| self.plain(halt).summary()) {
-            None => Failure::new("E0246", "the upgrade failed, and was rolled back")
+        match rollback.map(|halt| self.plain(halt).to_string()) {
+            None => Failure::new(Code::UpgradeFailed, "the upgrade failed, and was rolled back")
                 .cause(format!("{reason}\n{binaries}"))
                 .fix((raftctl("cluster logs"), " may show why")),
-            Some(second) if is_back => {
-                Failure::new("E0246", "the upgrade failed, and was rolled back, but the cluster is not healthy")
-                    .cause(format!("{reason}\n{second}\n{binaries}"))
-                    .fix(raftctl("status"))
-            }
-            Some(second) => Failure::new("E0246", "the upgrade failed, and so did the rollback")
+            Some(second) if is_back => Failure::new(
+                Code::UpgradeFailed,
+                "the upgrade failed, and was rolled back, but the cluster is not healthy",
+            )
+            .cause(format!("{reason}\n{second}\n{binaries}"))
+            .fix(raftctl("status")),
+            Some(second) => Failure::new(Code::UpgradeFailed, "the upgrade failed, and so did the rollback")
                 .cause(format!("{reason}\n{second}"))
                 .fix((
                     "fix the cause, then: ",

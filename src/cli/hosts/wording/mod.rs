@@ -17,9 +17,9 @@ use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::hosts::Hosts;
 use raftctl_cluster::plan::releases::WhyFinal;
 use raftctl_cluster::plan::site::{Node, Route, Site};
+use raftctl_diagnostic::Failure;
 
 use crate::Context;
-use crate::base::failure::Failure;
 
 /// What a message may refer to.
 pub struct Words<'a> {

@@ -6,32 +6,31 @@ use raftctl_cluster::plan::finding::{Refusal, Sickness};
 use raftctl_cluster::plan::readiness::PORT_MIN;
 use raftctl_cluster::plan::releases::{Phase, former_binary, phase};
 use raftctl_cluster::plan::site::{Node, Route, Site};
-use raftctl_hosts::error::ErrorKind;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::site::no_node;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_storage::layout::superseded_file;
 
 use super::{ETCD_ON_IPV6, Words, etcd_unreachable, listed, why_final};
-use crate::base::failure::Failure;
 use crate::local::clusters::findings::general_refusal;
 use crate::text::words::quoted_path;
 
 /// A host cannot run its node.
 fn unsuitable(what: String) -> Failure {
-    Failure::new("E0241", what)
+    Failure::new(Code::HostUnsuitable, what)
 }
 
 /// The hosts contradict the file, the context or each other.
 fn conflict(what: String) -> Failure {
-    Failure::new("E0242", what)
+    Failure::new(Code::HostConflict, what)
 }
 
 fn no_upgrade(what: &str, cause: String) -> Failure {
-    Failure::new("E0244", what.to_owned()).cause(cause)
+    Failure::new(Code::UpgradeRefused, what.to_owned()).cause(cause)
 }
 
 fn no_recovery(what: String) -> Failure {
-    Failure::new("E0247", what)
+    Failure::new(Code::NotRecovered, what)
 }
 
 impl Words<'_> {
@@ -61,14 +60,14 @@ raftctl("cluster status").with("FILE"),
                 )),
             Refusal::UnknownNode(name) => {
                 let names: Vec<&str> = hosts.sites.iter().map(|site| site.route.node.as_str()).collect();
-                Failure::new("E0204", format!("cluster `{cluster}` has no node `{name}`"))
+                Failure::new(Code::UnknownNode, format!("cluster `{cluster}` has no node `{name}`"))
                     .cause(format!("the nodes are: {}", names.join(" ")))
                     .fix("use one of these names")
             }
             Refusal::NoNode(route) => hosts.at(route).map_or_else(|| self.fleet.failure(route), no_node).into(),
             Refusal::NoCluster => conflict(format!("no host has a node of {cluster}")).fix(up()),
             Refusal::NoLeader(_) => self.start_failure.clone().or(self.leader_failure.clone()).unwrap_or_else(|| {
-                Failure::new("E0502", format!("no node of {cluster} runs")).fix(raftctl("cluster start"))
+                Failure::new(Code::NoEffect, format!("no node of {cluster} runs")).fix(raftctl("cluster start"))
             }),
             Refusal::NoLongerMember(route) => conflict(self.no_longer_member(route)).fix((
                 "if another machine has taken its place, make that its `host` in the file\n\
@@ -76,10 +75,10 @@ raftctl("cluster status").with("FILE"),
                 up(),
             )),
             Refusal::NotRunning(Route { node, .. }) => self.start_failure.clone().unwrap_or_else(|| {
-                Failure::new("E0243", format!("{node} has started, and has ended again")).fix((
+                Failure::new(Code::ServiceFailed, format!("{node} has started, and has ended again")).fix((
                     raftctl("cluster logs").with(node),
                     " shows why; if its files are damaged or outdated: ",
-                    raftctl("explain").with("E0243"),
+                    raftctl("explain").with(Code::ServiceFailed),
                 ))
             }),
             Refusal::Moved => {
@@ -89,12 +88,12 @@ raftctl("cluster status").with("FILE"),
                     .fix(("to learn those from its present file: ", raftctl("cluster status").with("FILE")))
             }
             Refusal::ClusterLost(trace) => self.cluster_lost(trace.as_ref()),
-            Refusal::BinaryLacksBackup(route) => Failure::new("E0241", format!("{route} cannot run a continuous backup"))
+            Refusal::BinaryLacksBackup(route) => Failure::new(Code::HostUnsuitable, format!("{route} cannot run a continuous backup"))
                 .cause("it needs raftctl 0.3.0 or newer, and no open upgrade from an older version")
                 .fix(("remove `backup:` from the file until you have run and finished ", raftctl("cluster upgrade"))),
             Refusal::BackupForExisting => {
                 let what = format!("{cluster} already exists, and a backup can only be restored to a new cluster");
-                Failure::new("E0219", what).fix((
+                Failure::new(Code::ClusterExists, what).fix((
                     "to restore keys in it: ",
                     raftctl("restore").with("--help"),
                     "\nfor a second cluster, use a file with another name and other ports\n",
@@ -187,7 +186,7 @@ raftctl("cluster status").with("FILE"),
                 };
                 no_upgrade(&format!("{cluster} is not healthy, so nothing was changed"), cause).fix(fix)
             }
-            Refusal::WrongBinary(route) => Failure::new("E0246", format!("{route} does not run {}", self.binary(route)))
+            Refusal::WrongBinary(route) => Failure::new(Code::UpgradeFailed, format!("{route} does not run {}", self.binary(route)))
                 .cause("it has ended, or another file of its service sets `ExecStart=`")
                 .fix("check `systemctl cat` for the service on that host, then run the same command again"),
             Refusal::UpgradeIncomplete(route) if !hosts.at(route).is_some_and(Site::is_running) => {
@@ -202,11 +201,11 @@ raftctl("cluster status").with("FILE"),
                 "if these are the binaries that you want, all is done; for another one that understands the log: ",
                 upgrade("--binary FILE"),
                 "\nonce the log has a newer format: ",
-                raftctl("explain").with("E0244"),
+                raftctl("explain").with(Code::UpgradeRefused),
             )),
             Refusal::NoWayBack(why) => no_upgrade("the upgrade cannot be rolled back", why_final(why)).fix(upgrade("--finish")),
             Refusal::LeftOut(names) => {
-                Failure::new("E0246", format!("the rollback leaves out {}, which may run the new binary", names.join(" ")))
+                Failure::new(Code::UpgradeFailed, format!("the rollback leaves out {}, which may run the new binary", names.join(" ")))
                     .cause("no host that answers has that node")
                     .fix(("once its host is in the file and answers, run the same command again; if it is gone or wiped: ", up()))
             }
@@ -270,7 +269,7 @@ raftctl("cluster status").with("FILE"),
         if routes.len() > 1 {
             error = error.also(&format!("these hosts failed, too: {}", listed(&routes[1..])));
         }
-        let way_around = match self.goal.filter(|_| error.kind == ErrorKind::Unreachable) {
+        let way_around = match self.goal.filter(|_| error.code == Code::HostUnreachable) {
             Some(Goal::Purged) => {
                 "if hosts are gone for good, take them out of the file; this deletes all data on the others: \
                  raftctl cluster up FILE --fresh, then the same command again"

@@ -4,8 +4,8 @@ use raftctl_cluster::make::AUTHORITY_DIRECTORY;
 use raftctl_cluster::plan::finding::Warning;
 use raftctl_cluster::plan::hosts::NoLeader;
 use raftctl_cluster::plan::site::SiteState;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_hosts::fleet::Machine;
-use raftctl_kv::api::advice::{Advice, raftctl};
 
 use super::{ETCD_ON_IPV6, Words, etcd_unreachable, listed, why_final};
 use crate::local::clusters::findings::general_warning;

@@ -6,7 +6,8 @@ use raftctl_client::Aim;
 use raftctl_cluster::faults::{self, SignalError};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::process;
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Answer, CutLinks, FaultRequest, InjectedFaults, RequestBody};
 use raftctl_raft::NodeId;
 use raftctl_storage::layout::{NodeFile, RunFile};
@@ -14,7 +15,6 @@ use rustix::process::Signal;
 
 use super::{NodeOutcome, ProgressPrinter, context_of};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::connection::remote;
 
 /// Signals besides `KILL` that end a node unless it is paused.
@@ -23,7 +23,7 @@ const ENDING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::ABORT];
 fn send(context: &Context, nodes: &[LocalNode], signal: Signal) -> Result<(), Failure> {
     let printer = ProgressPrinter::new(context);
     faults::send(nodes, signal, &|progress| printer.print(progress)).map_err(|error| {
-        let failure = Failure::new("E0218", error.to_string());
+        let failure = Failure::new(Code::NodeDown, error.to_string());
         match &error {
             SignalError::Down { node } => failure.fix(raftctl("cluster start").with(node)),
             SignalError::Refused { source, .. } => failure.because(source),
@@ -39,7 +39,7 @@ fn send(context: &Context, nodes: &[LocalNode], signal: Signal) -> Result<(), Fa
 /// All of the nodes are down, or a signal cannot be sent.
 pub fn kill(context: &Context, nodes: Vec<LocalNode>, word: &str) -> Result<Vec<NodeOutcome>, Failure> {
     let signal = process::signal_named(word).ok_or_else(|| {
-        Failure::new("E0217", format!("{word} is not a valid signal"))
+        Failure::new(Code::InvalidSignal, format!("{word} is not a valid signal"))
             .fix("use one of KILL TERM INT QUIT HUP ABRT SEGV STOP CONT")
     })?;
     let (running, down): (Vec<LocalNode>, Vec<LocalNode>) =
@@ -124,7 +124,7 @@ pub fn isolate(
     for node in targets {
         let peers = ids(others.iter().filter(|other| other.name != node.name))?;
         if peers.is_empty() {
-            return Err(Failure::new("E0101", format!("{} has no other node to be isolated from", node.name))
+            return Err(Failure::new(Code::Usage, format!("{} has no other node to be isolated from", node.name))
                 .fix("specify two different nodes"));
         }
         let from = if cut.one_way { Vec::new() } else { peers.clone() };
@@ -177,7 +177,7 @@ pub fn set_slowdown(
     for node in targets {
         let peers = ids(others.iter().filter(|other| other.name != node.name))?;
         if peers.is_empty() && has_links {
-            return Err(Failure::new("E0101", format!("{} has no link with another node", node.name))
+            return Err(Failure::new(Code::Usage, format!("{} has no link with another node", node.name))
                 .fix("specify two different nodes"));
         }
         let mut faults = InjectedFaults::default();
@@ -266,8 +266,9 @@ fn ids<'a>(nodes: impl Iterator<Item = &'a LocalNode>) -> Result<Vec<NodeId>, Fa
 
 fn id_of(node: &LocalNode) -> Result<NodeId, Failure> {
     let file = NodeFile::read(&node.directory);
-    file.map(|file| file.id)
-        .map_err(|error| Failure::new("E0205", format!("cannot read the node file of {}", node.name)).because(&error))
+    file.map(|file| file.id).map_err(|error| {
+        Failure::new(Code::ClusterFiles, format!("cannot read the node file of {}", node.name)).because(&error)
+    })
 }
 
 /// Sends each node a change of its links, and returns the links that are still cut. Stops at the first error.

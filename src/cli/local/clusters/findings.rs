@@ -4,10 +4,10 @@ use std::cell::RefCell;
 
 use raftctl_cluster::differences::{Cost, Difference};
 use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::plan::Finding;
 
 /// What a command has told the user. Its JSON result has the same warnings.
@@ -80,16 +80,16 @@ pub fn general_warning(warning: &Warning) -> Option<Finding> {
 pub fn general_refusal(cluster: &str, refusal: &Refusal) -> Failure {
     match refusal {
         Refusal::OutOfReach { count, elsewhere } => {
-            Failure::new("E0204", format!("not enough nodes of {cluster} run on this machine"))
+            Failure::new(Code::UnknownNode, format!("not enough nodes of {cluster} run on this machine"))
                 .cause(format!("{count} would have to be removed, and {elsewhere} of them run elsewhere"))
                 .fix(raftctl("member remove").with("NODE"))
         }
         Refusal::NotSettling => {
-            Failure::new("E0711", format!("{cluster} keeps changing, so this command has given up"))
+            Failure::new(Code::StateNotReached, format!("{cluster} keeps changing, so this command has given up"))
                 .cause("nodes end after their start, or another command undoes its work")
                 .fix(raftctl("status"))
         }
-        _ => Failure::new("E0101", format!("this command does not work where {cluster} runs"))
+        _ => Failure::new(Code::Usage, format!("this command does not work where {cluster} runs"))
             .fix(("edit its file, and apply that: ", raftctl("cluster up").with("FILE"))),
     }
 }

@@ -113,7 +113,7 @@ impl ArchiveEnd {
         match archives::last_entry(section, cluster, id) {
             Ok((_, archived)) if archived <= last => ArchiveEnd::NotLater,
             Ok((address, archived)) => ArchiveEnd::Later { address, last: archived },
-            Err(failure) => ArchiveEnd::Unreadable(failure.summary()),
+            Err(failure) => ArchiveEnd::Unreadable(failure.to_string()),
         }
     }
 

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::{check, process};
-use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Config;
 use raftctl_raft::quorum::{Tally, tally};
 use raftctl_storage::layout::{EtcdAddress, NodeFile};
 
 use super::{file_of, obstacle_advice, owner_advice};
-use crate::base::failure::Failure;
 use crate::targets::disk_status;
 use crate::targets::joined::members_elsewhere;
 use crate::text::typed_line::as_user;
@@ -43,7 +43,7 @@ pub fn without_directory(cluster: &LocalCluster) -> Vec<LostNode> {
 pub fn lost_failure(cluster: &LocalCluster, lost: &[LostNode], others_have_quorum: bool) -> Failure {
     let names: Vec<&str> = lost.iter().map(|node| node.name.as_str()).collect();
     let causes: Vec<String> = lost.iter().map(|node| format!("{}: {}", node.name, cause(node))).collect();
-    let failure = Failure::new("E0225", format!("{} cannot run", names.join(" "))).cause(causes.join("\n"));
+    let failure = Failure::new(Code::DataLost, format!("{} cannot run", names.join(" "))).cause(causes.join("\n"));
     let next = if lost.len() > 1 { "; then the next one" } else { "" };
     match &lost[0].loss {
         Loss::Unreadable { path, .. } => failure.fix(format!("{}{next}", access_advice(&lost[0].directory, path))),
@@ -123,9 +123,12 @@ fn cluster_of(node_directory: &Path) -> LocalCluster {
 pub fn refuse_unreadable(cluster: &LocalCluster) -> Result<(), Failure> {
     let unreadable = lost::nodes(cluster).into_iter().find(|node| matches!(node.loss, Loss::Unreadable { .. }));
     unreadable.map_or(Ok(()), |node| {
-        Err(Failure::new("E0205", format!("cannot tell whether {} is running; nothing was stopped", node.name))
-            .cause(cause(&node))
-            .fix(access_advice(&node.directory, &node.directory)))
+        Err(Failure::new(
+            Code::ClusterFiles,
+            format!("cannot tell whether {} is running; nothing was stopped", node.name),
+        )
+        .cause(cause(&node))
+        .fix(access_advice(&node.directory, &node.directory)))
     })
 }
 
@@ -205,7 +208,7 @@ fn recreation(cluster: &LocalCluster) -> CommandLine {
 pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
     crate::targets::joined::refuse_managed(cluster)?;
     if !local::nodes_with_removed(cluster)?.is_empty() {
-        let failure = Failure::new("E0225", format!("{} no longer has nodes on this machine", cluster.name))
+        let failure = Failure::new(Code::DataLost, format!("{} no longer has nodes on this machine", cluster.name))
             .cause("they were removed from the cluster");
         let (purge, admin) =
             (raftctl("cluster down").with(format_args!("{} --purge", cluster.name)), cluster.directory.join("client"));
@@ -229,7 +232,7 @@ pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
     if !lost.is_empty() {
         return Ok(lost_failure(cluster, &lost, false));
     }
-    Ok(Failure::new("E0225", format!("all data of {} is lost", cluster.name))
+    Ok(Failure::new(Code::DataLost, format!("all data of {} is lost", cluster.name))
         .cause(format!("{} contains no nodes", cluster.directory.join("nodes").display()))
         .fix((
             "put the directories back if they were moved, or create the cluster again from a backup: ",

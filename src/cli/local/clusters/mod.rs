@@ -16,23 +16,22 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::check::{self, Obstacle};
+use raftctl_cluster::failures::unusable;
 use raftctl_cluster::follow::last_lines;
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
-use raftctl_cluster::lock::{self, Lock, LockError};
+use raftctl_cluster::lock::{self, Lock};
 use raftctl_cluster::lost::{Loss, LostNode};
 use raftctl_cluster::make;
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::start::StartError;
-use raftctl_cluster::stop::{self, StopError};
+use raftctl_cluster::stop::{self};
 use raftctl_cluster::{place, process, settle, start};
-use raftctl_kv::api::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::IdentityError;
 
 use crate::Context;
-use crate::base::failure::Failure;
-use crate::base::files::unusable;
-use crate::processes::interrupt::Interrupt;
 use crate::targets::joined::members_elsewhere;
 use crate::targets::selection;
 use crate::text::typed_line::as_user;
@@ -49,7 +48,7 @@ pub use ready::wait_until_ready;
 const LOG_LINES_SHOWN: usize = 10;
 
 /// Codes with which a node ends if its data cannot be used any more.
-const DAMAGE_CODES: [&str; 3] = ["E0401", "E0603", "E0612"];
+const DAMAGE_CODES: [Code; 3] = [Code::Damaged, Code::OtherStorage, Code::StartsUnknown];
 
 /// Free disk space that a node needs to start, for a new log segment and small files.
 const START_BYTES: u64 = 1024 * 1024;
@@ -72,7 +71,7 @@ pub fn etcd_endpoints(cluster: &LocalCluster, without: &[&str]) -> Result<Vec<St
 /// The record cannot be read.
 pub fn read_record(directory: &Path) -> Result<Option<ClusterRecord>, Failure> {
     make::read_record(directory)
-        .map_err(|error| Failure::new("E0205", "cannot read the cluster's file").because(&error))
+        .map_err(|error| Failure::new(Code::ClusterFiles, "cannot read the cluster's file").because(&error))
 }
 
 /// The cluster file to which a cluster belongs. It is for advice, so a record that cannot be read names none.
@@ -102,20 +101,22 @@ pub fn wait_until_heard(context: &Context, cluster: &LocalCluster, nodes: &[Loca
 pub fn check_restart(nodes: &[LocalNode]) -> Result<(), Failure> {
     let is_first_process = |node: &&LocalNode| process::running(&node.directory).is_some_and(|run| run.pid == 1);
     if let Some(LocalNode { name, .. }) = nodes.iter().find(is_first_process) {
-        return Err(Failure::new("E0222", format!("{name} cannot be restarted from here"))
+        return Err(Failure::new(Code::RunByService, format!("{name} cannot be restarted from here"))
             .cause("its container would end with it")
             .fix("use `kubectl rollout restart`, or `docker compose restart`; to upgrade, apply another image"));
     }
     start::check_restart(nodes).map_err(|error| match error {
         StartError::Obstacles(found) => obstacles(&found, "could not be started again, so nothing was stopped"),
-        StartError::Service { node, service } => Failure::new("E0222", format!("{node} cannot be restarted from here"))
-            .cause(format!("it is run by the service manager, as {service}"))
-            .fix((
-                format!("systemctl restart {service}; wait for `"),
-                raftctl("status").with("--wait healthy"),
-                "` before the next one",
-            )),
-        other => Failure::new("E0212", other.to_string()),
+        StartError::Service { node, service } => {
+            Failure::new(Code::RunByService, format!("{node} cannot be restarted from here"))
+                .cause(format!("it is run by the service manager, as {service}"))
+                .fix((
+                    format!("systemctl restart {service}; wait for `"),
+                    raftctl("status").with("--wait healthy"),
+                    "` before the next one",
+                ))
+        }
+        other => Failure::new(Code::NotStarted, other.to_string()),
     })
 }
 
@@ -125,14 +126,16 @@ pub fn start_failure(context: &Context, error: StartError) -> Failure {
         StartError::Obstacles(found) => obstacles(&found, "cannot be started"),
         StartError::NotStarted(node) => not_started(context, &node),
         StartError::Program(source) => {
-            Failure::new("E0212", "cannot determine which binary to run the nodes with").because(&source)
+            Failure::new(Code::NotStarted, "cannot determine which binary to run the nodes with").because(&source)
         }
-        StartError::Spawn { node, source } => Failure::new("E0212", format!("cannot start {node}")).because(&source),
+        StartError::Spawn { node, source } => {
+            Failure::new(Code::NotStarted, format!("cannot start {node}")).because(&source)
+        }
         StartError::Supervisor(source) => {
-            Failure::new("E0213", "cannot ask the supervisor to start nodes").because(&source)
+            Failure::new(Code::SupervisorFailed, "cannot ask the supervisor to start nodes").because(&source)
         }
         StartError::Unusable { path, source } => unusable(&path, &source),
-        other => Failure::new("E0212", other.to_string()),
+        other => Failure::new(Code::NotStarted, other.to_string()),
     }
 }
 
@@ -140,7 +143,7 @@ pub fn start_failure(context: &Context, error: StartError) -> Failure {
 fn obstacles(found: &[(LocalNode, Obstacle)], consequence: &str) -> Failure {
     let names: Vec<&str> = found.iter().map(|(node, _)| node.name.as_str()).collect();
     let (node, first) = &found[0];
-    let code = if matches!(first, Obstacle::Mixed { .. }) { "E0609" } else { "E0221" };
+    let code = if matches!(first, Obstacle::Mixed { .. }) { Code::MixedDirectory } else { Code::CannotStart };
     let failure = Failure::new(code, format!("{} {consequence}", names.join(" "))).because(first);
     match first {
         Obstacle::Identity(IdentityError::Mode { .. }) if !place::keeps_permissions(&node.directory) => {
@@ -206,7 +209,7 @@ fn owner_advice(directory: &Path) -> String {
 /// Refuses to start the copy of a cluster.
 pub fn refuse_copy(cluster: &LocalCluster) -> Result<(), Failure> {
     let Some(original) = local::original(cluster) else { return Ok(()) };
-    Err(Failure::new("E0609", format!("{} is a copy of {}, and cannot run", cluster.name, original.name))
+    Err(Failure::new(Code::MixedDirectory, format!("{} is a copy of {}, and cannot run", cluster.name, original.name))
         .cause("its nodes have the identities and addresses of the original")
         .fix(copy_advice(&original.name)))
 }
@@ -223,13 +226,13 @@ pub fn not_started(context: &Context, node: &LocalNode) -> Failure {
     let lines = last_lines(&log, LOG_LINES_SHOWN);
     // Lines after the last error only repeat it and suggest a fix.
     let last = lines.iter().rfind(|line| line.contains(" ERROR ")).or(lines.last()).map_or("nothing", String::as_str);
-    let failure = Failure::new("E0212", format!("{} did not start", node.name));
+    let failure = Failure::new(Code::NotStarted, format!("{} did not start", node.name));
     let says = format!("its log, {}, says: {last}", log.display());
     let start = raftctl("cluster start").with(&node.name);
     match layout::outdated(&node.directory) {
         // The node writes this file before it logs the reason.
         Ok(Some(because)) => failure
-            .cause(format!("E0611: its data directory is an outdated copy: {because}"))
+            .cause(format!("{}: its data directory is an outdated copy: {because}", Code::OutdatedCopy))
             .fix(replace_outdated_advice(&node.directory, &node.name)),
         _ if layout::superseded_file(&node.directory).exists() => {
             failure.cause(says).fix(("use the recovered cluster; `", raftctl("cluster ls"), "` lists it"))
@@ -256,9 +259,9 @@ enum StartFault {
 impl StartFault {
     /// The node may be of any release, and all that it leaves is the error code in its log.
     fn in_line(line: &str) -> StartFault {
-        if line.contains("E0407") {
+        if line.contains(Code::EntriesTooNew.as_str()) {
             StartFault::NewerData
-        } else if DAMAGE_CODES.iter().any(|code| line.contains(code)) {
+        } else if DAMAGE_CODES.iter().any(|code| line.contains(code.as_str())) {
             StartFault::DamagedData
         } else {
             StartFault::Other
@@ -378,7 +381,7 @@ pub fn refuse_source_inside(sources: &[&Path], moment: Option<String>, deleted: 
     let Ok(directory) = deleted.canonicalize() else { return Ok(()) };
     let is_inside = |source: &&&Path| source.canonicalize().is_ok_and(|place| place.starts_with(&directory));
     let Some(source) = sources.iter().find(is_inside) else { return Ok(()) };
-    let failure = Failure::new("E0219", format!("--fresh would delete {}", quoted_path(source)))
+    let failure = Failure::new(Code::ClusterExists, format!("--fresh would delete {}", quoted_path(source)))
         .cause(format!("it deletes all files of the old cluster, in {}", quoted_path(&directory)));
     if !source.is_dir() {
         return Err(failure.fix("copy the backup to another directory, and restore it from there"));
@@ -412,47 +415,9 @@ pub fn print_kept_data(context: &Context, cluster: &LocalCluster) -> Result<(), 
 pub fn lock(home: &Path, cluster: &str, command: &str) -> Result<Lock, Failure> {
     // Checked before the first file is written: the owner could not replace a file of root.
     if let Err(obstacle @ Obstacle::Owner { owner, .. }) = check::check_owner(&home.join(cluster)) {
-        let failure = Failure::new("E0221", format!("{cluster} belongs to another user; nothing was changed"));
+        let failure =
+            Failure::new(Code::CannotStart, format!("{cluster} belongs to another user; nothing was changed"));
         return Err(failure.because(&obstacle).fix(as_user(&check::user_name(owner))));
     }
     Ok(lock::lock(home, cluster, command)?)
-}
-
-impl From<StopError> for Failure {
-    fn from(error: StopError) -> Failure {
-        match error {
-            StopError::StillRunning { directory, .. } if process::is_hidden(&directory) => {
-                Failure::new("E0216", format!("{} is still running", directory.display()))
-                    .cause(format!("it runs {}", process::HIDDEN))
-                    .fix("run the same command there")
-            }
-            StopError::StillRunning { directory, source } => {
-                let failure = Failure::new("E0216", format!("{} is still running", directory.display()));
-                source.map_or(failure.clone(), |source| failure.because(&source))
-            }
-            StopError::Remove { directory, source } => {
-                Failure::new("E0206", format!("cannot remove {}", directory.display())).because(&source)
-            }
-            StopError::Unusable { directory, source } => unusable(&directory, &source),
-            StopError::Unreadable(error) => error.into(),
-            other => Failure::new("E0216", other.to_string()),
-        }
-    }
-}
-
-impl From<LockError> for Failure {
-    fn from(error: LockError) -> Failure {
-        match &error {
-            LockError::Held { .. } => Failure::new("E0215", error.to_string())
-                .cause("only one command at a time can change a cluster; nothing was done")
-                .fix(("wait until it is done, then check `", raftctl("cluster ls"), "`")),
-            LockError::Unusable { path, source } => unusable(path, source),
-            LockError::Interrupted => Interrupt::interrupted("waiting for another command"),
-            _ => Failure::new("E0215", error.to_string()).cause("it did not finish in time; nothing was done").fix((
-                "wait until it has finished, then check `",
-                raftctl("status"),
-                "`",
-            )),
-        }
-    }
 }

@@ -9,19 +9,18 @@ use raftctl_cluster::newcomers::snapshot_problem;
 use raftctl_cluster::operator::{NewNode, Operator};
 use raftctl_cluster::progress::Progress;
 use raftctl_cluster::work_error::WorkError;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::MemberChange;
-use raftctl_kv::api::advice::raftctl;
 use raftctl_raft::Config;
 
 use super::{ProgressPrinter, context_of, start_failure};
 use crate::Context;
-use crate::base::failure::{Exit, Failure, FailureKind};
 use crate::connection::invitations::{InvitationRequest, invite};
 use crate::connection::new_member::{Place, prepare};
 use crate::connection::shared_settings::change_shared;
 use crate::connection::stop_permit::{self, Purpose, Wanted};
 use crate::connection::{leadership, members, status_report};
-use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
@@ -62,7 +61,7 @@ impl<'a> ClusterOperator<'a> {
         };
         match stop_permit::take(&self.context, &wanted) {
             // A restart must remain possible with any limits.
-            Err(failure) if failure.kind() == FailureKind::TooLarge => {
+            Err(failure) if failure.code == Code::TooLarge => {
                 self.context.printer.warning(format_args!("{node} stops without a permit: {}", failure.what));
                 Ok(())
             }
@@ -173,11 +172,11 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError<Failure>) ->
         WorkError::Start(error) => start_failure(context, error),
         WorkError::Stop(error) => error.into(),
         WorkError::Lock(error) => error.into(),
-        WorkError::Interrupted => Interrupt::interrupted(work),
+        WorkError::Interrupted => Failure::interrupted(work),
         WorkError::NodeNeeded { node, report } => node_needed(&node, &report),
         WorkError::Behind { node, report } => {
             let what = format!("{node} was started but has not caught up; the other nodes were not restarted");
-            Failure::new("E0502", what)
+            Failure::new(Code::NoEffect, what)
                 .cause(first(&report, "it is behind"))
                 .fix((raftctl("status").with("--wait healthy"), ", then try again"))
         }
@@ -185,37 +184,40 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError<Failure>) ->
             let what = format!("the program does not answer on {node}; the other nodes keep their current program");
             let cause =
                 because.unwrap_or_else(|| "it has not started yet, or is still replaying earlier calls".to_owned());
-            Failure::new("E0731", what)
+            Failure::new(Code::ProgramDown, what)
                 .cause(cause)
                 .fix((raftctl("cluster logs").with(&node), " shows its output; fix the program or its command"))
         }
-        WorkError::NotPromoted { node, report } => Failure::new("E1002", format!("{node} is not a voter yet"))
-            .cause(
-                snapshot_problem(&report)
-                    .map_or_else(|| first(&report, "it is still catching up"), |problem| problem.message.clone()),
-            )
-            .fix("it becomes a voter automatically; then run the same command again"),
+        WorkError::NotPromoted { node, report } => {
+            Failure::new(Code::MemberNotReady, format!("{node} is not a voter yet"))
+                .cause(
+                    snapshot_problem(&report)
+                        .map_or_else(|| first(&report, "it is still catching up"), |problem| problem.message.clone()),
+                )
+                .fix("it becomes a voter automatically; then run the same command again")
+        }
         WorkError::Settings { node, source } => {
-            Failure::new("E0108", format!("cannot save the settings of {node}")).because(source.as_ref())
+            Failure::new(Code::Unwritable, format!("cannot save the settings of {node}")).because(source.as_ref())
         }
         WorkError::UnknownNode(node) => {
-            Failure::new("E0204", format!("member {node} not found")).fix(raftctl("member list"))
+            Failure::new(Code::UnknownNode, format!("member {node} not found")).fix(raftctl("member list"))
         }
-        WorkError::NotOnThisMachine(node) => {
-            Failure::new("E1003", format!("{node} is already a member, and has no directory on this machine"))
-                .cause("it is joining on another machine, or joining was interrupted")
-                .fix(("wait until it has joined, or if no machine has it: ", raftctl("member remove").with(node)))
-        }
+        WorkError::NotOnThisMachine(node) => Failure::new(
+            Code::InvalidChange,
+            format!("{node} is already a member, and has no directory on this machine"),
+        )
+        .cause("it is joining on another machine, or joining was interrupted")
+        .fix(("wait until it has joined, or if no machine has it: ", raftctl("member remove").with(node))),
         WorkError::Rename { from, source } => {
-            Failure::new("E0206", format!("cannot rename {}", from.display())).because(&source)
+            Failure::new(Code::StateDirectory, format!("cannot rename {}", from.display())).because(&source)
         }
-        _ => Failure::new("E0502", format!("{work} did not finish")),
+        _ => Failure::new(Code::NoEffect, format!("{work} did not finish")),
     }
 }
 
 fn node_needed(node: &str, report: &ClusterReport) -> Failure {
     if !report.any_reachable() {
-        return Failure::new("E1001", format!("{node} was not restarted, because no node answers"))
+        return Failure::new(Code::QuorumAtRisk, format!("{node} was not restarted, because no node answers"))
             .cause("it is not known whether the cluster can spare it")
             .fix(raftctl("status"));
     }
@@ -230,7 +232,7 @@ fn node_needed(node: &str, report: &ClusterReport) -> Failure {
         }
         _ => "without --rolling, all nodes restart together, and writes wait until they are back".to_owned(),
     };
-    Failure::new("E1001", format!("{node} was not restarted, because the cluster would lose its quorum"))
+    Failure::new(Code::QuorumAtRisk, format!("{node} was not restarted, because the cluster would lose its quorum"))
         .cause(judgement.because.clone().or(doubts).unwrap_or(cause))
         .fix(fix)
 }

@@ -1,8 +1,9 @@
 //! The outcome of a command for each node of a local cluster, as a document for scripts. Users see the notes that the
 //! command prints while it works.
 
+use raftctl_diagnostic::Failure;
+
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::terminal::output::object;
 use crate::terminal::plan::Finding;
 

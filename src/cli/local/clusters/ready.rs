@@ -3,12 +3,12 @@
 use raftctl_client::view::ClusterView;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::ready::{self, NotReady};
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 
 use super::{ClusterOperator, lost_failure, not_started, show_log};
 use crate::Context;
-use crate::base::failure::Failure;
 
 /// Waits until the cluster accepts writes and all nodes except those in `without` answer, or until `is_interrupted`
 /// returns true. The nodes keep running in any case.
@@ -29,9 +29,11 @@ pub fn wait_until_ready(
     Err(match error {
         NotReady::RequestFailed(failure) => failure,
         NotReady::Unreadable(error) => error.into(),
-        NotReady::DiskFull(problem) => Failure::new("E0502", format!("{name} is running but does not accept writes"))
-            .cause(problem.message)
-            .fix(problem.fix),
+        NotReady::DiskFull(problem) => {
+            Failure::new(Code::NoEffect, format!("{name} is running but does not accept writes"))
+                .cause(problem.message)
+                .fix(problem.fix)
+        }
         NotReady::Lost { nodes, others_have_quorum } => lost_failure(cluster, &nodes, others_have_quorum),
         NotReady::TimedOut { nodes, ended, report } => {
             let ended = ended.map(|node| not_started(context, &node));
@@ -40,7 +42,7 @@ pub fn wait_until_ready(
                 context.printer.note(format_args!("{}: {}", node.name, log.display()));
                 show_log(context, &node.name, &log);
             }
-            let failure = Failure::new("E0502", format!("{name} is running but not ready"));
+            let failure = Failure::new(Code::NoEffect, format!("{name} is running but not ready"));
             match (ended, report.problems.first()) {
                 (Some(Failure { what, cause, fix, .. }), _) => {
                     failure.cause(format!("{what}: {}", cause.unwrap_or_default())).fix(fix.unwrap_or_default())
@@ -51,6 +53,6 @@ pub fn wait_until_ready(
                 }
             }
         }
-        _ => Failure::new("E0502", format!("{name} is running but not ready")),
+        _ => Failure::new(Code::NoEffect, format!("{name} is running but not ready")),
     })
 }

@@ -6,11 +6,11 @@ use raftctl_cluster::leftover;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_cluster::temporary::{self, TemporaryCluster as Library};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::wall_ms;
 
 use super::{ProgressPrinter, context_of, etcd_endpoints, start_failure, wait_until_ready};
 use crate::Context;
-use crate::base::failure::Failure;
 use crate::base::files::create_home;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection;
@@ -35,7 +35,10 @@ impl LocalArgs {
     /// The user has also named another cluster.
     pub fn refuse_another(&self, context: &Context) -> Result<(), Failure> {
         if self.local.is_some() && (context.global.cluster.is_some() || !context.global.endpoint.is_empty()) {
-            return Err(Failure::new("E0101", "--local creates a new cluster, so no other cluster can be specified"));
+            return Err(Failure::new(
+                Code::Usage,
+                "--local creates a new cluster, so no other cluster can be specified",
+            ));
         }
         Ok(())
     }

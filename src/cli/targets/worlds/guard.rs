@@ -8,10 +8,11 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::sync::Once;
 
+use raftctl_diagnostic::Exit;
 use raftctl_simulator::sim::{Report, RunOptions, run_seed};
 
 use super::failure;
-use crate::base::failure::Exit;
+use crate::base::failure::to_text;
 
 thread_local! {
     /// The seed and options that this thread runs now.
@@ -49,7 +50,7 @@ fn install() {
         let message = describe(info);
         if cfg!(panic = "abort") {
             let report = Report::of_panic(seed, &options, &message);
-            eprint!("{}", anstream::adapter::strip_str(&failure(&report, &options).to_text()));
+            eprint!("{}", anstream::adapter::strip_str(&to_text(&failure(&report, &options))));
             std::process::exit(i32::from(Exit::Corrupt.code()));
         }
         MESSAGE.set(Some(message));

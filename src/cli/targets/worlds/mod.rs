@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::{Rule, Rules};
 use raftctl_simulator::sim::plan::NODES_MAX;
 use raftctl_simulator::sim::script::{CommandFault, ScriptFault, span};
@@ -13,7 +14,6 @@ use raftctl_simulator::sim::{FAULTS, Fault, Report, RunOptions};
 
 use crate::Context;
 use crate::base::arguments;
-use crate::base::failure::{Exit, Failure};
 
 mod guard;
 
@@ -131,7 +131,7 @@ fn flags(options: &RunOptions) -> String {
 /// The error for a run that broke an invariant.
 pub fn failure(report: &Report, options: &RunOptions) -> Failure {
     let violation = report.violation.as_ref().expect("only a failed run is a failure");
-    Failure::new("E0801", format!("seed {} violates {}", report.seed, violation.rule))
+    Failure::new(Code::InvariantViolated, format!("seed {} violates {}", report.seed, violation.rule))
         .cause(violation.what.clone())
         .fix(format!("{} --trace", replay_command(report.seed, options)))
 }
@@ -139,7 +139,8 @@ pub fn failure(report: &Report, options: &RunOptions) -> Failure {
 /// The error for a script that cannot run, or that violates an invariant.
 pub fn script_failure(path: &Path, error: &ScriptFault) -> Failure {
     let is_broken = matches!(error, ScriptFault::Command { source: CommandFault::Violated(_), .. });
-    let failure = Failure::new("E0803", format!("the script {} failed", path.display())).cause(error.to_string());
+    let failure =
+        Failure::new(Code::ScriptFailed, format!("the script {} failed", path.display())).cause(error.to_string());
     if is_broken {
         return failure.exit(Exit::Corrupt).fix((
             "an invariant was violated; ",

@@ -1,65 +1,15 @@
 //! Every error code with its page, read from `errors.md`: what it means and what to do.
-//!
-//! This module also defines the exit codes.
 
 mod rules;
 mod words;
 
 use std::sync::LazyLock;
 
+use raftctl_diagnostic::Code;
+
+pub use raftctl_diagnostic::Exit;
 pub use rules::{Rule, rules};
 pub use words::{Word, meaning, name_with, word};
-
-/// Exit codes, a contract with scripts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Exit {
-    Done,
-    Failed,
-    /// Wrong arguments, including an unknown cluster, node or file.
-    Usage,
-    /// The key does not exist, and there was no other problem.
-    Absent,
-    /// Certainly not applied, and safe to retry; also reads that timed out.
-    Unavailable,
-    /// A condition does not hold.
-    Condition,
-    /// A write may or may not be applied.
-    Unknown,
-    /// Corruption, a broken invariant, or committed entries that differ.
-    Corrupt,
-    Interrupted,
-    /// The exit code of a command that raftctl was asked to run.
-    Of(u8),
-}
-
-impl Exit {
-    pub const fn code(self) -> u8 {
-        match self {
-            Exit::Done => 0,
-            Exit::Failed => 1,
-            Exit::Usage => 2,
-            Exit::Absent => 3,
-            Exit::Unavailable => 4,
-            Exit::Condition => 5,
-            Exit::Unknown => 6,
-            Exit::Corrupt => 7,
-            Exit::Interrupted => 130,
-            Exit::Of(code) => code,
-        }
-    }
-
-    /// The exit code with this number.
-    fn with_code(code: u8) -> Option<Exit> {
-        use Exit::{Absent, Condition, Corrupt, Done, Failed, Interrupted, Unavailable, Unknown, Usage};
-        let known = [Done, Failed, Usage, Absent, Unavailable, Condition, Unknown, Corrupt, Interrupted];
-        known.into_iter().find(|exit| exit.code() == code)
-    }
-
-    /// Whether the same command may be repeated without harm.
-    pub const fn may_retry(self) -> bool {
-        matches!(self, Exit::Unavailable)
-    }
-}
 
 /// What `raftctl explain CODE` prints.
 #[derive(Clone, Copy, Debug)]
@@ -88,7 +38,7 @@ fn page_in(text: &'static str) -> Option<Page> {
     let (code, title) = paragraphs.next()?.split_once(": ")?;
     let meaning = paragraphs.next()?;
     let (action, exit) = paragraphs.next()?.strip_prefix("What to do: ")?.split_once("\nUsual exit code: ")?;
-    let exit = exit.trim().parse().ok().and_then(Exit::with_code)?;
+    let exit = Code::parse(code).map(Code::exit).filter(|usual| exit.trim() == usual.code().to_string())?;
     Some(Page { code, title, meaning, action, exit })
 }
 
@@ -108,10 +58,6 @@ pub fn codes() -> Vec<(&'static str, String)> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-    use std::fs;
-    use std::path::Path;
-
     use super::*;
 
     #[test]
@@ -146,31 +92,10 @@ mod tests {
         }
     }
 
+    /// A page whose exit code is not that of its code cannot be read at all.
     #[test]
-    fn every_code_in_the_sources_has_a_page() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src");
-        let mut used = BTreeSet::new();
-        collect(&root, &mut used);
-        assert!(used.len() > 10, "the sources use codes");
-        let missing: Vec<&String> = used.iter().filter(|code| page(code).is_none()).collect();
-        assert!(missing.is_empty(), "codes without a page: {missing:?}");
-    }
-
-    /// Every `"E0…"` literal below `folder`.
-    fn collect(folder: &Path, used: &mut BTreeSet<String>) {
-        for entry in fs::read_dir(folder).expect("source folders can be read") {
-            let path = entry.expect("source folders can be listed").path();
-            if path.is_dir() {
-                collect(&path, used);
-                continue;
-            }
-            let text = fs::read_to_string(&path).expect("sources are UTF-8");
-            for part in text.split("\"E0").skip(1) {
-                let digits = &part[..part.find('"').unwrap_or(0)];
-                if digits.len() == 3 && digits.bytes().all(|byte| byte.is_ascii_digit()) {
-                    used.insert(format!("E0{digits}"));
-                }
-            }
-        }
+    fn every_code_has_a_page() {
+        let codes: Vec<&str> = Code::ALL.iter().map(|code| code.as_str()).collect();
+        assert_eq!(pages().map(|page| page.code).collect::<Vec<_>>(), codes);
     }
 }

@@ -1,6 +1,7 @@
 //! Calls and reads of the program that the nodes run.
 
 use raftctl_client::{DataReply, DataRequest};
+use raftctl_diagnostic::Code;
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_node::program::lines::as_json;
 use serde::Serialize;
@@ -52,15 +53,15 @@ fn with_answer<'a>(mut line: CalledLine<'a>, answer: Option<&'a ProgramAnswer>) 
             Ok(answer) => line.answer = Some(answer),
             Err(_) => return unexpected(line.id).to_string(),
         },
-        Some(ProgramAnswer::Failed(because)) => return refused(&line, "E0523", because),
-        Some(ProgramAnswer::Skipped(because)) => return refused(&line, "E0524", because),
+        Some(ProgramAnswer::Failed(because)) => return refused(&line, Code::CallFailed, because),
+        Some(ProgramAnswer::Skipped(because)) => return refused(&line, Code::CallSkipped, because),
         Some(_) => return unexpected(line.id).to_string(),
     }
     serde_json::to_string(&line).expect("numbers, text and JSON make a line")
 }
 
 /// The program has answered with an error, or all nodes have skipped the call.
-fn refused(line: &CalledLine<'_>, code: &str, because: &str) -> String {
+fn refused(line: &CalledLine<'_>, code: Code, because: &str) -> String {
     let mut answer = refusal(line.id, "condition", code, because, false);
     (answer["at"], answer["node"]) = (json!(line.at), json!(line.node));
     answer.to_string()

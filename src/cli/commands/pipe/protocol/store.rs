@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use raftctl_client::{ClientError, DataRequest, Done, LOCK_TTL_MIN, LockError, LockOptions, random_lease_id};
+use raftctl_diagnostic::Code;
 use raftctl_kv::codec::text::values::{as_text, mark_base64};
 use raftctl_kv::state_machine::{KeyRange, LeaseId, Operation, Order, RangeQuery, StoreError};
 use raftctl_raft::Index;
@@ -164,17 +165,19 @@ pub(super) fn done_answer(id: &Value, done: Done, base64: bool) -> Value {
 pub(super) fn refused(id: &Value, error: StoreError) -> Value {
     let message = error.to_string();
     match error {
-        StoreError::LeaseNotFound => refusal(id, "condition", "E0519", &message, false),
-        StoreError::LeaseExists | StoreError::KeyNotFound => refusal(id, "condition", "E0504", &message, false),
+        StoreError::LeaseNotFound => refusal(id, "condition", Code::UnknownLease, &message, false),
+        StoreError::LeaseExists | StoreError::KeyNotFound => {
+            refusal(id, "condition", Code::ConditionFailed, &message, false)
+        }
         StoreError::Compacted { oldest } => {
-            let mut answer = refusal(id, "compacted", "E0516", &message, false);
+            let mut answer = refusal(id, "compacted", Code::Compacted, &message, false);
             answer["oldest"] = json!(oldest);
             answer
         }
         StoreError::ValueTooLarge { .. } | StoreError::ResponseTooLarge { .. } => {
-            refusal(id, "too_large", "E0505", &message, false)
+            refusal(id, "too_large", Code::TooLarge, &message, false)
         }
-        _ => refusal(id, "invalid", "E0506", &message, false),
+        _ => refusal(id, "invalid", Code::InvalidRequest, &message, false),
     }
 }
 
@@ -194,15 +197,15 @@ pub(crate) fn unlocked(id: &Value, end: LockEnd, was_held: bool) -> Value {
         (LockEnd::Released, false) => super::failed(id, &ClientError::Unavailable(raftctl_client::Cause::Cancelled)),
         (LockEnd::NotFree(obstacle), _) => {
             let why = obstacle.map_or_else(String::new, |obstacle| format!(": {obstacle}"));
-            refusal(id, "unavailable", "E0521", &format!("the lock was not free in time{why}"), true)
+            refusal(id, "unavailable", Code::LockTimeout, &format!("the lock was not free in time{why}"), true)
         }
         (LockEnd::Lost(error), true) => {
-            let mut last = refusal(id, "condition", "E0520", &format!("the lock was lost: {error}"), false);
+            let mut last = refusal(id, "condition", Code::LockLost, &format!("the lock was lost: {error}"), false);
             last["end"] = json!("lost");
             last
         }
         (LockEnd::Lost(LockError::Client(error)), false) => super::failed(id, &error),
         (LockEnd::Lost(LockError::Store(error)), false) => refused(id, error),
-        (LockEnd::Lost(error), false) => refusal(id, "unavailable", "E0520", &error.to_string(), true),
+        (LockEnd::Lost(error), false) => refusal(id, "unavailable", Code::LockLost, &error.to_string(), true),
     }
 }

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use raftctl_client::{DataReply, DataRequest, Done, NotDone};
 use raftctl_cluster::spec::duration_text;
-use raftctl_kv::api::advice::raftctl;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::transaction;
 use raftctl_kv::state_machine::{
     self as machine, Command, Expect, Outcome, Rejection, Step, StepOutcome, TransactionRejection,
@@ -18,7 +19,6 @@ use super::{CasArgs, Operation, TxnArgs, ValueArgs, WriteOptions};
 use super::{ranges, receipt};
 use crate::Context;
 use crate::base::arguments::{Lease, bytes};
-use crate::base::failure::{Exit, Failure};
 use crate::base::files;
 use crate::connection::remote;
 use crate::terminal::output::printable;
@@ -59,21 +59,21 @@ impl Write {
         let key = self.keys.first().map_or_else(String::new, |key| printable(key, true));
         let changed_nothing = |code| Failure::new(code, format!("the {} changed nothing", self.word));
         match why {
-            NotDone::ConditionFailed { current: None } => changed_nothing("E0504")
+            NotDone::ConditionFailed { current: None } => changed_nothing(Code::ConditionFailed)
                 .cause(format!("{key} does not exist"))
                 .fix("read the key again, then decide; to create a key, `cas` needs --absent"),
             NotDone::ConditionFailed { current: Some(current) } => {
                 let value = shown(&current.value, base64);
-                changed_nothing("E0504")
+                changed_nothing(Code::ConditionFailed)
                     .cause(format!("{key} is {value}, last changed at revision {}", current.revision))
                     .fix("read the key again, then decide")
             }
-            NotDone::Rejected { because } => changed_nothing("E0507").cause(rejected(&key, because)),
+            NotDone::Rejected { because } => changed_nothing(Code::Inapplicable).cause(rejected(&key, because)),
             NotDone::TransactionRejected(TransactionRejection { branch, step, because }) => {
                 let steps = self.request.as_transaction().map_or(&[][..], |transaction| transaction.steps(branch));
                 let key = shown(steps.get(step as usize).map(Step::key).unwrap_or_default(), base64);
                 let cause = format!("step {} of `{}`: {}", step + 1, branch.word(), rejected(&key, because));
-                changed_nothing("E0507").cause(cause)
+                changed_nothing(Code::Inapplicable).cause(cause)
             }
             why => remote::not_done(&format!("the {}", self.word), why),
         }
@@ -146,7 +146,7 @@ fn transaction(txn: &TxnArgs, base64: bool) -> Result<Write, Failure> {
 /// Parses a transaction. `shown` is the name of the text in errors.
 pub fn transaction_in(shown: &str, text: Vec<u8>, base64: bool) -> Result<Write, Failure> {
     let wrong = |why: String| {
-        Failure::new("E0508", format!("{shown} does not contain a transaction"))
+        Failure::new(Code::InvalidLine, format!("{shown} does not contain a transaction"))
             .cause(why)
             .fix((raftctl("submit txn").with("--help"), " shows an example"))
     };
@@ -191,7 +191,8 @@ fn value(arguments: &ValueArgs, base64: bool) -> Result<Vec<u8>, Failure> {
 
 fn read_value(path: &OsStr) -> Result<Vec<u8>, Failure> {
     let shown = path.to_string_lossy();
-    let failed = |error: std::io::Error| Failure::new("E0510", format!("cannot read {shown}")).because(&error);
+    let failed =
+        |error: std::io::Error| Failure::new(Code::LinesUnreadable, format!("cannot read {shown}")).because(&error);
     let mut content = Vec::new();
     if path == "-" {
         std::io::stdin().lock().take(VALUE_BYTES_MAX + 1).read_to_end(&mut content).map_err(failed)?;
@@ -200,7 +201,7 @@ fn read_value(path: &OsStr) -> Result<Vec<u8>, Failure> {
         file.take(VALUE_BYTES_MAX + 1).read_to_end(&mut content).map_err(failed)?;
     }
     if content.len() as u64 > VALUE_BYTES_MAX {
-        return Err(Failure::new("E0505", format!("the value in {shown} is too large"))
+        return Err(Failure::new(Code::TooLarge, format!("the value in {shown} is too large"))
             .cause(format!("more than {VALUE_BYTES_MAX} bytes")));
     }
     Ok(content)

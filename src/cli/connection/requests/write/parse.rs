@@ -5,11 +5,11 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 
 use clap::FromArgMatches as _;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::state_machine::{self as machine, Command};
 
 use super::Operation;
 use super::one::{Write, options_of, write_of};
-use crate::base::failure::Failure;
 use crate::text::{hints, words};
 
 /// Longest line, in bytes.
@@ -28,7 +28,8 @@ thread_local! {
 
 /// The write in a line; none for blank lines and comments.
 pub fn parse(line: &[u8]) -> Result<Option<Write>, Failure> {
-    let words = words::split(line).map_err(|error| Failure::new("E0508", "invalid command").because(&error))?;
+    let words =
+        words::split(line).map_err(|error| Failure::new(Code::InvalidLine, "invalid command").because(&error))?;
     if words.is_empty() {
         return Ok(None);
     }
@@ -39,7 +40,7 @@ pub fn parse(line: &[u8]) -> Result<Option<Write>, Failure> {
     let matches = PARSER.with_borrow_mut(|parser| parser.try_get_matches_from_mut(words)).map_err(|error| {
         let text = error.to_string();
         let lines: Vec<&str> = text.lines().take_while(|line| !line.is_empty()).map(str::trim).collect();
-        let failure = Failure::new("E0508", "invalid command");
+        let failure = Failure::new(Code::InvalidLine, "invalid command");
         let cause = lines.join(" ").trim_start_matches("error: ").to_owned();
         failure.cause(match (typographic_character(line), operation_meant(&first)) {
             (Some(sign), _) => format!("{cause}; {sign}"),
@@ -52,14 +53,15 @@ pub fn parse(line: &[u8]) -> Result<Option<Write>, Failure> {
         })
     })?;
     let operation = Operation::from_arg_matches(&matches)
-        .map_err(|error| Failure::new("E0508", "invalid command").because(&error))?;
+        .map_err(|error| Failure::new(Code::InvalidLine, "invalid command").because(&error))?;
     if takes_stdin(&operation) {
-        return Err(
-            Failure::new("E0508", "invalid command").cause("`-f -` cannot read stdin, which supplies the lines")
-        );
+        return Err(Failure::new(Code::InvalidLine, "invalid command")
+            .cause("`-f -` cannot read stdin, which supplies the lines"));
     }
     if options_of(&operation).node.is_some() {
-        return Err(Failure::new("E0508", "invalid command").cause("--node is for a single write, not for lines"));
+        return Err(
+            Failure::new(Code::InvalidLine, "invalid command").cause("--node is for a single write, not for lines")
+        );
     }
     write_of(&operation).map(Some)
 }
@@ -119,10 +121,10 @@ pub fn takes_stdin(operation: &Operation) -> bool {
 #[cfg(test)]
 mod tests {
     use raftctl_client::DataRequest;
+    use raftctl_diagnostic::Exit;
     use raftctl_kv::state_machine::{Expect, KeyRange, Operation as Machine};
 
     use super::*;
-    use crate::base::failure::Exit;
 
     fn command(line: &[u8]) -> Command {
         parse(line).unwrap().unwrap().request.into_command().expect("one command was typed")
@@ -171,9 +173,9 @@ mod tests {
     #[test]
     fn a_line_that_is_no_command_says_why() {
         let failure = parse(b"put only-a-key").unwrap_err();
-        assert_eq!((failure.code, failure.exit), ("E0508", Exit::Usage));
-        assert_eq!(parse(b"jump k v").unwrap_err().code, "E0508");
-        assert_eq!(parse(b"put 'open").unwrap_err().code, "E0508");
+        assert_eq!((failure.code, failure.exit), (Code::InvalidLine, Exit::Usage));
+        assert_eq!(parse(b"jump k v").unwrap_err().code, Code::InvalidLine);
+        assert_eq!(parse(b"put 'open").unwrap_err().code, Code::InvalidLine);
         assert!(parse(b"PUT colour green").unwrap_err().cause.unwrap().ends_with("did you mean `put`?"));
         assert!(failure.cause.unwrap().contains("VALUE"), "the missing argument is named");
         assert!(parse(b"user/1\tgreen").unwrap_err().cause.unwrap().contains("scan --puts"));
@@ -196,7 +198,7 @@ mod tests {
     fn a_line_on_stdin_cannot_read_its_value_from_stdin() {
         for line in [&b"put a -f -"[..], b"append -f - a", b"cas a --absent --file=-", b"txn -f -"] {
             let failure = parse(line).unwrap_err();
-            assert_eq!((failure.code, failure.exit), ("E0508", Exit::Usage));
+            assert_eq!((failure.code, failure.exit), (Code::InvalidLine, Exit::Usage));
         }
     }
 

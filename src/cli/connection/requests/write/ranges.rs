@@ -3,13 +3,13 @@
 use std::ffi::OsString;
 
 use raftctl_client::{DataRequest, Done};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::{KeyRange, RangeQuery};
 
 use super::DeleteArgs;
 use super::one::Write;
 use crate::Context;
 use crate::base::arguments::{bytes, refuse_options_as_values};
-use crate::base::failure::{Exit, Failure};
 use crate::connection::requests::send;
 use crate::connection::{remote, store};
 use crate::targets::selection;
@@ -20,7 +20,7 @@ use crate::text::words::counted;
 /// The arguments name no keys, or probably not the wanted ones.
 pub fn deletion(delete: &DeleteArgs) -> Result<Write, Failure> {
     if delete.dry_run {
-        return Err(Failure::new("E0101", "--dry-run works only with `raftctl submit delete`")
+        return Err(Failure::new(Code::Usage, "--dry-run works only with `raftctl submit delete`")
             .cause("here the keys would be deleted")
             .fix("scan PREFIX --count"));
     }
@@ -50,7 +50,7 @@ fn keys_of(delete: &DeleteArgs) -> Result<KeyRange, Failure> {
     }
     refuse_options_as_values::<DeleteArgs>(&[("--prefix", &delete.prefix), ("--to", &delete.to)])?;
     let every_key = |what: &str| {
-        Failure::new("E0101", format!("{what} is empty"))
+        Failure::new(Code::Usage, format!("{what} is empty"))
             .cause("this would delete every key; perhaps a variable is not set")
             .fix("use --all to delete every key")
     };
@@ -63,5 +63,5 @@ fn keys_of(delete: &DeleteArgs) -> Result<KeyRange, Failure> {
     }
     // A range in a request cannot contain the empty key, so this one begins with the key after it.
     let from = from.filter(|from| !from.is_empty()).unwrap_or_else(|| vec![0]);
-    store::keys_between(from, to).map_err(|why| Failure::new("E0101", why))
+    store::keys_between(from, to).map_err(|why| Failure::new(Code::Usage, why))
 }

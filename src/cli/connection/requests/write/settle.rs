@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use raftctl_client::{Aim, Cause, Client, ClientError, DataReply, DataRequest};
-use raftctl_kv::api::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::{Answer, RequestBody};
 use raftctl_kv::codec::entry::{append_session, encode_update};
 use raftctl_kv::state_machine::{Branch, Current, Outcome, SessionId, SessionTag, StepOutcome, Transaction, Update};
 use raftctl_raft::{ClusterId, Index};
 
 use crate::Context;
-use crate::base::failure::{Exit, Failure};
 use crate::connection::remote;
 
 /// A number that no session reaches by counting its writes.
