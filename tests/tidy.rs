@@ -420,7 +420,7 @@ fn advice_names_commands_as_values() {
     let names = commands.map(|entry| entry.expect("folders can be listed").file_name().to_string_lossy().into_owned());
     let lines: Vec<String> = names.map(|name| format!("raftctl {} ", name.trim_end_matches(".rs"))).collect();
     let mut wrong = Vec::new();
-    for source in sources().into_iter().filter(|source| ["cli", "hosts"].contains(&&*source.module)) {
+    for source in sources().into_iter().filter(|source| ["admin", "cli", "hosts"].contains(&&*source.module)) {
         let code = code_lines(production(&source.text)).map(|(_, line)| line).collect::<Vec<_>>().join("\n");
         for advice in [".fix(", ".next_step("].iter().flat_map(|start| code.split(start).skip(1)) {
             let mut depth = 1;

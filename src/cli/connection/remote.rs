@@ -1,4 +1,4 @@
-//! Connects to the selected cluster, and turns the errors of the client into failures of the command.
+//! Connects to the selected cluster.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -7,16 +7,16 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
+use raftctl_admin::errors::{OPEN_THE_PORT, new_identity, not_accepted, repeat_only_if_harmless, wait_for_writes};
 use raftctl_client::{
-    Aim, Cause, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, NotDone,
-    Reply,
+    Aim, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, NotDone, Reply,
 };
 use raftctl_cluster::local::{LocalCluster, LocalNode, original};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
 use raftctl_cluster::{check, place, process, renew, supervisor};
-use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::{Answer, ChangeProblem, Consistency, Item, MemberStatus, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, RequestBody};
 use raftctl_kv::state_machine::{Command, Operation};
 use raftctl_peers::kubernetes::StatefulSet;
 use raftctl_raft::{Index, NodeId};
@@ -33,12 +33,12 @@ use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::saved_hosts::SavedHost;
 use crate::targets::selection::{self, Target};
 use crate::terminal::context::Context;
-use crate::text::hints::{issue_options, repeat_only_if_harmless};
+use crate::text::hints::issue_options;
 use crate::text::typed_line::as_user;
 use crate::text::words::{counted, quoted_path};
 
-/// Default time for one request.
-pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+pub use raftctl_admin::REQUEST_TIMEOUT;
+pub use raftctl_admin::errors::{clocks_differ, failure, unexpected_answer};
 
 /// Time after which a user learns that a request may be waiting for nodes that are down.
 const SILENCE_MAX: Duration = Duration::from_millis(1_500);
@@ -57,9 +57,6 @@ const OTHERS_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Remaining lifetime below which a client's certificate causes a warning, in seconds.
 const CERTIFICATE_NOTED_S: i64 = 14 * 24 * 3_600;
-
-/// Advice for silent nodes, besides starting them.
-const OPEN_THE_PORT: &str = "that firewalls allow TCP or UDP to the port of a node";
 
 /// The word for the current leader.
 pub const LEADER: &str = "leader";
@@ -638,15 +635,6 @@ async fn find_leader(context: &Context, identity: &Identity, endpoints: &[Endpoi
         .ok_or_else(|| unavailable("there is no leader").fix(wait_for_writes()).for_lack_of_nodes())
 }
 
-fn wait_for_writes() -> CommandLine {
-    raftctl("status").with("--wait writable")
-}
-
-/// Advice for the case that waiting is useless.
-fn if_lost() -> Advice {
-    ("if a majority of the nodes is lost for good: ", raftctl("recover").with("--help")).into()
-}
-
 fn unavailable(what: &str) -> Failure {
     Failure::new(Code::NoEffect, what)
 }
@@ -662,104 +650,12 @@ fn other_cluster(error: &IdentifyError, target: &Target) -> Failure {
     failure.fix((new_identity(), "; only if that is the identity of the context, also run: ", removal))
 }
 
-/// Advice for a client whose cluster was created again.
-fn new_identity() -> Advice {
-    ("if the cluster was created again, get a new identity from it: ", raftctl("cert issue").with("--help")).into()
-}
-
-fn not_accepted(error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new(Code::CertificateRefused, "the cluster does not accept this client").because(error).fix((
-        "after a revocation or a rotation of the CA, it needs a new identity; see ",
-        raftctl("explain").with(Code::CertificateRefused),
-    ))
-}
-
-/// The failure for a request without an answer.
-pub fn failure(what: &str, error: &ClientError) -> Failure {
-    match error {
-        ClientError::Unavailable(Cause::DiskFull { .. }) => {
-            Failure::new(Code::LeaderDiskFull, format!("{what} failed and had no effect"))
-                .because(error)
-                .fix("free up space on that disk")
-        }
-        ClientError::Unavailable(_) if error.lacks_memory() => {
-            Failure::new(Code::MemoryFull, format!("{what} failed and had no effect"))
-                .because(error)
-                .fix(("give that node more memory, or delete keys: ", raftctl("explain").with(Code::MemoryFull)))
-        }
-        ClientError::Unavailable(cause) => {
-            let failure = Failure::new(Code::NoEffect, format!("{what} failed and had no effect")).because(error);
-            match cause {
-                Cause::PinnedToFollower { .. } => failure.fix("omit --node, or use --node leader"),
-                Cause::Unreachable { source, .. } if source.is_silence() => failure
-                    .fix((wait_for_writes(), format!("; check {OPEN_THE_PORT}; "), if_lost()))
-                    .for_lack_of_nodes(),
-                Cause::NoLeader | Cause::Unreachable { .. } | Cause::Silent { .. } => {
-                    failure.fix((wait_for_writes(), "; ", if_lost())).for_lack_of_nodes()
-                }
-                _ => failure.fix(wait_for_writes()).for_lack_of_nodes(),
-            }
-        }
-        ClientError::Unknown(_) => {
-            Failure::new(Code::OutcomeUnknown, format!("{what} may or may not have been applied"))
-                .because(error)
-                .fix(repeat_only_if_harmless())
-                .for_lack_of_nodes()
-        }
-        ClientError::SessionExpired => {
-            Failure::new(Code::SessionExpired, format!("{what} failed and had no effect")).because(error)
-        }
-        ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_about_time() => clocks_differ(error),
-        ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_other_cluster() => {
-            Failure::new(Code::CertificateRefused, "another cluster answers at this address")
-                .because(error)
-                .fix(new_identity())
-        }
-        ClientError::Denied(_) => not_accepted(error),
-        ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => {
-            Failure::new(Code::TooLarge, format!("{what} is too large")).because(error)
-        }
-        ClientError::Compacted { oldest } => {
-            Failure::new(Code::Compacted, format!("{what} needs changes that are no longer available"))
-                .because(error)
-                .fix(format!("read the current keys, then continue with --from {oldest} or later"))
-        }
-        ClientError::Invalid { .. } => Failure::new(Code::InvalidRequest, format!("{what} was refused")).because(error),
-        ClientError::Forbidden { .. } => {
-            Failure::new(Code::PermissionDenied, format!("{what} is not allowed")).because(error).fix((
-                "stay within the role and the prefixes of this identity, or use one with that right: ",
-                raftctl("explain").with(Code::PermissionDenied),
-            ))
-        }
-        ClientError::Unchanged { problem, .. } => {
-            let fix: Advice = match problem {
-                ChangeProblem::QuorumLost => {
-                    "start the other voters first, or remove those that are gone for good".into()
-                }
-                ChangeProblem::NotNow => wait_for_writes().into(),
-                ChangeProblem::NotReady => {
-                    ("try again when it has caught up; ", raftctl("status"), " shows its progress").into()
-                }
-                ChangeProblem::Impossible => (raftctl("member list"), " shows the members").into(),
-            };
-            Failure::new(problem.error_code(), format!("{what} was refused")).because(error).fix(fix)
-        }
-    }
-}
-
 /// The failure for a read, or for a request about leases, that was not done.
 pub fn not_done(what: &str, why: NotDone) -> Failure {
     match why {
         NotDone::Store(error) => store::refused(what, error),
         _ => unexpected_answer(what),
     }
-}
-
-/// The failure for an answer that does not belong to the request, which only a node of another version could send.
-pub fn unexpected_answer(what: &str) -> Failure {
-    Failure::new(Code::InvalidRequest, format!("{what} got an unexpected response"))
-        .cause("the node runs a different version")
-        .fix(("compare `", raftctl("version"), "` with the versions in `", raftctl("status").with("-v"), "`"))
 }
 
 /// One page of a scan.
@@ -807,16 +703,8 @@ pub(crate) async fn delete_keys(
     Ok(removed)
 }
 
-/// The failure for a certificate that is valid except for its time.
-pub fn clocks_differ(because: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new(Code::ClockSkew, "the clocks of this machine and the cluster do not match")
-        .because(because)
-        .fix("correct the clock that is wrong, then try again; `timedatectl` shows the clock of this machine")
-}
-
 #[cfg(test)]
 mod tests {
-    use raftctl_kv::api::{MEMORY_REASON, Refused};
     use raftctl_raft::ClusterId;
 
     use super::*;
@@ -834,38 +722,5 @@ mod tests {
         let advice = |role| renewal(&authority.issue_client(role, "app").unwrap()).to_string();
         assert_eq!(advice(ClientRole::Admin), "renew it: raftctl cert rotate");
         assert!(advice(ClientRole::Reader).ends_with("raftctl cert issue --role reader --name app --out DIR"));
-    }
-
-    /// A node counts refused requests by code, and the client prints a code for the same refusal.
-    #[test]
-    fn a_refusal_has_the_same_code_at_the_node_and_at_the_client() {
-        let (node, because) = ("n1".to_owned(), "no".to_owned());
-        let too_large = (
-            Refused::ValueTooLarge { size_bytes: 2, limit_bytes: 1 },
-            ClientError::ValueTooLarge { size_bytes: 2, limit_bytes: 1 },
-        );
-        let problem = ChangeProblem::QuorumLost;
-        for (refused, error) in [
-            (Refused::NotLeader { leader: None }, ClientError::Unavailable(Cause::NoLeader)),
-            (Refused::Busy, ClientError::Unavailable(Cause::Busy { node: node.clone() })),
-            (Refused::DiskFull, ClientError::Unavailable(Cause::DiskFull { node: node.clone() })),
-            (
-                Refused::Unavailable { because: format!("{MEMORY_REASON}1 MiB") },
-                ClientError::Unavailable(Cause::Refused {
-                    node: node.clone(),
-                    because: format!("{MEMORY_REASON}1 MiB"),
-                }),
-            ),
-            (Refused::Unknown, ClientError::Unknown(Cause::LeadershipLost { node })),
-            (Refused::Discarded, ClientError::Unknown(Cause::Discarded)),
-            (Refused::SessionExpired { log_time_ms: 1 }, ClientError::SessionExpired),
-            (Refused::Compacted { oldest: Index(7) }, ClientError::Compacted { oldest: 7 }),
-            too_large,
-            (Refused::Invalid { because: because.clone() }, ClientError::Invalid { because: because.clone() }),
-            (Refused::Denied { because: because.clone() }, ClientError::Forbidden { because: because.clone() }),
-            (Refused::Unchanged { problem, because: because.clone() }, ClientError::Unchanged { problem, because }),
-        ] {
-            assert_eq!(refused.code(), failure("it", &error).code.as_str(), "{refused:?}");
-        }
     }
 }

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
+use raftctl_admin::WitnessCheck;
+use raftctl_client::Client;
 use raftctl_client::restarts::rough;
-use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, Evidence, LocalProcess, MemberView};
-use raftctl_client::{Client, Endpoint};
-use raftctl_cluster::process;
+use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, LocalProcess, MemberView};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
@@ -18,7 +18,7 @@ use raftctl_raft::{ENTRY_VERSION_NEWEST, Index, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
-use crate::connection::remote;
+use crate::connection::{admin, remote};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalNode, Target};
 use crate::targets::waiting::{CONFLICT_FIX, Conflict};
@@ -42,21 +42,6 @@ const ANSWER_TIMEOUT_WHILE_WAITING: Duration = Duration::from_millis(500);
 
 /// Pause between two rounds of requests while waiting.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// How current the nodes' knowledge of the witness must be.
-#[derive(Clone, Copy)]
-struct WitnessCheck {
-    /// Age from which on a node is asked to check again. It does so at most once a second.
-    age_max: Duration,
-    /// Time to wait for the result.
-    wait: Duration,
-}
-
-/// The check for a report that is made once.
-const CHECK_NOW: WitnessCheck = WitnessCheck { age_max: Duration::ZERO, wait: Duration::from_secs(5) };
-
-/// The check for a screen that is refreshed: a later round shows the result.
-const CHECK_NOW_AND_THEN: WitnessCheck = WitnessCheck { age_max: Duration::from_secs(10), wait: Duration::ZERO };
 
 /// Default time that `--wait` waits.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -125,7 +110,7 @@ fn ask_cluster(
 pub async fn view_now(context: &Context, wait: Duration) -> Result<ClusterReport, Failure> {
     let target = selection::target(context)?;
     let mut client = remote::open_even_stopped(context, None).await?;
-    let view = poll(context, &target, &mut client, wait.min(ANSWER_TIMEOUT), CHECK_NOW).await;
+    let view = poll(context, &target, &mut client, wait.min(ANSWER_TIMEOUT), WitnessCheck::NOW).await;
     client.close().await;
     Ok(view)
 }
@@ -139,27 +124,18 @@ pub async fn view_through(context: &Context, client: &mut Client) -> Result<Clus
 /// Like `view_through`, but without data from disks. It waits for silent members at most `wait`.
 pub async fn view_within(context: &Context, client: &mut Client, wait: Duration) -> Result<ClusterReport, Failure> {
     let target = selection::target(context)?;
-    Ok(poll(context, &target, client, wait, CHECK_NOW_AND_THEN).await)
-}
-
-/// `view_within` for a decision that relies on the witness, so the voters check that now.
-pub async fn view_with_witness(
-    context: &Context,
-    client: &mut Client,
-    wait: Duration,
-) -> Result<ClusterReport, Failure> {
-    Ok(poll(context, &selection::target(context)?, client, wait, CHECK_NOW).await)
+    Ok(poll(context, &target, client, wait, WitnessCheck::NOW_AND_THEN).await)
 }
 
 /// Asks all members. If a majority is silent, the leader's answer is older than the wait for them, so it is asked again.
 async fn poll_once(context: &Context, target: &Target, client: &mut Client) -> ClusterReport {
     let wait = context.timeout_or(ANSWER_TIMEOUT).min(ANSWER_TIMEOUT);
-    let first = poll(context, target, client, wait, CHECK_NOW).await;
+    let first = poll(context, target, client, wait, WitnessCheck::NOW).await;
     let answering = |report: &ClusterReport| report.members.iter().filter(|one| one.reachable).count();
     if !first.writable || first.witness.is_some() || first.quorum.is_none_or(|quorum| answering(&first) >= quorum) {
         return first;
     }
-    let second = poll(context, target, client, wait.min(ANSWER_TIMEOUT_WHILE_WAITING), CHECK_NOW).await;
+    let second = poll(context, target, client, wait.min(ANSWER_TIMEOUT_WHILE_WAITING), WitnessCheck::NOW).await;
     if answering(&second) >= answering(&first) { second } else { first }
 }
 
@@ -225,7 +201,7 @@ async fn poll_until_state(
 ) -> ClusterReport {
     let deadline = Instant::now() + timeout;
     loop {
-        let mut report = poll(context, target, client, ANSWER_TIMEOUT_WHILE_WAITING, CHECK_NOW).await;
+        let mut report = poll(context, target, client, ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
         if state == WaitFor::Healthy {
             let time_left = deadline.saturating_duration_since(Instant::now());
             report = await_catch_up(context, target, client, report, time_left).await;
@@ -253,7 +229,7 @@ async fn await_catch_up(
         tokio::time::sleep(POLL_INTERVAL).await;
         // Only a request that leaves after the deadline proves that a member is late: this process may have stalled.
         is_late = Instant::now() >= deadline;
-        report = poll_since(context, target, client, ANSWER_TIMEOUT, CHECK_NOW_AND_THEN, Some(committed)).await;
+        report = poll_since(context, target, client, ANSWER_TIMEOUT, WitnessCheck::NOW_AND_THEN, Some(committed)).await;
     }
     report
 }
@@ -267,7 +243,7 @@ async fn poll_until(
     done: impl Fn(&ClusterReport) -> bool,
 ) -> ClusterReport {
     loop {
-        let view = poll(context, target, client, ANSWER_TIMEOUT_WHILE_WAITING, CHECK_NOW).await;
+        let view = poll(context, target, client, ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
         if done(&view) || Instant::now() >= deadline {
             return view;
         }
@@ -295,24 +271,9 @@ async fn poll_since(
     check: WitnessCheck,
     committed_earlier: Option<Index>,
 ) -> ClusterReport {
-    // The nodes may have been started at other addresses since the last round.
-    for node in target.cluster.iter().flat_map(selection::readable_nodes) {
-        if let Ok(NodeFile { id, name, advertise: address, .. }) = NodeFile::read(&node.directory) {
-            client.learn(&Endpoint { id, name, address });
-        }
-    }
-    let mut evidence = evidence_of(context, target);
-    evidence.committed_earlier = committed_earlier;
-    poll_with(local_processes(target), evidence, client, wait, check).await
-}
-
-fn evidence_of(context: &Context, target: &Target) -> Evidence {
-    let mut evidence = Evidence::default();
-    evidence.wording = context.printer.lines().wording();
-    evidence.restarts = target.cluster.as_ref().and_then(|one| raftctl_cluster::supervisor::restarts(&one.directory));
-    let nodes = target.cluster.iter().flat_map(selection::readable_nodes);
-    evidence.hidden = nodes.filter(|node| process::is_hidden(&node.directory)).map(|node| node.name).collect();
-    evidence
+    let mut local = admin::local_facts(context, target.cluster.as_ref());
+    local.evidence.committed_earlier = committed_earlier;
+    admin::of(context, client).connection().report_with(local, wait, check).await
 }
 
 /// The same report, or when no node answers, one with data from the disks of stopped nodes.
@@ -322,29 +283,21 @@ async fn or_with_disks(context: &Context, target: &Target, client: &mut Client, 
         view.view.cluster.get_or_insert_with(|| cluster.name.clone());
         view
     };
-    let (mut local, mut evidence) = (local_processes(target), evidence_of(context, target));
+    let mut local = admin::local_facts(context, Some(cluster));
     for node in selection::readable_nodes(cluster) {
         let Ok(file) = NodeFile::read(&node.directory) else { continue };
-        if let Some(process) = local.get_mut(&file.id).filter(|process| !process.running) {
+        if let Some(process) = local.processes.get_mut(&file.id).filter(|process| !process.running) {
             let (disk, voters) = disk_status::read(&node.directory, &file);
             process.disk = Some(disk);
-            evidence.voters_on_disks.insert(file.id, voters);
+            local.evidence.voters_on_disks.insert(file.id, voters);
         }
     }
-    named(poll_with(local, evidence, client, ANSWER_TIMEOUT_WHILE_WAITING, CHECK_NOW).await)
-}
-
-async fn poll_with(
-    local: BTreeMap<NodeId, LocalProcess>,
-    mut evidence: Evidence,
-    client: &mut Client,
-    wait: Duration,
-    check: WitnessCheck,
-) -> ClusterReport {
-    let mut answers = client.status_of_all(&silent_of(&local), wait).await;
-    client.check_witness(&mut answers, check.age_max, check.wait).await;
-    evidence.facts = client.facts();
-    ClusterReport::of(&answers, &evidence, &local, jiff::Timestamp::now())
+    named(
+        admin::of(context, client)
+            .connection()
+            .report_with(local, ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW)
+            .await,
+    )
 }
 
 /// The members that are known not to answer, because their processes are down or paused.
@@ -359,20 +312,10 @@ fn silent_of(local: &BTreeMap<NodeId, LocalProcess>) -> Vec<NodeId> {
 fn local_processes(target: &Target) -> BTreeMap<NodeId, LocalProcess> {
     let Some(cluster) = &target.cluster else { return BTreeMap::new() };
     let nodes = selection::readable_nodes(cluster);
-    nodes.iter().filter_map(|node| Some((NodeFile::read(&node.directory).ok()?.id, local_process(node)))).collect()
-}
-
-fn local_process(node: &LocalNode) -> LocalProcess {
-    let running = selection::is_node_running(node) || process::is_hidden(&node.directory);
-    let pid = process::running(&node.directory).map(|run| run.pid);
-    LocalProcess {
-        running,
-        paused: pid.is_some_and(process::is_paused),
-        pid,
-        data_dir: layout::data_dir(&node.directory).display().to_string(),
-        log_file: layout::node_log(&node.directory).display().to_string(),
-        disk: None,
-    }
+    nodes
+        .iter()
+        .filter_map(|node| Some((NodeFile::read(&node.directory).ok()?.id, admin::local_process(node))))
+        .collect()
 }
 
 /// Prints and flushes, because a failure to write the output matters more than the state of the cluster.

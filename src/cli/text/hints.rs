@@ -1,11 +1,11 @@
 //! Parts of hints: the word that the user probably meant, the options that repeat an identity, and when to repeat a
 //! change.
 
-use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Advice, raftctl};
 use strsim::osa_distance;
 
 use super::words::quoted;
+
+pub use raftctl_admin::errors::repeat_only_if_harmless;
 
 /// The candidate closest to `word`, or the first one when none is close.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> &'a str {
@@ -28,10 +28,4 @@ pub fn issue_options(role: &str, name: &str, prefixes: &[String], backups: bool)
     options.extend(prefixes.iter().map(|prefix| format!("--prefix={}", quoted(prefix))));
     options.extend(backups.then(|| "--backups".to_owned()));
     options.join(" ")
-}
-
-/// Advice for a change with an unknown outcome that cannot be settled.
-pub fn repeat_only_if_harmless() -> Advice {
-    let rule = "it can still be applied, so repeat it only if a second effect does no harm: ";
-    (rule, raftctl("explain").with(Code::OutcomeUnknown)).into()
 }

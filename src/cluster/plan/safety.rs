@@ -1,5 +1,6 @@
 //! Answers from the status of a cluster whether a node may stop, and whether the cluster is healthy.
 
+use raftctl_admin::permit::can_spare;
 use raftctl_client::view::{ClusterReport, MemberView};
 use raftctl_kv::api::problems::Severity;
 use raftctl_kv::api::{NodeState, ProblemKind};
@@ -16,13 +17,6 @@ const VOTERS_FEW: usize = 2;
 /// Whether writes wait while any one voter is down.
 pub fn needs_every_voter(config: &Config) -> bool {
     config.voters.len() <= VOTERS_FEW && !config.is_pair_with_witness()
-}
-
-/// Whether the voters that keep up are a majority without this node. Restarts and stop permits share this rule.
-pub fn can_spare(report: &ClusterReport, node: &str) -> bool {
-    let voter = report.judgement.voters.iter().find(|voter| voter.name == node);
-    // If no node answers, no voters are known. The cluster may work all the same.
-    report.any_reachable() && voter.is_none_or(|voter| report.judgement.can_spare(voter.id))
 }
 
 /// As `can_spare`, but a node that is known to be down has nothing left to lose.

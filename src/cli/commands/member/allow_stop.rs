@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use raftctl_admin::permit::{PermitRequest, Purpose};
 use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
-use crate::connection::stop_permit::{self, Purpose, Wanted};
-use crate::connection::{members, remote};
+use crate::connection::{members, remote, stop_permit};
 use crate::targets::{joined, selection};
 use crate::terminal::output::object;
 
@@ -48,17 +48,19 @@ pub struct Args {
 
 pub fn run(context: &Context, Args { node, ttl, cancel, dry_run }: &Args) -> Result<Exit, Failure> {
     let (outcome, text) = if *cancel {
-        match stop_permit::give_back(context, |permitted, _| permitted == node)? {
-            true => ("cancelled", "its permit is cancelled".to_owned()),
-            false => ("absent", "has no permit".to_owned()),
+        if stop_permit::give_back(context, |permitted, _| permitted == node)? {
+            ("cancelled", "its permit is cancelled".to_owned())
+        } else {
+            ("absent", "has no permit".to_owned())
         }
     } else {
         consider_other_clusters(context)?;
         members::look(context)?.member(node)?;
-        let (holder, wait) = (format!("`member allow-stop {node}`"), context.timeout_or(remote::REQUEST_TIMEOUT));
-        let wanted = Wanted { node, holder: &holder, ttl: *ttl, purpose: Purpose::Stop, wait };
+        let holder = format!("`member allow-stop {node}`");
+        let wait = context.timeout_or(remote::REQUEST_TIMEOUT);
+        let wanted = PermitRequest { node, holder: &holder, ttl: *ttl, purpose: Purpose::Stop, wait };
         if *dry_run {
-            stop_permit::take(context, &Wanted { purpose: Purpose::Ask, wait: Duration::ZERO, ..wanted })?;
+            stop_permit::take(context, &PermitRequest { purpose: Purpose::Ask, wait: Duration::ZERO, ..wanted })?;
             ("possible", "would get the permit, but does not have it".to_owned())
         } else {
             stop_permit::take(context, &wanted)?;

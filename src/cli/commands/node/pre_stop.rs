@@ -5,6 +5,7 @@
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
+use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_client::Client;
 use raftctl_client::view::ClusterReport;
 use raftctl_cluster::process;
@@ -13,8 +14,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use super::admin::{as_admin, context_of, with_client};
 use super::group::Group;
 use crate::Context;
-use crate::connection::stop_permit::{self, Purpose, Wanted};
-use crate::connection::{remote, status_report};
+use crate::connection::{admin, remote, status_report};
 
 /// Time for the Service to stop sending new clients to this pod, and between two checks.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -67,18 +67,16 @@ pub(super) fn run(context: &Context, group: &Group) -> Result<Exit, Failure> {
         };
         writable_at = Instant::now();
         let holder = format!("the pod {}", group.name);
-        let wanted = Wanted {
+        let wanted = PermitRequest {
             node: &group.name,
             holder: &holder,
-            ttl: stop_permit::TTL,
+            ttl: permit::TTL,
             purpose: Purpose::StopItself,
             wait: Duration::ZERO,
         };
         // Kubernetes shows nothing that this process prints. `member allow-stop --dry-run` shows the refusal.
-        let refusal = ask(&context, group, async |client| {
-            client.open_session();
-            stop_permit::try_once(&context, client, &wanted).await
-        });
+        let refusal =
+            ask(&context, group, async |client| admin::of_selected(&context, client)?.try_permit(&wanted).await);
         match refusal {
             Ok(None) => return Ok(Exit::Done),
             // `limits.max_value_size` is too small for any permit.

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_client::view::{ClusterReport, ClusterView};
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::newcomers::snapshot_problem;
@@ -19,8 +20,7 @@ use crate::Context;
 use crate::connection::invitations::{InvitationRequest, invite};
 use crate::connection::new_member::{Place, prepare};
 use crate::connection::shared_settings::change_shared;
-use crate::connection::stop_permit::{self, Purpose, Wanted};
-use crate::connection::{leadership, members, status_report};
+use crate::connection::{admin, leadership, members, status_report, stop_permit};
 use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
@@ -52,21 +52,14 @@ impl<'a> ClusterOperator<'a> {
     }
 
     fn take_permit(&self, node: &str, purpose: Purpose) -> Result<(), Failure> {
-        let wanted = Wanted {
+        let request = PermitRequest {
             node,
             holder: &self.holder,
-            ttl: stop_permit::TTL,
+            ttl: permit::TTL,
             purpose,
             wait: self.timeout_or(PERMIT_TIMEOUT),
         };
-        match stop_permit::take(&self.context, &wanted) {
-            // A restart must remain possible with any limits.
-            Err(failure) if failure.code == Code::TooLarge => {
-                self.context.printer.warning(format_args!("{node} stops without a permit: {}", failure.what));
-                Ok(())
-            }
-            taken => taken,
-        }
+        admin::request(&self.context, permit::REQUEST, async |admin| admin.take_permit_if_it_fits(&request).await)
     }
 
     /// The same operator for a cluster on hosts. Their locks keep the commands of all machines apart.
@@ -221,7 +214,7 @@ fn node_needed(node: &str, report: &ClusterReport) -> Failure {
             .cause("it is not known whether the cluster can spare it")
             .fix(raftctl("status"));
     }
-    let (judgement, doubts) = (&report.judgement, crate::connection::stop_permit::witness_doubts(report));
+    let (judgement, doubts) = (&report.judgement, permit::witness_doubts(report));
     let cause = match judgement.voters.len() {
         voters @ 1..=2 => format!("a cluster of {} needs all of them for a quorum", counted(voters, "voter")),
         voters => format!("only {} of {voters} voters keep up", report.voters_reachable),

@@ -739,7 +739,7 @@ impl Operator for &Command<'_> {
 
     fn take_stop_permit(&self, node: &str) -> Result<(), Error> {
         let report = self.watch(Duration::ZERO, &|_| true)?;
-        (report.writable && crate::plan::safety::can_spare(&report, node)).then_some(()).ok_or(Error::Refused)
+        (report.writable && raftctl_admin::permit::can_spare(&report, node)).then_some(()).ok_or(Error::Refused)
     }
 
     fn take_permit_to_leave(&self, _: &str) -> Result<(), Error> {

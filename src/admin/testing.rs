@@ -1,0 +1,146 @@
+//! A cluster in memory for unit tests. Its leader is n1, and it stores one key.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use raftctl_client::view::{ClusterReport, Evidence};
+use raftctl_client::{Aim, Cause, ClientError, Endpoint};
+use raftctl_diagnostic::Failure;
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberStatus, NodeStatus};
+use raftctl_kv::state_machine::{Operation, Test};
+use raftctl_raft::{Index, LogId, NodeId};
+
+use crate::{Admin, Event, Requests, StoredValue, WriteOutcome};
+
+const LEADER: NodeId = NodeId(1);
+
+pub struct FakeNode {
+    id: NodeId,
+    pub is_up: bool,
+    pub starts: u32,
+    /// False for a voter that is cut off, while the leader has not noticed it yet.
+    pub gets_entries: bool,
+}
+
+#[derive(Default)]
+pub struct FakeCluster {
+    nodes: Vec<FakeNode>,
+    last_entry: Index,
+    pub now: Duration,
+    pub stored: Option<StoredValue>,
+    /// Makes reads miss the value, as if it had been written right after them.
+    pub reads_nothing: bool,
+    pub value_size_max: usize,
+    pub administered: Vec<Administration>,
+    pub events: Rc<RefCell<Vec<Event>>>,
+}
+
+/// The result of a future that never waits.
+pub fn finish<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(result) => result,
+        Poll::Pending => panic!("the fake cluster answers at once"),
+    }
+}
+
+impl FakeCluster {
+    pub fn of(voters: u64) -> FakeCluster {
+        let node = |id| FakeNode { id: NodeId(id), is_up: true, starts: 0, gets_entries: true };
+        FakeCluster { nodes: (1..=voters).map(node).collect(), value_size_max: usize::MAX, ..FakeCluster::default() }
+    }
+
+    pub fn node(&mut self, name: &str) -> &mut FakeNode {
+        self.nodes.iter_mut().find(|node| node.id.numbered() == name).unwrap()
+    }
+
+    pub fn admin(&mut self) -> Admin<'static, &mut FakeCluster> {
+        let events = Rc::clone(&self.events);
+        Admin::new(self, None, move |event| events.borrow_mut().push(event))
+    }
+
+    pub fn status(&self, id: NodeId) -> NodeStatus {
+        let member = |node: &FakeNode| MemberStatus {
+            id: node.id,
+            name: node.id.numbered(),
+            role: "voter".to_owned(),
+            matched: Some(if node.gets_entries { self.last_entry } else { Index(0) }),
+            last_contact_ms: node.is_up.then_some(0),
+            ..MemberStatus::default()
+        };
+        NodeStatus {
+            id,
+            name: id.numbered(),
+            state: if id == LEADER { "leader" } else { "follower" }.to_owned(),
+            leader: Some(LEADER),
+            quorum_contact: true,
+            election_timeout_ms: 1_000,
+            members: self.nodes.iter().map(member).collect(),
+            ..NodeStatus::default()
+        }
+    }
+}
+
+impl Requests for &mut FakeCluster {
+    fn now(&self) -> Duration {
+        self.now
+    }
+
+    async fn pause(&mut self, time: Duration) {
+        self.now += time;
+    }
+
+    async fn report(&mut self, _: Duration) -> Result<ClusterReport, Failure> {
+        let answer = |node: &FakeNode| {
+            let endpoint = Endpoint { id: node.id, name: node.id.numbered(), address: String::new() };
+            (endpoint, node.is_up.then(|| self.status(node.id)).ok_or(ClientError::Unavailable(Cause::NoLeader)))
+        };
+        let answers: Vec<_> = self.nodes.iter().map(answer).collect();
+        let mut report =
+            ClusterReport::of(&answers, &Evidence::default(), &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        for (member, node) in report.view.members.iter_mut().zip(&self.nodes) {
+            member.started = node.is_up.then(|| node.starts.to_string());
+        }
+        Ok(report)
+    }
+
+    async fn read(&mut self, _: &str, _: Duration) -> Result<Option<StoredValue>, ClientError> {
+        Ok(self.stored.clone().filter(|_| !self.reads_nothing))
+    }
+
+    async fn write_if(
+        &mut self,
+        _: &str,
+        test: Test,
+        operations: Vec<Operation>,
+        _: Duration,
+    ) -> Result<WriteOutcome, ClientError> {
+        let holds = match test {
+            Test::Exists(exists) => self.stored.is_some() == exists,
+            Test::Revision(revision) => self.stored.as_ref().is_some_and(|stored| stored.revision.0 == revision),
+            Test::Value(value) => self.stored.as_ref().is_some_and(|stored| stored.value == value),
+            other => panic!("the permit does not use {other:?}"),
+        };
+        if !holds {
+            return Ok(WriteOutcome::TestFailed);
+        }
+        self.last_entry.0 += 1;
+        for operation in operations {
+            match operation {
+                Operation::Put { value } if value.len() > self.value_size_max => return Ok(WriteOutcome::TooLarge),
+                Operation::Put { value } => self.stored = Some(StoredValue { value, revision: self.last_entry }),
+                Operation::Delete => self.stored = None,
+                _ => {}
+            }
+        }
+        Ok(WriteOutcome::Applied(self.last_entry))
+    }
+
+    async fn administer(&mut self, request: Administration, _: Aim, _: Duration) -> Result<Answer, ClientError> {
+        self.administered.push(request);
+        Ok(Answer::Administered(AdministrationAnswer::Changed { at: LogId::default() }))
+    }
+}
