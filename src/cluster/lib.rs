@@ -1,7 +1,8 @@
 //! Creates and changes clusters, and runs the processes of local ones.
 //!
 //! `spec` reads a cluster file. `plan` compares a goal with what was observed, and `drive` is the loop that carries the
-//! plan out, on this machine or on hosts. `host_record` is what a host remembers.
+//! plan out, on this machine or on hosts. `host_record` is what a host remembers. `inventory` says what
+//! becomes of each part of a cluster when it is recovered, restored or deleted.
 //!
 //! On this machine, `present` describes a cluster, and `ports` checks that its ports are free. `make` creates it in an
 //! empty directory, its `place`, and writes its `record`. `applied` remembers which files were applied.
@@ -26,6 +27,7 @@ pub mod failures;
 pub mod faults;
 pub mod follow;
 pub mod host_record;
+pub mod inventory;
 pub mod joined;
 pub mod keep_running;
 pub mod leftover;

@@ -26,10 +26,7 @@ pub(super) fn for_file(mut plan: Plan, spec: &Spec, hosts: &Hosts, done: &[Actio
 }
 
 /// The store may be lost with the machines, which must not prevent a recovery.
-pub(super) fn for_recovery(mut plan: Plan, spec: &Spec, hosts: &Hosts, done: &[Action]) -> Plan {
-    if spec.common.backup.to.is_none() {
-        return plan;
-    }
+pub(super) fn for_recovery(mut plan: Plan, hosts: &Hosts, done: &[Action]) -> Plan {
     plan.checks.push(Check::Store { routes: Vec::new(), continues: false });
     deliver(plan, hosts, done)
 }

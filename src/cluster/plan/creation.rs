@@ -10,10 +10,12 @@ use super::action::{Action, Check, Condition, NewNode, Origin, Start};
 use super::finding::{Question, Refusal, Warning};
 use super::hosts::{Hosts, Leader};
 use super::readiness::{self, PlannedNode};
+use super::replacement::{Consequences, Replacement};
 use super::site::{Node, Process, Service, Site, SiteState, routes};
 use super::witness::NamedWitness;
 use super::{BackupFacts, FileGoal, Plan, addresses, file, old_nodes, processes, releases, replacement, survey};
 use crate::host_record::{AppliedFiles, HostRecord, Release};
+use crate::inventory::Placement;
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS, shared_facts};
 
@@ -41,18 +43,21 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Hosts, done: &[Action])
         origin: if goal.backup.is_some() { Origin::Backup } else { Origin::Empty },
     };
     plan.unknowns.extend(old_nodes::warn_if_unvisited(hosts));
+    let replacement = Replacement {
+        old_id: hosts.replaced_id(),
+        remains: is_fresh.then_some(&hosts.remains),
+        ..Replacement::creation(Placement::Hosts, spec, goal.backup.as_ref())
+    };
+    let mut consequences = replacement.consequences();
     let mut emptied = hosts.clone();
     if is_fresh {
-        delete_old_cluster(&mut plan, goal, spec, hosts, &new);
+        delete_old_cluster(&mut plan, goal, spec, hosts, &new, &mut consequences);
         emptied.sites.retain(|site| site.route.is_listed);
         emptied.sites.iter_mut().for_each(|site| (site.state, site.record) = (SiteState::Empty, None));
     }
-    let mut settings = shared_facts(&Settings::default());
-    if let Some(backup) = &goal.backup {
-        plan.warnings.extend(reset_settings(backup, spec));
-        replacement::warn_of_open_witness(&mut plan, backup, hosts.replaced_id());
-        settings.clone_from(&backup.settings);
-    }
+    consequences.move_to(&mut plan);
+    let settings =
+        goal.backup.as_ref().map_or_else(|| shared_facts(&Settings::default()), |backup| backup.settings.clone());
     create(&mut plan, emptied, spec, new, settings, done)?;
     Ok(plan)
 }
@@ -101,7 +106,14 @@ pub(super) fn check_hosts(plan: &mut Plan, hosts: &Hosts, spec: &Spec) -> Result
     Ok(())
 }
 
-fn delete_old_cluster(plan: &mut Plan, goal: &FileGoal, spec: &Spec, hosts: &Hosts, first: &NewNode) {
+fn delete_old_cluster(
+    plan: &mut Plan,
+    goal: &FileGoal,
+    spec: &Spec,
+    hosts: &Hosts,
+    first: &NewNode,
+    consequences: &mut Consequences,
+) {
     plan.warnings.extend(processes::other_members(hosts));
     plan.warnings.extend(releases::former_binary(hosts).cloned().map(Warning::UpgradeAbandoned));
     plan.warnings.extend(releases::with_other_binary(hosts).map(Warning::BinaryChanges));
@@ -115,35 +127,17 @@ fn delete_old_cluster(plan: &mut Plan, goal: &FileGoal, spec: &Spec, hosts: &Hos
         plan.push(Action::TryPrograms(programs.collect()));
     }
     // After an interruption, the deleted logs could no longer name the witness. So it is closed first.
-    let mut replacing = Plan::default();
-    match &goal.backup {
-        Some(backup) => replacement::restore(&mut replacing, backup, hosts.replaced_id(), &hosts.remains, spec),
-        None => replacement::close_witnesses(&mut replacing, &hosts.remains, None),
-    }
-    plan.actions.append(&mut replacing.actions);
-    plan.checks.append(&mut replacing.checks);
+    plan.actions.append(&mut consequences.actions);
     processes::delete(plan, hosts);
     plan.push(Action::Clean(routes(hosts.answering().filter(|site| !site.route.is_listed))));
     if !plan.questions.is_empty() {
-        plan.warnings.push(Warning::ClientsLockedOut);
+        plan.warnings.extend(consequences.lockout.take());
         plan.questions.extend(goal.backup.is_none().then_some(Question::CreateEmpty));
     }
-    plan.questions.append(&mut replacing.questions);
-    let mut own_logs =
-        hosts.remains.logs.iter().filter(|log| hosts.replaced_id().is_none_or(|id| id == log.cluster_id));
-    if let Some((log, note)) = own_logs.find_map(|log| Some((log, log.successor.clone()?))) {
-        plan.ask(Question::IgnoreSuccessor { route: log.route.clone(), note });
+    consequences.move_to(plan);
+    if let Some((log, note)) = hosts.remains.successor_note(hosts.replaced_id()) {
+        plan.ask(Question::IgnoreSuccessor { route: log.route.clone(), note: note.to_owned() });
     }
-}
-
-/// The settings of the backup that a restored cluster does not get.
-pub(super) fn reset_settings(backup: &BackupFacts, spec: &Spec) -> Vec<Warning> {
-    let facts: FlatSettings = spec.facts().into_iter().chain(shared_facts(spec.first_settings())).collect();
-    let changed = backup.settings.iter().filter_map(|(key, was)| {
-        let is = facts.get(key).filter(|is| *is != was)?;
-        Some(Warning::SettingReset { key: key.clone(), was: was.clone(), is: is.clone() })
-    });
-    changed.collect()
 }
 
 /// Creates and starts the first node, which has these `settings`. The forecast is the plan for the hosts as they will

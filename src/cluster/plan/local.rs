@@ -3,11 +3,13 @@
 
 use super::action::{Action, Check, Condition, Start};
 use super::finding::{Question, Refusal};
+use super::replacement::Replacement;
 use super::site::Route;
 use super::steps::{Description, DesiredState, Step, steps};
 use super::witness::NamedWitness;
-use super::{FileGoal, Goal, Plan, creation, order, replacement};
+use super::{FileGoal, Goal, Plan, order, replacement};
 use crate::host_record::AppliedFiles;
+use crate::inventory::Placement;
 use crate::present::PresentState;
 use crate::spec::WITNESS;
 
@@ -95,16 +97,15 @@ fn file(goal: &FileGoal, present: &PresentState, done: &[Action]) -> Plan {
         add_changes(&mut plan, goal.purge);
         plan.push(Action::FinishFile(facts));
     } else if steps.create {
+        let replacement = Replacement {
+            old_id: present.replaced_id,
+            remains: steps.delete.then_some(&present.remains),
+            ..Replacement::creation(Placement::Local, spec, goal.backup.as_ref())
+        };
+        plan.questions.extend(steps.delete.then_some(Question::DeleteHere));
+        replacement.consequences().move_to(&mut plan);
         if steps.delete {
-            plan.ask(Question::DeleteHere);
-            if let Some(backup) = &goal.backup {
-                replacement::restore(&mut plan, backup, present.replaced_id, &present.remains, spec);
-            }
             delete(&mut plan);
-        }
-        if let Some(backup) = &goal.backup {
-            plan.warnings.extend(creation::reset_settings(backup, spec));
-            replacement::warn_of_open_witness(&mut plan, backup, present.replaced_id);
         }
         plan.actions.extend([Action::CreateHere, Action::Start(starts(&steps.start))]);
         if let Some(address) = &spec.witness {

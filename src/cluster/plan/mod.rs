@@ -25,7 +25,7 @@ pub mod readiness;
 mod recovery;
 pub mod releases;
 pub mod remains;
-mod replacement;
+pub mod replacement;
 pub mod safety;
 pub mod site;
 pub mod steps;
@@ -169,8 +169,7 @@ pub fn plan(goal: &Goal, observed: &Observed, done: &[Action]) -> Result<Plan, R
         Goal::Upgraded => releases::upgrade(hosts, done),
         Goal::RolledBack { is_automatic } => releases::roll_back(hosts, *is_automatic, done),
         Goal::Finished => releases::finish(hosts, done),
-        Goal::Recovered(description) => recovery::plan(description, hosts, done)
-            .map(|plan| backup::for_recovery(plan, &description.spec, hosts, done)),
+        Goal::Recovered(description) => recovery::plan(description, hosts, done),
     }?;
     plan.warnings.extend(old_nodes::warnings(hosts));
     Ok(plan)

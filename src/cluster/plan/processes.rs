@@ -5,7 +5,9 @@ use super::action::{Action, Condition, Outage, Start};
 use super::finding::{Question, Refusal, Warning};
 use super::hosts::Hosts;
 use super::releases::is_being_replaced;
+use super::replacement::Replacement;
 use super::site::{Route, Service, Site, SiteState, routes};
+use crate::inventory::{LifeEvent, Placement};
 
 /// The sites of these nodes, each once. Without names, all that have a node.
 ///
@@ -160,6 +162,11 @@ pub(super) fn purge(hosts: &Hosts) -> Result<Plan, Refusal> {
         (true, _) => plan.warnings.push(Warning::MayHaveMoved),
         (false, _) => {}
     }
+    let deletion =
+        Replacement { remains: Some(&hosts.remains), ..Replacement::new(LifeEvent::Delete, Placement::Hosts) };
+    let mut consequences = deletion.consequences();
+    consequences.move_to(&mut plan);
+    plan.warnings.extend(consequences.lockout);
     delete(&mut plan, hosts);
     plan.push(Action::Clean(routes(hosts.answering())));
     Ok(plan)

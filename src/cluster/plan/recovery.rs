@@ -11,11 +11,13 @@ use super::comparison::with_program_directories;
 use super::finding::{MissingWrites, Question, Refusal, Warning};
 use super::hosts::Hosts;
 use super::remains::Log;
+use super::replacement::{Consequences, NewData, Replacement};
 use super::site::{Site, SiteState, routes};
 use super::steps::Description;
-use super::witness::{NamedWitness, Source};
-use super::{Plan, addresses, creation, file, old_nodes, releases, replacement};
+use super::witness::NamedWitness;
+use super::{Plan, addresses, backup, creation, file, old_nodes, releases, replacement};
 use crate::host_record::AppliedFiles;
+use crate::inventory::{LifeEvent, Placement};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS};
 
@@ -35,10 +37,11 @@ pub(super) fn plan(description: &Description, observed: &Hosts, done: &[Action])
     if spec.voters() == 0 || files.is_creating && unbuilt.iter().any(|route| is_member(&route.node)) {
         return Err(Refusal::Unreachable(unbuilt));
     }
+    let mut consequences = consequences(&spec, &hosts, source.as_ref().ok().copied());
     let mut plan = match source {
         Ok(source) => match observed.listed().find(|site| site.host.is_up_but_unusable) {
             Some(site) => return Err(Refusal::NotLost(site.route.clone())),
-            None => recover(&spec, &hosts, source, done)?,
+            None => recover(&spec, &hosts, source, &mut consequences, done)?,
         },
         Err(Refusal::HasMajority | Refusal::MajoritySurvives(_)) if files.is_creating && files.is_recovered => {
             // As in its first run, a recovery does not prefer older data to newer data that it can reach.
@@ -50,8 +53,22 @@ pub(super) fn plan(description: &Description, observed: &Hosts, done: &[Action])
         Err(refusal) => return Err(refusal),
     };
     plan.remarks.extend(unbuilt.into_iter().map(Warning::NotBuilt));
-    plan.remarks.push(Warning::ClientsLockedOut);
-    Ok(plan)
+    plan.remarks.extend(consequences.lockout);
+    Ok(if consequences.delivers_secrets { backup::for_recovery(plan, observed, done) } else { plan })
+}
+
+/// `source`: none once the first node of the new cluster exists.
+fn consequences(spec: &Spec, hosts: &Hosts, source: Option<&Log>) -> Consequences {
+    let old_witness = source.and_then(|source| last_files(hosts, source).witness);
+    let recovery = Replacement {
+        old_id: source.map(|source| source.cluster_id),
+        remains: source.map(|_| &hosts.remains),
+        data: source.map_or(NewData::Nothing, |source| NewData::Survivor(source.as_source())),
+        has_archive: spec.common.backup.to.is_some(),
+        omitted_witness: old_witness.as_deref().filter(|_| spec.witness.is_none()),
+        ..Replacement::new(LifeEvent::Recover, Placement::Hosts)
+    };
+    recovery.consequences()
 }
 
 /// The witnesses of the cluster that is recovered.
@@ -75,7 +92,8 @@ fn source(hosts: &Hosts) -> Result<&Log, Refusal> {
     let only = || logs.first().map(|log| log.cluster_id).filter(|id| logs.iter().all(|log| log.cluster_id == *id));
     let newest = known.or_else(only).and_then(|id| hosts.remains.newest_of(id)).ok_or(Refusal::NoSurvivor)?;
     let own = || hosts.remains.logs_of(newest.cluster_id);
-    if let Some((log, note)) = own().find_map(|log| Some((log, log.successor.clone()?))) {
+    if let Some((log, note)) = hosts.remains.successor_note(Some(newest.cluster_id)) {
+        let note = note.to_owned();
         return Err(Refusal::AlreadyRecovered { route: log.route.clone(), directory: log.directory.clone(), note });
     }
     let is_intact = |(id, _): &&(NodeId, String)| own().any(|log| log.node == *id && log.can_vote);
@@ -104,12 +122,15 @@ fn successor(hosts: &Hosts, id: ClusterId) -> Option<ClusterId> {
         .map(|log| log.cluster_id)
 }
 
-fn recover(spec: &Spec, hosts: &Hosts, source: &Log, done: &[Action]) -> Result<Plan, Refusal> {
+fn recover(
+    spec: &Spec,
+    hosts: &Hosts,
+    source: &Log,
+    consequences: &mut Consequences,
+    done: &[Action],
+) -> Result<Plan, Refusal> {
     let mut plan = Plan { checks: vec![Check::BackupFile { is_repeated: false }], ..Plan::default() };
-    if spec.common.backup.to.is_some() {
-        let last = source.last().index.0;
-        plan.checks.push(Check::ArchiveNotNewer { cluster_id: source.cluster_id, last, refuses: true });
-    }
+    plan.checks.append(&mut consequences.checks);
     ask(&mut plan, hosts, source);
     let may_work = done.is_empty() && (hosts.is_any_running() || hosts.silent().next().is_some());
     plan.warnings.extend((may_work && hosts.has_majority.is_none()).then_some(Warning::MajorityUnknown));
@@ -144,22 +165,18 @@ fn recover(spec: &Spec, hosts: &Hosts, source: &Log, done: &[Action]) -> Result<
         plan.push(Action::TryBackup { route: site.route.clone(), hash });
     }
     // As late as possible, because the old cluster needs its witness if the recovery fails before this.
-    let data = Source {
-        node: Some(source.node),
-        last: source.last(),
-        can_vote: source.can_vote,
-        voter_sets: &source.voter_sets,
-    };
-    replacement::close_witnesses(&mut plan, &hosts.remains, Some(data));
+    plan.actions.append(&mut consequences.actions);
+    plan.questions.append(&mut consequences.questions);
     if site.record.is_some() {
         make_room(&mut plan, hosts, site, source);
     }
+    consequences.move_to(&mut plan);
     let new = NewNode {
         route: site.route.clone(),
         data_dir: site.data_dir(&spec.cluster),
         config: addresses::resolve(site, &first.own)?,
         release,
-        files: inherited_files(&mut plan, hosts, spec, source),
+        files: inherited_files(hosts, spec, source),
         origin: Origin::Backup,
     };
     let AppliedFiles { applied, unfinished, .. } = hosts.files();
@@ -207,19 +224,20 @@ fn forked<'a>(hosts: &'a Hosts, source: &'a Log) -> impl Iterator<Item = &'a Log
     hosts.remains.logs_of(source.cluster_id).filter(|log| log.outline.is_forked_from(&source.outline))
 }
 
-/// The new cluster inherits the applied files. So only edits change its settings, and values from `config set` stay.
-fn inherited_files(plan: &mut Plan, hosts: &Hosts, spec: &Spec, source: &Log) -> AppliedFiles {
+/// The newest note about the files that were applied to the old cluster.
+fn last_files(hosts: &Hosts, source: &Log) -> AppliedFiles {
     let of_source = source
         .record
         .as_ref()
         .filter(|record| hosts.cluster_id().is_none() && record.files.serial >= hosts.files().serial);
-    let mut files = of_source.map_or_else(|| hosts.files(), |record| record.files.clone());
+    of_source.map_or_else(|| hosts.files(), |record| record.files.clone())
+}
+
+/// The new cluster inherits the applied files. So only edits change its settings, and values from `config set` stay.
+fn inherited_files(hosts: &Hosts, spec: &Spec, source: &Log) -> AppliedFiles {
     // A witness belongs to one cluster.
-    let (key, off) = (WITNESS.key.to_owned(), WITNESS.text(&None));
-    if let Some(was) = files.witness.take().filter(|_| spec.witness.is_none()) {
-        plan.warnings.push(Warning::SettingReset { key: key.clone(), was, is: off.clone() });
-    }
-    files.applied.insert(key, off);
+    let mut files = AppliedFiles { witness: None, ..last_files(hosts, source) };
+    files.applied.insert(WITNESS.key.to_owned(), WITNESS.text(&None));
     let old_nodes = old_nodes::of_cluster(hosts, source.cluster_id, &files);
     AppliedFiles { is_creating: true, is_recovered: true, restored: None, old_nodes, ..files }
         .succeeded(Some(source.cluster_id), Some((source.cluster_id, &source.outline)))

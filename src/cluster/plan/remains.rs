@@ -6,7 +6,7 @@ use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, LogId, NodeId};
 
 use super::site::Route;
-use super::witness::{NamedWitness, ReadWitness};
+use super::witness::{NamedWitness, ReadWitness, Source};
 use crate::host_record::HostRecord;
 
 #[derive(Clone, Debug, Default)]
@@ -60,6 +60,12 @@ impl Remains {
         self.logs.iter().find(|log| log.route.destination == route.destination && log.directory == directory)
     }
 
+    /// A log with the note that names the successor of its cluster. Without an id, the log may be of any cluster.
+    pub fn successor_note(&self, cluster_id: Option<ClusterId>) -> Option<(&Log, &str)> {
+        let mut logs = self.logs.iter().filter(|log| cluster_id.is_none_or(|id| id == log.cluster_id));
+        logs.find_map(|log| Some((log, log.successor.as_deref()?)))
+    }
+
     /// The names of those voters whose logs were not read to their end.
     pub(super) fn unseen(&self, cluster_id: ClusterId, voter_sets: &[Vec<(NodeId, String)>]) -> Vec<String> {
         let is_read = |id: NodeId| self.logs_of(cluster_id).any(|log| log.node == id && log.damage.is_none());
@@ -74,6 +80,11 @@ impl Remains {
 impl Log {
     pub fn last(&self) -> LogId {
         self.outline.last()
+    }
+
+    /// This log as the data with which a new cluster begins.
+    pub fn as_source(&self) -> Source<'_> {
+        Source { node: Some(self.node), last: self.last(), can_vote: self.can_vote, voter_sets: &self.voter_sets }
     }
 
     /// The intact log of a voter that ends with a write.

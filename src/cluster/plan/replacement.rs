@@ -1,7 +1,7 @@
 //! The safety rules of every command that replaces a cluster by another one: a recovery, and `--fresh`.
 //!
 //! No acknowledged write is given up without a question that names it. So each log is compared with the data that the
-//! new cluster gets, and the old witness is closed.
+//! new cluster gets. What happens to the other parts of the old cluster follows from the `inventory`.
 
 use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, WitnessId};
@@ -12,7 +12,9 @@ use super::remains::{Log, Remains};
 use super::witness::{NamedWitness, Source};
 use super::{BackupFacts, Plan};
 use crate::host_record::AppliedFiles;
-use crate::spec::Spec;
+use crate::inventory::{Fate, LifeEvent, Part, Placement};
+use crate::record::FlatSettings;
+use crate::spec::{Spec, WITNESS, shared_facts};
 
 /// The writes in a log that a new cluster lacks, if it has begun with the `kept` entries of the same cluster.
 ///
@@ -50,46 +52,183 @@ pub(super) fn witnesses(
     found
 }
 
-/// Closes the witnesses, and asks about each.
-pub(super) fn close_witnesses(plan: &mut Plan, remains: &Remains, source: Option<Source<'_>>) {
-    for witness in &remains.witnesses {
-        let address = witness.named.address.clone();
-        match &witness.found {
-            Ok((route, _)) => {
-                plan.ask(Question::CloseWitness { address, findings: witness.findings(source) });
-                plan.push(Action::CloseWitness { route: route.clone(), witness: witness.named.clone() });
-            }
-            // A lost witness must not prevent a recovery.
-            Err(cause) => plan.ask(Question::LeaveWitnessOpen { address, cause: cause.clone() }),
+/// An event that begins or ends a cluster, and what is known about the old one.
+#[derive(Clone, Copy, Debug)]
+pub struct Replacement<'a> {
+    pub event: LifeEvent,
+    pub placement: Placement,
+    /// None if neither a node nor a context is left of the old cluster.
+    pub old_id: Option<ClusterId>,
+    /// None if no cluster is given up, as in a restore beside one that works.
+    pub remains: Option<&'a Remains>,
+    pub data: NewData<'a>,
+    /// Whether the cluster has a continuous backup.
+    pub has_archive: bool,
+    /// The address of the old cluster's witness, if the new cluster's file has none.
+    pub omitted_witness: Option<&'a str>,
+}
+
+/// What the new cluster begins with.
+#[derive(Clone, Copy, Debug)]
+pub enum NewData<'a> {
+    Nothing,
+    Backup { backup: &'a BackupFacts, spec: &'a Spec },
+    Survivor(Source<'a>),
+}
+
+/// What the fates of the parts add to a plan. Each plan decides where, because the order of its actions matters.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Consequences {
+    pub checks: Vec<Check>,
+    pub actions: Vec<Action>,
+    pub questions: Vec<Question>,
+    pub warnings: Vec<Warning>,
+    /// Only plans for hosts show this warning.
+    pub lockout: Option<Warning>,
+    /// Whether new nodes get the key and the credentials of the archive.
+    pub delivers_secrets: bool,
+}
+
+impl<'a> Replacement<'a> {
+    /// An event about which nothing else is known.
+    pub fn new(event: LifeEvent, placement: Placement) -> Replacement<'a> {
+        Replacement {
+            event,
+            placement,
+            old_id: None,
+            remains: None,
+            data: NewData::Nothing,
+            has_archive: false,
+            omitted_witness: None,
         }
+    }
+
+    /// The creation of the cluster in a file, perhaps from a backup.
+    pub(super) fn creation(placement: Placement, spec: &'a Spec, backup: Option<&'a BackupFacts>) -> Replacement<'a> {
+        let event = if backup.is_some() { LifeEvent::Restore } else { LifeEvent::Create };
+        let data = backup.map_or(NewData::Nothing, |backup| NewData::Backup { backup, spec });
+        Replacement { data, has_archive: spec.common.backup.to.is_some(), ..Replacement::new(event, placement) }
+    }
+
+    pub fn consequences(&self) -> Consequences {
+        self.consequences_of(|part| self.event.outcome(part, self.placement).fate)
+    }
+
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn consequences_of(&self, fate_of: impl Fn(Part) -> Fate) -> Consequences {
+        let mut found = Consequences::default();
+        for part in Part::ALL.iter().copied() {
+            let fate = fate_of(part);
+            match part {
+                Part::Data if fate == Fate::Replaced => found.questions.extend(self.question_about_backup()),
+                Part::Settings if fate == Fate::Replaced => found.warnings.extend(self.reset_settings()),
+                Part::Clients if fate == Fate::LockedOut => found.lockout = Some(Warning::ClientsLockedOut),
+                Part::Witness => {
+                    let closes = fate == Fate::Closed;
+                    if closes {
+                        self.close_witnesses(&mut found);
+                    }
+                    found.warnings.extend(self.warn_of_open_witness(closes));
+                }
+                Part::Archive if fate == Fate::Replaced => found.checks.extend(self.check_of_archive()),
+                Part::ArchiveKey | Part::ArchiveCredentials => {
+                    found.delivers_secrets |= self.has_archive && fate == Fate::Delivered;
+                }
+                // Their other fates need nothing.
+                Part::Data | Part::Settings | Part::Clients | Part::Archive => {}
+                // These are in the directories of the nodes, and are created and deleted with them.
+                Part::Authority | Part::Revocations | Part::EtcdUsers | Part::JoinTokens | Part::Program => {}
+                // The actions for each site deal with these.
+                Part::Members | Part::Context | Part::Binary => {}
+                // No plan knows it.
+                Part::SharedSecret => {}
+            }
+        }
+        found
+    }
+
+    /// Names all that the backup lacks.
+    fn question_about_backup(&self) -> Option<Question> {
+        let NewData::Backup { backup, .. } = self.data else { return None };
+        Some(Question::Restore(restore_losses(backup, self.old_id, self.remains?)))
+    }
+
+    /// The settings of the backup that a restored cluster does not get.
+    fn reset_settings(&self) -> Vec<Warning> {
+        let NewData::Backup { backup, spec } = self.data else { return Vec::new() };
+        let facts: FlatSettings = spec.facts().into_iter().chain(shared_facts(spec.first_settings())).collect();
+        let changed = backup.settings.iter().filter_map(|(key, was)| {
+            let is = facts.get(key).filter(|is| *is != was)?;
+            Some(Warning::SettingReset { key: key.clone(), was: was.clone(), is: is.clone() })
+        });
+        changed.collect()
+    }
+
+    /// Closes the witnesses, and asks about each.
+    fn close_witnesses(&self, found: &mut Consequences) {
+        let Some(remains) = self.remains else { return };
+        let source = self.source_for_witness(remains);
+        for witness in &remains.witnesses {
+            let address = witness.named.address.clone();
+            match &witness.found {
+                Ok((route, _)) => {
+                    found.questions.push(Question::CloseWitness { address, findings: witness.findings(source) });
+                    found.actions.push(Action::CloseWitness { route: route.clone(), witness: witness.named.clone() });
+                }
+                // A lost witness must not prevent a recovery.
+                Err(cause) => found.questions.push(Question::LeaveWitnessOpen { address, cause: cause.clone() }),
+            }
+        }
+        found.warnings.extend(self.omitted_witness.map(|address| Warning::SettingReset {
+            key: WITNESS.key.to_owned(),
+            was: address.to_owned(),
+            is: WITNESS.text(&None),
+        }));
+    }
+
+    /// The data with which a witness is compared; none if the user is told of all missing writes anyway.
+    fn source_for_witness(&self, remains: &Remains) -> Option<Source<'a>> {
+        match self.data {
+            NewData::Nothing => None,
+            NewData::Survivor(source) => Some(source),
+            NewData::Backup { backup, .. } => {
+                let is_gap = |loss: &RestoreLoss| matches!(loss, RestoreLoss::Unseen(_) | RestoreLoss::Unreadable(_));
+                let has_gaps = restore_losses(backup, self.old_id, remains).iter().any(is_gap);
+                let last = backup.outline.last();
+                let source = Source { node: None, last, can_vote: false, voter_sets: &backup.voter_sets };
+                (self.old_id == Some(backup.cluster_id) && has_gaps).then_some(source)
+            }
+        }
+    }
+
+    /// Warns of the witness of a backup's cluster, unless the plan `closes` the witness of that very cluster. The restore
+    /// may be a test beside a cluster that works.
+    fn warn_of_open_witness(&self, closes: bool) -> Option<Warning> {
+        let NewData::Backup { backup, .. } = self.data else { return None };
+        let is_closed = closes && self.old_id == Some(backup.cluster_id);
+        let open = backup.witness.as_ref().filter(|witness| witness.is_in_use && !is_closed)?;
+        Some(Warning::WitnessOfBackup(open.address.clone()))
+    }
+
+    /// The old cluster may have archived writes that the new one lacks.
+    fn check_of_archive(&self) -> Option<Check> {
+        let (cluster_id, last, refuses) = match self.data {
+            NewData::Nothing => return None,
+            NewData::Backup { backup, .. } => (backup.cluster_id, backup.outline.last(), false),
+            NewData::Survivor(source) => (self.old_id?, source.last, self.placement == Placement::Hosts),
+        };
+        let is_given_up = self.remains.is_some() && self.old_id.is_none_or(|id| id == cluster_id);
+        (self.has_archive && is_given_up).then_some(Check::ArchiveNotNewer { cluster_id, last: last.index.0, refuses })
     }
 }
 
-/// Warns of the witness of a backup's cluster, unless the plan deals with it. The restore may be a test beside a cluster
-/// that works, so that witness must not be closed.
-pub(super) fn warn_of_open_witness(plan: &mut Plan, backup: &BackupFacts, old_id: Option<ClusterId>) {
-    let open = backup.witness.as_ref().filter(|witness| witness.is_in_use && old_id != Some(backup.cluster_id));
-    plan.warnings.extend(open.map(|witness| Warning::WitnessOfBackup(witness.address.clone())));
-}
-
-/// Names all that the backup lacks, and closes the witnesses. `old_id`: the cluster that is replaced; none if neither a
-/// node nor a context is left of it.
-pub(super) fn restore(
-    plan: &mut Plan,
-    backup: &BackupFacts,
-    old_id: Option<ClusterId>,
-    remains: &Remains,
-    spec: &Spec,
-) {
-    let losses = restore_losses(backup, old_id, remains);
-    let is_same_cluster = old_id == Some(backup.cluster_id);
-    let has_gaps = losses.iter().any(|loss| matches!(loss, RestoreLoss::Unseen(_) | RestoreLoss::Unreadable(_)));
-    let source = Source { node: None, last: backup.outline.last(), can_vote: false, voter_sets: &backup.voter_sets };
-    plan.ask(Question::Restore(losses));
-    close_witnesses(plan, remains, (is_same_cluster && has_gaps).then_some(source));
-    if old_id.is_none_or(|id| id == backup.cluster_id) && spec.common.backup.to.is_some() {
-        let last = backup.outline.last().index.0;
-        plan.checks.push(Check::ArchiveNotNewer { cluster_id: backup.cluster_id, last, refuses: false });
+impl Consequences {
+    /// Moves the checks, actions, questions and warnings to the end of a plan.
+    pub(super) fn move_to(&mut self, plan: &mut Plan) {
+        plan.checks.append(&mut self.checks);
+        plan.actions.append(&mut self.actions);
+        self.questions.drain(..).for_each(|question| plan.ask(question));
+        plan.warnings.append(&mut self.warnings);
     }
 }
 
@@ -128,6 +267,7 @@ mod tests {
 
     use super::*;
     use crate::plan::site::Route;
+    use crate::plan::witness::{ReadWitness, WitnessContents};
 
     const CLUSTER: ClusterId = ClusterId(1);
 
@@ -202,6 +342,41 @@ mod tests {
         let all = vec![until(1, 5), until(2, 5), other];
         assert_eq!(losses(all.clone(), own, false), [RestoreLoss::ReplacedClusters]);
         assert_eq!(losses(all, Some(ClusterId(2)), false), [RestoreLoss::OtherCluster]);
+    }
+
+    #[test]
+    fn a_changed_fate_changes_the_plan() {
+        let witness = NamedWitness { is_in_use: true, ..NamedWitness::at(CLUSTER, "/witness", WitnessId::NONE) };
+        let route = Route::new("n1", "h1", true);
+        let read = ReadWitness { named: witness.clone(), found: Ok((route.clone(), WitnessContents::default())) };
+        let remains = Remains { witnesses: vec![read], ..Remains::default() };
+        let spec = crate::spec::parse("file", "cluster: prod\nnodes: 1", None, &[]).unwrap();
+        let settings = shared_facts(&spec.settings).into_keys().map(|key| (key, "other".to_owned())).collect();
+        let backup = BackupFacts { witness: Some(witness.clone()), settings, ..backup(5) };
+        let restore = Replacement {
+            old_id: Some(CLUSTER),
+            remains: Some(&remains),
+            has_archive: true,
+            ..Replacement::creation(Placement::Hosts, &spec, Some(&backup))
+        };
+        let keeping = |kept: &[Part]| {
+            let usual = |part| LifeEvent::Restore.outcome(part, Placement::Hosts).fate;
+            restore.consequences_of(|part| if kept.contains(&part) { Fate::Kept } else { usual(part) })
+        };
+        let usual = restore.consequences();
+        assert_eq!(usual, keeping(&[]));
+        for part in [Part::Data, Part::Settings, Part::Clients, Part::Witness, Part::Archive] {
+            assert_ne!(usual, keeping(&[part]), "{part:?}");
+        }
+        assert!(usual.delivers_secrets && !keeping(&[Part::ArchiveKey, Part::ArchiveCredentials]).delivers_secrets);
+
+        let planned = |mut consequences: Consequences| {
+            let mut plan = Plan::default();
+            consequences.move_to(&mut plan);
+            (plan.actions, plan.warnings.contains(&Warning::WitnessOfBackup("/witness".to_owned())))
+        };
+        assert_eq!(planned(usual), (vec![Action::CloseWitness { route, witness }], false));
+        assert_eq!(planned(keeping(&[Part::Witness])), (Vec::new(), true));
     }
 
     #[test]

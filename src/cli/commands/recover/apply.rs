@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::make::{self, Backup, NewCluster};
+use raftctl_cluster::plan::action::Check;
 use raftctl_cluster::spec::{self, NodeConfig, Source as SpecSource, Spec};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -16,7 +17,7 @@ use raftctl_inspect::log::Source;
 use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::survivor::Survivor;
 use raftctl_node::wall_ms;
-use raftctl_storage::layout::{self, ProgramCommand};
+use raftctl_storage::layout::{self, BackupConfig, ProgramCommand};
 
 use super::plan::{warn_of_dropped, warn_of_forks};
 use super::{name_after, read_plan, read_survivor, witness};
@@ -101,12 +102,15 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     };
     let backup = Backup { cluster_id: survivor.cluster_id, loaded: survivor.loaded.clone() };
     let old_directories = old_directories(&home, &arguments.data_dir, &survivor)?;
-    let witnesses = witness::read_all(&survivor, &old_directories[0]);
+    let archive = BackupConfig::read(&old_directories[0]).unwrap_or_default();
+    let consequences = witness::consequences(&survivor, &old_directories[0], archive.to.is_some());
     if selection::find(&home, &cluster).is_some() {
         return Err(match fs::read_to_string(layout::superseded_file(&old_directories[0])) {
             Ok(found) if found == note(&cluster, &plan) => {
                 // The earlier run may have ended before its last step.
-                witness::close_all(context, if arguments.dry_run { &[] } else { &witnesses });
+                if !arguments.dry_run {
+ witness::close_all(context, &consequences);
+ }
                 applied_before(&cluster, &plan)
             }
             _ => exists(&cluster, &directory, &backup).fix(
@@ -122,14 +126,14 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     refuse_unusable_address(context, &spec, &old_directories[0], arguments.dry_run)?;
     let node_dir = arguments.new_data_dir.as_deref().map(empty_place).transpose()?;
     let new_node = node_dir.clone().unwrap_or_else(|| directory.join("nodes").join(&survivor.scan.node));
-    let closing = witness::warn(context, &witnesses, &survivor);
-    warn_of_later_archive(context, &survivor, &old_directories[0]);
+    let closing = witness::warn(context, &consequences);
+    warn_of_later_archive(context, &archive, &survivor.scan.cluster, &consequences.checks);
     lost_calls.iter().for_each(|doubt| context.printer.alert(doubt));
     let dropped = warn_of_dropped(context, &plan, Some(&survivor.scan), &old_directories);
     warn_of_forks(context, &plan);
     let steps: Vec<String> =
         steps((&directory, &new_node), &survivor, &old_directories).into_iter().chain(closing.clone()).collect();
-    let mut witness_closed = witnesses.first().map(|_| false);
+    let mut witness_closed = consequences.questions.first().map(|_| false);
     if !arguments.dry_run {
         confirm(context, arguments.yes, &question(&plan, !closing.is_empty(), dropped))?;
         // The notes are written first: no user may run both clusters. A node must be able to read one of root.
@@ -144,7 +148,7 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         with_spinner(context, "creating the new cluster", || make::make(&making))
             .map_err(|error| creation_failure(&cluster, &error))?;
         // Last, so that a recovery that fails leaves the witness as it is. The new node does not run yet.
-        witness_closed = witness::close_all(context, &witnesses);
+        witness_closed = witness_closed.map(|_| witness::close_all(context, &consequences));
     }
     report(context, arguments, &cluster, &new_node, &survivor, (&steps, witness_closed))
 }
@@ -172,13 +176,14 @@ fn refuse_second_recovery(directory: &Path, own_note: &str) -> Result<(), Failur
 }
 
 /// The lost nodes may have archived writes that never reached the survivor.
-fn warn_of_later_archive(context: &Context, survivor: &Survivor, directory: &Path) {
-    let section = NodeConfig::in_directory(directory, &survivor.file).backup;
-    if section.to.is_none() {
-        return;
+fn warn_of_later_archive(context: &Context, archive: &BackupConfig, cluster: &str, checks: &[Check]) {
+    for check in checks {
+        if let Check::ArchiveNotNewer { cluster_id, last, .. } = check
+            && let Some((_, message)) = ArchiveEnd::read(archive, cluster, *cluster_id, *last).warning()
+        {
+            context.printer.alert(message);
+        }
     }
-    let end = ArchiveEnd::read(&section, &survivor.scan.cluster, survivor.cluster_id, survivor.scan.last);
-    end.warning().into_iter().for_each(|(_, message)| context.printer.alert(message));
 }
 
 /// A running node does not read its note, and would go on accepting writes that the new cluster lacks. A preview
