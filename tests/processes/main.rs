@@ -69,6 +69,7 @@ mod restarts;
 mod settings;
 mod sharing;
 mod shell;
+mod snapshots;
 mod stop_permit;
 mod survival;
 mod texts;

@@ -22,6 +22,7 @@ mod relay;
 mod signals;
 mod small_disk;
 mod terminal;
+mod transcript;
 mod wait;
 mod writer;
 
@@ -36,6 +37,7 @@ pub use reader::Reader;
 pub use relay::{Datagram, relay};
 pub use small_disk::{SmallDisk, noise};
 pub use terminal::Terminal;
+pub use transcript::{assert_recorded, isolate_shell, replay, results};
 pub use wait::{TIMEOUT, wait_for, wait_until};
 pub use writer::Writer;
 
