@@ -9,6 +9,7 @@ mod members;
 mod purge;
 mod recovery;
 mod services;
+mod snapshots;
 mod systems;
 mod takeover;
 mod trust;
