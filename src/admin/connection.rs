@@ -58,7 +58,12 @@ impl<'a> Connection<'a> {
     }
 
     /// Asks all members once, except those that `local` knows to be silent.
-    pub async fn report_with(&mut self, local: LocalFacts, wait: Duration, check: WitnessCheck) -> ClusterReport {
+    pub(crate) async fn report_with(
+        &mut self,
+        local: LocalFacts,
+        wait: Duration,
+        check: WitnessCheck,
+    ) -> ClusterReport {
         for endpoint in &local.endpoints {
             self.client.learn(endpoint);
         }

@@ -10,9 +10,15 @@
 
 mod connection;
 pub mod errors;
+pub mod invitations;
+pub mod leadership;
+pub mod member_plan;
 pub mod members;
 pub mod permit;
+pub mod quorums;
 mod requests;
+pub mod settings;
+pub mod status;
 #[cfg(test)]
 mod testing;
 
@@ -35,6 +41,12 @@ pub enum Event {
     WitnessDoubts(String),
     /// The limits of the cluster leave no room for a permit.
     StopsWithoutPermit { node: String, cause: String },
+    /// The invited node replaces this learner, but will become a voter.
+    ReplacesLearner(String),
+    /// A voter cannot use the new witness.
+    WitnessProblem { node: String, problem: String },
+    /// The voters have checked the new witness, and the slowest needed `read_time`.
+    WitnessMeasured { election_timeout: Duration, read_time: Duration },
 }
 
 /// An administrator of one cluster.
@@ -77,7 +89,7 @@ impl<'a> Admin<'a> {
         self.requests.client
     }
 
-    pub fn connection(&mut self) -> &mut Connection<'a> {
-        &mut self.requests
+    fn local_facts(&self) -> LocalFacts {
+        (self.requests.local_facts)()
     }
 }

@@ -12,8 +12,9 @@ use raftctl_client::{Aim, Cause, ClientError, Endpoint};
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberStatus, NodeStatus};
 use raftctl_kv::state_machine::{Operation, Test};
-use raftctl_raft::{Index, LogId, NodeId};
+use raftctl_raft::{Config, Index, LogId, Member, NodeId, StorageId};
 
+use crate::members::View;
 use crate::{Admin, Event, Requests, StoredValue, WriteOutcome};
 
 const LEADER: NodeId = NodeId(1);
@@ -60,6 +61,17 @@ impl FakeCluster {
     pub fn admin(&mut self) -> Admin<'static, &mut FakeCluster> {
         let events = Rc::clone(&self.events);
         Admin::new(self, None, move |event| events.borrow_mut().push(event))
+    }
+
+    pub fn view(&self) -> View {
+        let member = |FakeNode { id, .. }: &FakeNode| Member {
+            id: *id,
+            name: id.numbered(),
+            address: format!("host{}:1", id.0),
+            storage: StorageId(id.0.into()),
+        };
+        let config = Config::of(self.nodes.iter().map(member).collect(), Vec::new());
+        View { config, at: LogId::default(), log_time_ms: 0 }
     }
 
     pub fn status(&self, id: NodeId) -> NodeStatus {

@@ -52,6 +52,7 @@ pub mod renew;
 pub mod restarts;
 pub mod rolling;
 pub mod settle;
+pub mod shared_settings;
 pub mod slow_disks;
 pub mod spec;
 pub mod start;

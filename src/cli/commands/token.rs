@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use raftctl_admin::invitations::{InvitationRequest, WITHDRAWAL};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::MemberChange;
-use raftctl_raft::{InvitationId, TrustChange};
+use raftctl_raft::InvitationId;
 
 use crate::Context;
 use crate::base::arguments::{are_on_one_machine, node_name, timeout};
 use crate::base::facts;
-use crate::connection::invitations::{InvitationRequest, invitations, invite, table};
+use crate::connection::admin;
+use crate::connection::invitations::{invitations, invite, table};
 use crate::connection::members;
-use crate::connection::remote;
 use crate::targets::selection;
 use crate::terminal::output::object;
 
@@ -155,17 +155,7 @@ fn revoke(context: &Context, arguments: &RevokeArgs) -> Result<Exit, Failure> {
             .because(&error)
             .fix(raftctl("token list"))
     })?;
-    remote::request_with_client(context, None, "revoking the invitation", async |client| {
-        let view = members::view(context, client).await?;
-        if view.config.trust.invitation(id).is_none() {
-            return Err(
-                Failure::new(Code::InvalidChange, format!("no open invitation {id}")).fix(raftctl("token list"))
-            );
-        }
-        let change = MemberChange::Trust(TrustChange::Withdraw(id));
-        members::change(context, client, "revoking the invitation", change).await?;
-        Ok(())
-    })?;
+    admin::request(context, WITHDRAWAL, async |admin| admin.withdraw_invitation(id).await)?;
     context.printer.note(format_args!("{id}: revoked"));
     if !context.printer.is_table() {
         context.printer.document("raftctl.token-revocation/v1", &object! { id: id.to_string() })?;

@@ -1,24 +1,34 @@
 //! Makes an `Admin` for a command: it has the user's time limit, knows the nodes on this machine, and prints its events.
 
-use raftctl_admin::{Admin, Event, LocalFacts};
+use raftctl_admin::{Admin, LocalFacts};
 use raftctl_client::view::LocalProcess;
 use raftctl_client::{Client, Endpoint};
 use raftctl_cluster::{process, supervisor};
 use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::advice::Wording;
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
-use crate::connection::remote;
+use crate::connection::{admin_events, remote};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 
-/// An admin for work that needs no report, and so nothing about the nodes on this machine.
+/// An admin that looks for the selected cluster on this machine only if its work needs a status.
 pub fn of<'a>(context: &'a Context, client: &'a mut Client) -> Admin<'a> {
-    Admin::of(client, context.global.timeout, |event| print_event(context, event))
+    with_facts(context, client, move || selection::target(context).ok().and_then(|target| target.cluster))
 }
 
 /// An admin whose reports include the nodes of `cluster` on this machine.
 pub fn of_cluster<'a>(context: &'a Context, cluster: Option<LocalCluster>, client: &'a mut Client) -> Admin<'a> {
-    of(context, client).with_local_facts(move || local_facts(context, cluster.as_ref()))
+    with_facts(context, client, move || cluster.clone())
+}
+
+fn with_facts<'a>(
+    context: &'a Context,
+    client: &'a mut Client,
+    cluster: impl Fn() -> Option<LocalCluster> + 'a,
+) -> Admin<'a> {
+    Admin::of(client, context.global.timeout, |event| admin_events::print(context, event))
+        .with_local_facts(move || local_facts(cluster().as_ref(), context.printer.lines().wording()))
 }
 
 /// `of_cluster` for the selected cluster.
@@ -35,23 +45,22 @@ pub fn request<T>(
     remote::request_with_client(context, None, what, async |client| work(&mut of_selected(context, client)?).await)
 }
 
-pub fn print_event(context: &Context, event: Event) {
-    let printer = &context.printer;
-    match event {
-        Event::WaitingForPermit { node, cause } => {
-            printer.note(format_args!("{node}: waiting for the permit to stop: {cause}"));
-        }
-        Event::WitnessDoubts(doubts) => printer.alert(format_args!("the witness was not fully checked: {doubts}")),
-        Event::StopsWithoutPermit { node, cause } => {
-            printer.warning(format_args!("{node} stops without a permit: {cause}"));
-        }
-    }
+/// Runs `work` with an admin of the selected cluster, even if that cluster is stopped. Must be called inside a runtime.
+pub async fn even_stopped<T>(
+    context: &Context,
+    work: impl AsyncFnOnce(&mut Admin<'_>) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let cluster = selection::target(context)?.cluster;
+    let mut client = remote::open_even_stopped(context, None).await?;
+    let result = work(&mut of_cluster(context, cluster, &mut client)).await;
+    client.close().await;
+    result
 }
 
 /// What the directories and processes of `cluster` show now.
-pub fn local_facts(context: &Context, cluster: Option<&LocalCluster>) -> LocalFacts {
+pub fn local_facts(cluster: Option<&LocalCluster>, wording: Wording) -> LocalFacts {
     let mut facts = LocalFacts::default();
-    facts.evidence.wording = context.printer.lines().wording();
+    facts.evidence.wording = wording;
     let Some(cluster) = cluster else { return facts };
     facts.evidence.restarts = supervisor::restarts(&cluster.directory);
     for node in selection::readable_nodes(cluster) {
@@ -66,7 +75,7 @@ pub fn local_facts(context: &Context, cluster: Option<&LocalCluster>) -> LocalFa
     facts
 }
 
-pub(super) fn local_process(node: &LocalNode) -> LocalProcess {
+fn local_process(node: &LocalNode) -> LocalProcess {
     let running = selection::is_node_running(node) || process::is_hidden(&node.directory);
     let pid = process::running(&node.directory).map(|run| run.pid);
     LocalProcess {

@@ -1,46 +1,26 @@
-//! Finds the leader, and transfers the leadership.
-//!
-//! Only answers in the newest term that a node reports count. In this term, the leader's own answer decides. What a
-//! follower reports counts only if its leader could not be asked at all: a leader that does not answer may be down.
+//! Finds the leader of the selected cluster, and transfers the leadership.
 
 use std::time::{Duration, Instant};
 
-use raftctl_client::{Aim, Client, ClientError, Endpoint, Reply};
+use raftctl_admin::leadership::{LeaderReport, TRANSFER};
 use raftctl_cluster::local::LocalCluster;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::judgement::standing;
-use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
-use raftctl_raft::NodeId;
-use serde::Serialize;
 
 use crate::Context;
-use crate::connection::{members, remote, status_report};
+use crate::connection::{admin, remote};
 use crate::targets::{joined, selection};
 
-/// Time for one round of requests.
-const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
+const LEADER_REQUEST: &str = "the request for the leader";
 
-/// Time for one round of requests while waiting, short enough to notice soon that a node is back.
-const ROUND_TIMEOUT_WHILE_WAITING: Duration = Duration::from_millis(500);
-
-/// Pause between two rounds of requests while waiting.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Time after which a leader that still leads is asked again to transfer the leadership: its chosen successor did not
-/// take over in time.
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(2);
-
-/// Time for the chosen successor to keep up before the transfer fails; a node that has just started needs a moment.
-const TRANSFEREE_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The leader, and the node that reported it: the fields of `raftctl.leader/v1` except `schema`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Said {
-    pub leader: String,
-    pub term: u64,
-    /// The node that reported the leader.
-    pub node: String,
+/// Asks the nodes once, or for at most `timeout` until one leads.
+pub fn find(context: &Context, timeout: Option<Duration>) -> Result<Option<LeaderReport>, Failure> {
+    let deadline = timeout.map(|timeout| Instant::now() + timeout);
+    let search = admin::even_stopped(context, async |admin| match deadline {
+        Some(deadline) => Ok(admin.wait_for_leader(deadline).await),
+        None => Ok(admin.leader().await),
+    });
+    remote::block_on_read(LEADER_REQUEST, search)
 }
 
 /// Why `find` has found nobody.
@@ -58,194 +38,20 @@ pub fn nobody(context: &Context) -> Failure {
     ))
 }
 
-/// Makes the node called `to` the leader, or the best voter, and waits until it is.
-///
-/// # Errors
-/// There is no such voter, or no node took over in time.
-pub fn transfer_leadership(context: &Context, to: Option<&str>) -> Result<Said, Failure> {
-    let timeout = context.timeout_or(remote::REQUEST_TIMEOUT);
-    let before = find(context, Some(timeout))?.ok_or_else(|| nobody(context))?;
-    if to == Some(before.leader.as_str()) {
-        return Ok(before);
-    }
-    let deadline = Instant::now() + timeout;
-    let target = selection::target(context)?;
-    let what = "the leadership transfer";
-    let new_leader = remote::block_on_request(what, async {
-        let mut client = remote::open_even_stopped(context, None).await?;
-        let view = members::view(context, &mut client).await?;
-        let id = to.map(|name| view.member(name).map(|member| member.id)).transpose()?;
-        if let Some((id, name)) = id.zip(to) {
-            check_transferee(&mut client, id, name, timeout.min(TRANSFEREE_TIMEOUT)).await?;
-        }
-        let mut report = None;
-        while report.is_none() && Instant::now() < deadline {
-            let left = deadline.saturating_duration_since(Instant::now());
-            match client.call(RequestBody::Transfer { to: id }, Aim::Leader, left).await {
-                // The leader may have transferred its leadership, and its answer was lost.
-                Ok(_) | Err(ClientError::Unknown(_)) => {}
-                Err(error) => return Err(remote::failure(what, &error)),
-            }
-            let ask_again = Instant::now() + ASK_AGAIN_AFTER.min(left);
-            while report.is_none() && Instant::now() < ask_again {
-                let answers = client.status_of_all(&status_report::silent(&target), ROUND_TIMEOUT_WHILE_WAITING).await;
-                report = successor(&before, &answers);
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-        }
-        client.close().await;
-        Ok(report)
-    })?;
-    match new_leader {
-        Some(report) if to.is_none_or(|to| to == report.leader) => Ok(report),
-        Some(report) => Err(Failure::new(Code::NoEffect, format!("{} became the leader instead", report.leader))
-            .cause("it won the election")
-            .fix("try again")),
-        None => Err(Failure::new(Code::NoEffect, format!("no node took over from {} in time", before.leader))
-            .cause("the next leader must be reachable and have the complete log")
-            .fix(raftctl("status"))),
-    }
-}
-
-/// The leader that took over from the one in `before`. The old leader can win the next election itself, when its chosen
-/// successor loses it. Then it must be asked again.
-fn successor(before: &Said, answers: &[(Endpoint, Result<NodeStatus, ClientError>)]) -> Option<Said> {
-    newest_leader(answers)
-        .filter(|report| report.term > before.term && report.leader == report.node && report.leader != before.leader)
-}
-
-/// Refuses a successor that does not keep up: it could not take over, and writes would wait in vain. If the leader does
-/// not report who keeps up, the transfer is tried.
-async fn check_transferee(client: &mut Client, id: NodeId, name: &str, timeout: Duration) -> Result<(), Failure> {
-    let deadline = Instant::now() + timeout;
-    loop {
-        let report = client.call(RequestBody::Status, Aim::Leader, ROUND_TIMEOUT_WHILE_WAITING).await;
-        let Ok(Reply { answer: Answer::Status(leader), .. }) = report else { return Ok(()) };
-        let facts = client.facts().remove(&leader.id).unwrap_or_default();
-        let standing = standing(&leader, &facts, id);
-        if !leader.is_leader() || standing.counts() {
-            return Ok(());
-        }
-        if Instant::now() >= deadline {
-            return Err(Failure::new(Code::NoEffect, format!("{name} cannot become the leader now"))
-                .cause(format!("it is {}", standing.phrase()))
-                .fix(("run ", raftctl("leader transfer"), " without --to, which chooses the most up-to-date voter")));
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-}
-
-/// Asks the nodes once, or for at most `timeout` until one leads.
-///
-/// # Errors
-/// No cluster is selected, or its identity cannot be used.
-pub fn find(context: &Context, timeout: Option<Duration>) -> Result<Option<Said>, Failure> {
-    let target = selection::target(context)?;
-    let deadline = Instant::now() + timeout.unwrap_or(ROUND_TIMEOUT);
-    let round_timeout = if timeout.is_some() { ROUND_TIMEOUT_WHILE_WAITING } else { ROUND_TIMEOUT };
-    remote::block_on_read("the request for the leader", async {
-        let mut client = remote::open_even_stopped(context, None).await?;
-        let report = loop {
-            let wait = round_timeout.min(deadline.saturating_duration_since(Instant::now()));
-            let report = newest_leader(&client.status_of_all(&status_report::silent(&target), wait).await);
-            if report.is_some() || timeout.is_none() || Instant::now() >= deadline {
-                break report;
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
-        };
-        client.close().await;
-        Ok(report)
-    })
-}
-
-/// Whether a node names a leader within this time. A leader that only this command cannot reach still leads.
-///
-/// # Errors
-/// No cluster is selected, or its identity cannot be used.
+/// Whether a node names a leader within this time, even one that this command cannot reach.
 pub fn is_named(context: &Context, timeout: Duration) -> Result<bool, Failure> {
     if find(context, Some(timeout))?.is_some() {
         return Ok(true);
     }
-    remote::block_on_read("the request for the leader", async {
-        let mut client = remote::open_even_stopped(context, None).await?;
-        let answers = client.status_of_all(&[], ROUND_TIMEOUT).await;
-        client.close().await;
-        Ok(answers.iter().any(|(_, status)| status.as_ref().is_ok_and(|status| status.leader.is_some())))
-    })
+    remote::block_on_read(LEADER_REQUEST, admin::even_stopped(context, async |admin| Ok(admin.is_leader_named().await)))
 }
 
-fn newest_leader(answers: &[(Endpoint, Result<NodeStatus, ClientError>)]) -> Option<Said> {
-    let known = || answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-    let term = known().map(|status| status.term).max()?;
-    let current = || known().filter(|status| status.term == term);
-    let report =
-        |leader: &str, by: &NodeStatus| Said { leader: leader.to_owned(), term: term.0, node: by.name.clone() };
-    if let Some(leader) = current().find(|status| status.is_leader()) {
-        return Some(report(&leader.name, leader));
+/// Makes the node called `to` the leader, or the best voter, and waits until it is.
+pub fn transfer_leadership(context: &Context, to: Option<&str>) -> Result<LeaderReport, Failure> {
+    let before = find(context, Some(context.timeout_or(remote::REQUEST_TIMEOUT)))?.ok_or_else(|| nobody(context))?;
+    if to == Some(before.leader.as_str()) {
+        return Ok(before);
     }
-    current().find_map(|status| {
-        let id = status.leader.filter(|id| answers.iter().all(|(endpoint, _)| endpoint.id != *id))?;
-        let member = status.members.iter().find(|member| member.id == id)?;
-        Some(report(&member.name, status))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use raftctl_client::Cause;
-    use raftctl_kv::api::MemberStatus;
-    use raftctl_raft::{NodeId, Term};
-
-    use super::*;
-
-    type Answer = (Endpoint, Result<NodeStatus, ClientError>);
-
-    fn answer(id: u64, state: &str, term: u64, leader: Option<u64>) -> Answer {
-        let named = |id: u64| MemberStatus { id: NodeId(id), name: format!("n{id}"), ..MemberStatus::default() };
-        let status = NodeStatus {
-            name: format!("n{id}"),
-            state: state.to_owned(),
-            term: Term(term),
-            leader: leader.map(NodeId),
-            members: (1..=3).map(named).collect(),
-            ..NodeStatus::default()
-        };
-        (endpoint(id), Ok(status))
-    }
-
-    fn endpoint(id: u64) -> Endpoint {
-        Endpoint { id: NodeId(id), name: format!("n{id}"), address: String::new() }
-    }
-
-    fn report(answers: &[Answer]) -> Option<(String, u64, String)> {
-        newest_leader(answers).map(|report| (report.leader, report.term, report.node))
-    }
-
-    #[test]
-    fn the_leader_of_the_newest_term_is_believed_and_an_older_one_is_not() {
-        let answers = [answer(1, "leader", 2, Some(1)), answer(2, "leader", 3, Some(2))];
-        assert_eq!(report(&answers), Some(("n2".to_owned(), 3, "n2".to_owned())));
-        let deposed = [answer(1, "leader", 2, Some(1)), answer(2, "candidate", 3, None)];
-        assert_eq!(report(&deposed), None);
-    }
-
-    #[test]
-    fn a_leader_that_wins_again_has_not_transferred_its_leadership() {
-        let before = Said { leader: "n1".to_owned(), term: 2, node: "n1".to_owned() };
-        let took_over = |answers: &[Answer]| successor(&before, answers).map(|report| report.leader);
-        assert_eq!(took_over(&[answer(1, "leader", 2, Some(1)), answer(2, "follower", 2, Some(1))]), None);
-        assert_eq!(took_over(&[answer(1, "leader", 4, Some(1)), answer(2, "follower", 4, Some(1))]), None);
-        assert_eq!(
-            took_over(&[answer(1, "follower", 4, Some(2)), answer(2, "leader", 4, Some(2))]).as_deref(),
-            Some("n2")
-        );
-    }
-
-    #[test]
-    fn a_follower_names_the_leader_only_if_that_node_was_not_asked_itself() {
-        let alone = [answer(2, "follower", 3, Some(1))];
-        assert_eq!(report(&alone), Some(("n1".to_owned(), 3, "n2".to_owned())));
-        let silent = (endpoint(1), Err(ClientError::Unavailable(Cause::NoLeader)));
-        assert_eq!(report(&[answer(2, "follower", 3, Some(1)), silent]), None);
-    }
+    let transfer = admin::even_stopped(context, async |admin| admin.transfer_leadership(&before, to).await);
+    remote::block_on_request(TRANSFER, transfer)
 }

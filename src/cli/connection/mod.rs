@@ -1,6 +1,7 @@
 //! Connections to a running cluster, and what commands do through them.
 
 pub(crate) mod admin;
+pub(crate) mod admin_events;
 pub(crate) mod archives;
 pub(crate) mod background_locks;
 pub(crate) mod backup;

@@ -6,21 +6,23 @@ use std::time::{Duration, Instant};
 
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
-use raftctl_admin::WitnessCheck;
+pub use raftctl_admin::status::ANSWER_TIMEOUT;
+use raftctl_admin::status::{ANSWER_TIMEOUT_WHILE_WAITING, State};
+use raftctl_admin::{Admin, LocalFacts, WitnessCheck};
 use raftctl_client::Client;
 use raftctl_client::restarts::rough;
-use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, LocalProcess, MemberView};
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
+use raftctl_diagnostic::advice::{Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_raft::{ENTRY_VERSION_NEWEST, Index, NodeId};
+use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
 use crate::connection::{admin, remote};
 use crate::targets::disk_status;
-use crate::targets::selection::{self, LocalNode, Target};
+use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
 use crate::targets::waiting::{CONFLICT_FIX, Conflict};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
@@ -34,41 +36,38 @@ pub enum WaitFor {
     Healthy,
 }
 
-/// Time to wait for silent nodes.
-pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+impl From<WaitFor> for State {
+    fn from(wanted: WaitFor) -> State {
+        match wanted {
+            WaitFor::Writable => State::Writable,
+            WaitFor::Healthy => State::Healthy,
+        }
+    }
+}
 
-/// Time to wait for silent nodes in each round of `--wait`, short enough to notice soon that a node is back.
-const ANSWER_TIMEOUT_WHILE_WAITING: Duration = Duration::from_millis(500);
+impl WaitFor {
+    pub fn is_met(self, view: &ClusterView) -> bool {
+        State::from(self).is_met(view)
+    }
 
-/// Pause between two rounds of requests while waiting.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Default time that `--wait` waits.
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+    pub fn word(self) -> &'static str {
+        State::from(self).word()
+    }
+}
 
 pub fn state_not_reached(state: WaitFor, view: &ClusterView) -> Failure {
-    let failure = Failure::new(Code::StateNotReached, format!("the cluster is not {}", state.word()));
-    // A mere note, such as that about mixed versions, is never the cause.
-    if let Some(problem) = view.problems.first().filter(|problem| problem.severity > Severity::Info) {
-        return failure.cause(problem.message.clone()).fix(problem.fix.clone());
-    }
-    let cause = view.unfinished().unwrap_or_else(|| "it reached this state only for a moment".to_owned());
-    failure.cause(cause).fix("wait a little")
+    State::from(state).not_reached(view)
 }
 
 /// Waits like `--wait` until a local cluster is in this state.
-pub fn wait_for_state(context: &Context, cluster: &selection::LocalCluster, state: WaitFor) -> Result<(), Failure> {
-    let timeout = context.timeout_or(WAIT_TIMEOUT);
-    let view = ask_cluster(context, cluster, async |context, target, client| {
-        poll_until_state(context, target, client, timeout, state).await
-    })?;
-    if state.is_met(&view) { Ok(()) } else { Err(state_not_reached(state, &view)) }
+pub fn wait_for_state(context: &Context, cluster: &LocalCluster, state: WaitFor) -> Result<(), Failure> {
+    ask_cluster(context, cluster, async |admin| admin.wait_for_state(state.into()).await)
 }
 
 /// Asks a local cluster repeatedly until `done` returns true or the time is over; returns the last report.
 pub fn wait_for(
     context: &Context,
-    cluster: &selection::LocalCluster,
+    cluster: &LocalCluster,
     timeout: Duration,
     done: impl Fn(&ClusterView) -> bool,
 ) -> Result<ClusterReport, Failure> {
@@ -78,41 +77,30 @@ pub fn wait_for(
 /// `wait_for` for conditions on the whole report.
 pub fn wait_for_report(
     context: &Context,
-    cluster: &selection::LocalCluster,
+    cluster: &LocalCluster,
     timeout: Duration,
     done: impl Fn(&ClusterReport) -> bool,
 ) -> Result<ClusterReport, Failure> {
     let deadline = Instant::now() + timeout;
-    ask_cluster(context, cluster, async |context, target, client| {
-        poll_until(context, target, client, deadline, done).await
-    })
+    ask_cluster(context, cluster, async |admin| Ok(admin.report_until(deadline, &done).await))
 }
 
-/// Lets `ask` make a report with a client of a local cluster.
-fn ask_cluster(
+/// Runs `ask` with an admin of a local cluster.
+fn ask_cluster<T>(
     context: &Context,
-    cluster: &selection::LocalCluster,
-    ask: impl AsyncFnOnce(&Context, &Target, &mut Client) -> ClusterReport,
-) -> Result<ClusterReport, Failure> {
+    cluster: &LocalCluster,
+    ask: impl AsyncFnOnce(&mut Admin<'_>) -> Result<T, Failure>,
+) -> Result<T, Failure> {
     let global = context.global.for_cluster(&cluster.name, &context.environment);
     let context = Context::new(global, context.environment.clone());
-    let target = selection::target(&context)?;
-    remote::block_on(async {
-        let mut client = remote::open_even_stopped(&context, None).await?;
-        let view = ask(&context, &target, &mut client).await;
-        client.close().await;
-        Ok(view)
-    })
+    remote::block_on(admin::even_stopped(&context, ask))
 }
 
 /// Asks all members of the selected cluster once, for callers inside a runtime. It waits for silent members at most
 /// `wait`, and never longer than `status` does.
 pub async fn view_now(context: &Context, wait: Duration) -> Result<ClusterReport, Failure> {
-    let target = selection::target(context)?;
-    let mut client = remote::open_even_stopped(context, None).await?;
-    let view = poll(context, &target, &mut client, wait.min(ANSWER_TIMEOUT), WitnessCheck::NOW).await;
-    client.close().await;
-    Ok(view)
+    admin::even_stopped(context, async |admin| Ok(admin.report(wait.min(ANSWER_TIMEOUT), WitnessCheck::NOW).await))
+        .await
 }
 
 /// Asks all members of the selected cluster once, with an existing client.
@@ -123,24 +111,19 @@ pub async fn view_through(context: &Context, client: &mut Client) -> Result<Clus
 
 /// Like `view_through`, but without data from disks. It waits for silent members at most `wait`.
 pub async fn view_within(context: &Context, client: &mut Client, wait: Duration) -> Result<ClusterReport, Failure> {
-    let target = selection::target(context)?;
-    Ok(poll(context, &target, client, wait, WitnessCheck::NOW_AND_THEN).await)
+    Ok(admin::of_selected(context, client)?.report(wait, WitnessCheck::NOW_AND_THEN).await)
 }
 
-/// Asks all members. If a majority is silent, the leader's answer is older than the wait for them, so it is asked again.
-async fn poll_once(context: &Context, target: &Target, client: &mut Client) -> ClusterReport {
-    let wait = context.timeout_or(ANSWER_TIMEOUT).min(ANSWER_TIMEOUT);
-    let first = poll(context, target, client, wait, WitnessCheck::NOW).await;
-    let answering = |report: &ClusterReport| report.members.iter().filter(|one| one.reachable).count();
-    if !first.writable || first.witness.is_some() || first.quorum.is_none_or(|quorum| answering(&first) >= quorum) {
-        return first;
-    }
-    let second = poll(context, target, client, wait.min(ANSWER_TIMEOUT_WHILE_WAITING), WitnessCheck::NOW).await;
-    if answering(&second) >= answering(&first) { second } else { first }
+/// `view_within` for a decision that relies on the witness, so the voters check it now.
+pub async fn view_with_witness(
+    context: &Context,
+    client: &mut Client,
+    wait: Duration,
+) -> Result<ClusterReport, Failure> {
+    Ok(admin::of_selected(context, client)?.report(wait, WitnessCheck::NOW).await)
 }
 
-/// Asks all members once, or repeatedly until the wanted state is reached or the time is over. With `checks_health`,
-/// members that lack the newest entries get the time to apply them.
+/// `Admin::watch`, with what the directories on this machine say about nodes that do not answer.
 pub async fn watch(
     context: &Context,
     wanted: Option<WaitFor>,
@@ -148,29 +131,27 @@ pub async fn watch(
     target: &Target,
     client: &mut Client,
 ) -> ClusterReport {
-    let timeout = context.timeout_or(WAIT_TIMEOUT);
-    let mut report = match wanted {
-        None => poll_once(context, target, client).await,
-        Some(wanted) => poll_until_state(context, target, client, timeout, wanted).await,
-    };
-    if checks_health && wanted != Some(WaitFor::Healthy) {
-        report = await_catch_up(context, target, client, report, timeout).await;
+    let mut admin = admin::of_cluster(context, target.cluster.clone(), client);
+    let mut report = admin.watch(wanted.map(State::from), checks_health).await;
+    let Some(cluster) = &target.cluster else { return report };
+    if !report.any_reachable() {
+        report = admin.report_with(with_disks(context, cluster), ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
+        report.view.cluster.get_or_insert_with(|| cluster.name.clone());
     }
-    let mut report = or_with_disks(context, target, client, report).await;
     if report.view.problems.iter().any(|problem| problem.kind() == ProblemKind::MemberSilent) {
-        target.cluster.iter().flat_map(selection::readable_nodes).for_each(|node| explain_outdated(&mut report, &node));
+        selection::readable_nodes(cluster).iter().for_each(|node| explain_outdated(&mut report, node));
     }
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
-    for one in conflicts.filter(|one| target.cluster.as_ref().is_some_and(|cluster| cluster.name == one.cluster)) {
+    for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
+        let code = Code::WaitsForPeers.as_str();
         report.view.problems.push(Problem::new(
-            Code::WaitsForPeers.as_str(),
+            code,
             Severity::Error,
-            Some(&one.name),
-            one.reason,
+            Some(&conflict.name),
+            conflict.reason,
             CONFLICT_FIX,
         ));
     }
-
     report
 }
 
@@ -191,99 +172,9 @@ fn explain_outdated(report: &mut ClusterReport, node: &LocalNode) {
     }
 }
 
-/// Asks repeatedly until the cluster is in this state or the time is over; returns the last report.
-async fn poll_until_state(
-    context: &Context,
-    target: &Target,
-    client: &mut Client,
-    timeout: Duration,
-    state: WaitFor,
-) -> ClusterReport {
-    let deadline = Instant::now() + timeout;
-    loop {
-        let mut report = poll(context, target, client, ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
-        if state == WaitFor::Healthy {
-            let time_left = deadline.saturating_duration_since(Instant::now());
-            report = await_catch_up(context, target, client, report, time_left).await;
-        }
-        if state.is_met(&report) || Instant::now() >= deadline {
-            return report;
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-}
-
-/// Asks again while members lack entries that were committed at the time of `report`, and returns the last report. So
-/// in a healthy report, every member has applied all writes that were acknowledged before the command began.
-async fn await_catch_up(
-    context: &Context,
-    target: &Target,
-    client: &mut Client,
-    mut report: ClusterReport,
-    timeout: Duration,
-) -> ClusterReport {
-    let Some(committed) = report.committed() else { return report };
-    let deadline = Instant::now() + report.catch_up_time.min(timeout);
-    let mut is_late = false;
-    while report.is_catching_up() && !is_late {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        // Only a request that leaves after the deadline proves that a member is late: this process may have stalled.
-        is_late = Instant::now() >= deadline;
-        report = poll_since(context, target, client, ANSWER_TIMEOUT, WitnessCheck::NOW_AND_THEN, Some(committed)).await;
-    }
-    report
-}
-
-/// Asks repeatedly until `done` returns true or the time is over; returns the last report.
-async fn poll_until(
-    context: &Context,
-    target: &Target,
-    client: &mut Client,
-    deadline: Instant,
-    done: impl Fn(&ClusterReport) -> bool,
-) -> ClusterReport {
-    loop {
-        let view = poll(context, target, client, ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
-        if done(&view) || Instant::now() >= deadline {
-            return view;
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-}
-
-/// Asks all members once, except those whose processes are known to be down.
-async fn poll(
-    context: &Context,
-    target: &Target,
-    client: &mut Client,
-    wait: Duration,
-    check: WitnessCheck,
-) -> ClusterReport {
-    poll_since(context, target, client, wait, check, None).await
-}
-
-/// `poll` with `Evidence::committed_earlier`.
-async fn poll_since(
-    context: &Context,
-    target: &Target,
-    client: &mut Client,
-    wait: Duration,
-    check: WitnessCheck,
-    committed_earlier: Option<Index>,
-) -> ClusterReport {
-    let mut local = admin::local_facts(context, target.cluster.as_ref());
-    local.evidence.committed_earlier = committed_earlier;
-    admin::of(context, client).connection().report_with(local, wait, check).await
-}
-
-/// The same report, or when no node answers, one with data from the disks of stopped nodes.
-async fn or_with_disks(context: &Context, target: &Target, client: &mut Client, view: ClusterReport) -> ClusterReport {
-    let Some(cluster) = target.cluster.as_ref().filter(|_| !view.any_reachable()) else { return view };
-    let named = |mut view: ClusterReport| {
-        view.view.cluster.get_or_insert_with(|| cluster.name.clone());
-        view
-    };
-    let mut local = admin::local_facts(context, Some(cluster));
+/// The local facts, with data from the disks of stopped nodes.
+fn with_disks(context: &Context, cluster: &LocalCluster) -> LocalFacts {
+    let mut local = admin::local_facts(Some(cluster), context.printer.lines().wording());
     for node in selection::readable_nodes(cluster) {
         let Ok(file) = NodeFile::read(&node.directory) else { continue };
         if let Some(process) = local.processes.get_mut(&file.id).filter(|process| !process.running) {
@@ -292,30 +183,12 @@ async fn or_with_disks(context: &Context, target: &Target, client: &mut Client, 
             local.evidence.voters_on_disks.insert(file.id, voters);
         }
     }
-    named(
-        admin::of(context, client)
-            .connection()
-            .report_with(local, ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW)
-            .await,
-    )
+    local
 }
 
 /// The members that are known not to answer, because their processes are down or paused.
 pub fn silent(target: &Target) -> Vec<NodeId> {
-    silent_of(&local_processes(target))
-}
-
-fn silent_of(local: &BTreeMap<NodeId, LocalProcess>) -> Vec<NodeId> {
-    local.iter().filter(|(_, process)| !process.running || process.paused).map(|(id, _)| *id).collect()
-}
-
-fn local_processes(target: &Target) -> BTreeMap<NodeId, LocalProcess> {
-    let Some(cluster) = &target.cluster else { return BTreeMap::new() };
-    let nodes = selection::readable_nodes(cluster);
-    nodes
-        .iter()
-        .filter_map(|node| Some((NodeFile::read(&node.directory).ok()?.id, admin::local_process(node))))
-        .collect()
+    admin::local_facts(target.cluster.as_ref(), Wording::default()).silent()
 }
 
 /// Prints and flushes, because a failure to write the output matters more than the state of the cluster.
@@ -535,22 +408,6 @@ fn severity_word(severity: Severity) -> &'static str {
         Severity::Info => "info",
         Severity::Warning => "warning",
         Severity::Error => "error",
-    }
-}
-
-impl WaitFor {
-    pub fn is_met(self, view: &ClusterView) -> bool {
-        match self {
-            WaitFor::Writable => view.writable,
-            WaitFor::Healthy => view.is_healthy(),
-        }
-    }
-
-    pub fn word(self) -> &'static str {
-        match self {
-            WaitFor::Writable => "writable",
-            WaitFor::Healthy => "healthy",
-        }
     }
 }
 

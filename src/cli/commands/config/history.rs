@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use clap_complete::CompletionCandidate;
 use raftctl_client::Client;
+use raftctl_cluster::shared_settings::{Difference, differences};
 use raftctl_cluster::spec::shared_facts;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -15,7 +16,6 @@ use serde::Serialize;
 use crate::Context;
 use crate::base::facts;
 use crate::connection::remote;
-use crate::connection::shared_settings::{Difference, differences};
 use crate::entry::completions;
 use crate::terminal::output::{Cell, Table};
 

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_admin::settings::CHANGE;
+use raftctl_cluster::shared_settings::{Difference, Shared, differences, names_witness, with_changes};
 use raftctl_cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -17,9 +19,7 @@ use crate::Context;
 use crate::base::facts;
 use crate::connection::members::{self, View};
 use crate::connection::remote;
-use crate::connection::shared_settings::{
-    CHANGE, Difference, Shared, bring_into_force, differences, names_witness, with_changes,
-};
+use crate::connection::shared_settings::bring_into_force;
 use crate::targets::selection::{self, LocalCluster};
 use crate::text::words::quoted;
 

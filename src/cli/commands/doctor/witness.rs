@@ -7,8 +7,8 @@ use raftctl_raft::ClusterId;
 use raftctl_witness::{WitnessAddress, WitnessStore, WitnessTest};
 
 use super::Finding;
+use crate::connection::admin_events::expected_failover;
 use crate::connection::remote;
-use crate::connection::shared_settings::expected_failover;
 
 /// Name of findings about the witness.
 pub(super) const WITNESS: &str = "witness";

@@ -1,11 +1,10 @@
 //! Describes the changes in a configuration entry. The entry itself names only the voters.
 
+use raftctl_cluster::shared_settings::{Difference, Shared, differences};
 use raftctl_inspect::configs::ConfigChange;
 use raftctl_inspect::entry::EntryView;
 use raftctl_raft::WitnessId;
 use serde::Serialize;
-
-use crate::connection::shared_settings::{Difference, Shared, differences};
 
 /// An entry like `EntryView`, with its changes.
 #[derive(Serialize)]

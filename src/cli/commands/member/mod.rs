@@ -7,20 +7,19 @@ mod allow_stop;
 
 use std::time::Duration;
 
+use raftctl_admin::member_plan::LeaderView;
+use raftctl_admin::members::{LIST_REQUEST, View};
 use raftctl_client::view::{ClusterView, MemberView};
-use raftctl_client::{Aim, Client};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::judgement::{spare, standing};
-use raftctl_kv::api::{Answer, ChangeProblem, HEARD_TIMEOUTS, MemberChange, NodeFacts, NodeStatus, RequestBody};
-use raftctl_raft::{Change, Member, NodeId};
+use raftctl_kv::api::MemberChange;
+use raftctl_raft::{Member, NodeId};
 use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, node_name};
 use crate::base::facts;
-use crate::connection::members::{self, View};
-use crate::connection::{invitations, remote, status_report};
+use crate::connection::{admin, invitations, members, remote, status_report};
 use crate::local::clusters::{context_of, retire};
 use crate::targets::joined;
 use crate::targets::selection::{self, How, LocalCluster};
@@ -186,19 +185,13 @@ pub fn leave(context: &Context, arguments: LeaveArgs) -> Result<Exit, Failure> {
 fn change(context: &Context, verb: Verb, node: &str, careful: ConfirmArgs) -> Result<Exit, Failure> {
     let own_context = if verb == Verb::Remove { as_the_node(context, node) } else { None };
     let context = own_context.as_ref().unwrap_or(context);
-    let (view, leader, facts) =
-        remote::request_with_client(context, None, &format!("{} {node}", verb.word()), async |client| {
-            let view = members::view(context, client).await?;
-            let leader = leader_status(context, client).await?;
-            let facts = client.facts().remove(&leader.id).unwrap_or_default();
-            Ok((view, leader, facts))
-        })?;
-    let node = if node == remote::LEADER { leader.name.as_str() } else { node };
+    let leader = admin::request(context, &format!("{} {node}", verb.word()), async |admin| admin.leader_view().await)?;
+    let node = if node == remote::LEADER { leader.status.name.as_str() } else { node };
     let what = format!("{} {node}", verb.word());
-    let member = view.member(node)?.clone();
-    let cluster = leader.cluster.clone();
+    let member = leader.view.member(node)?.clone();
+    let cluster = leader.status.cluster.clone();
     if careful.plan {
-        return plan::show(context, &planned(&view, (&leader, &facts), verb, &member));
+        return plan::show(context, &planned(&leader, verb, &member));
     }
     if !careful.yes {
         let question = format!("{} {node} {} {cluster} ({})", verb.word(), verb.preposition(), how(context)?);
@@ -208,7 +201,7 @@ fn change(context: &Context, verb: Verb, node: &str, careful: ConfirmArgs) -> Re
     let here = selection::target(context)?.cluster;
     let at = members::change_once(context, &what, verb.change(member.id))?;
     context.printer.note(format_args!("{node}: {} {cluster}", verb.result_text()));
-    if verb == Verb::Remove && facts.has_secret == Some(true) {
+    if verb == Verb::Remove && leader.admits_by_secret() {
         context.printer.warning(format_args!(
             "{node} can join again with the shared secret; if it was stolen, see docs/emergencies/stolen-machine.md"
         ));
@@ -246,56 +239,20 @@ fn retire_here(context: &Context, cluster: &LocalCluster, member: &Member) -> Re
     }
 }
 
-/// The leader's status of itself and the other members.
-async fn leader_status(context: &Context, client: &mut Client) -> Result<NodeStatus, Failure> {
-    let what = "the request for the member list";
-    match client.call(RequestBody::Status, Aim::Leader, context.timeout_or(remote::REQUEST_TIMEOUT)).await {
-        Ok(reply) => match reply.answer {
-            Answer::Status(status) => Ok(*status),
-            _ => Err(remote::unexpected_answer(what)),
-        },
-        Err(error) => Err(remote::failure(what, &error)),
-    }
-}
-
-/// The effects of the change, according to the leader. The number of tolerated failures depends on the members that
-/// keep up; whether the change is possible, on those that answer.
-fn planned(view: &View, (leader, facts): (&NodeStatus, &NodeFacts), verb: Verb, member: &Member) -> Plan {
-    let silence_max_ms = leader.election_timeout_ms * u64::from(HEARD_TIMEOUTS);
-    let answers = |id: NodeId| {
-        let seen = leader.members.iter().find(|one| one.id == id);
-        seen.and_then(|one| one.last_contact_ms).is_some_and(|age_ms| age_ms < silence_max_ms)
-    };
-    let cluster = leader.cluster.clone();
-    let steps = match Change::from(verb.change(member.id)).steps(&view.config, view.at.index) {
-        Ok(steps) => steps,
-        Err(refusal) => {
-            let code = ChangeProblem::from(refusal).error_code();
-            let refused = Some(Refusal { code, because: refusal.to_string() });
-            let steps = vec![format!("{} {}", verb.word(), member.name)];
-            return Plan { cluster, steps, refused, ..Plan::default() };
-        }
-    };
-    let quorums = plan::stages(&view.config, &steps, |id| standing(leader, facts, id).counts());
-    let is_lost = steps.iter().any(|step| spare(&plan::voter_sets(step), answers).is_none());
-    let refusal = |problem: ChangeProblem, because: &str| {
-        Some(Refusal { code: problem.error_code(), because: because.to_owned() })
-    };
-    let refused = if is_lost {
-        refusal(ChangeProblem::QuorumLost, "fewer than a majority of the voters would be reachable")
-    } else if verb == Verb::Promote && !answers(member.id) {
-        refusal(ChangeProblem::NotReady, "it does not answer")
-    } else {
-        None
-    };
+/// The leader's forecast, in words.
+fn planned(leader: &LeaderView, verb: Verb, member: &Member) -> Plan {
+    let forecast = leader.forecast(verb.change(member.id));
     let word = verb.word();
-    let step = match steps.is_empty() {
-        true => format!("nothing to {word}: {} already has that role", member.name),
-        false => format!("{word} {}", member.name),
-    };
-    let hands_over = verb != Verb::Promote && leader.id == member.id && !steps.is_empty();
-    let then = hands_over.then(|| format!("{} is the leader: another voter takes over", member.name));
-    Plan { cluster, steps: [step].into_iter().chain(then).collect(), quorums, refused, ..Plan::default() }
+    let mut steps = vec![if forecast.changes_nothing {
+        format!("nothing to {word}: {} already has that role", member.name)
+    } else {
+        format!("{word} {}", member.name)
+    }];
+    if forecast.hands_over {
+        steps.push(format!("{} is the leader: another voter takes over", member.name));
+    }
+    let refused = forecast.refusal.map(|(problem, because)| Refusal { code: problem.error_code(), because });
+    Plan { cluster: leader.status.cluster.clone(), steps, quorums: forecast.quorums, refused, ..Plan::default() }
 }
 
 /// `raftctl.members/v1`, one member.
@@ -321,7 +278,7 @@ struct Brief<'a> {
 }
 
 fn list(context: &Context) -> Result<Exit, Failure> {
-    let (view, seen) = remote::read_with_client(context, None, "the request for the member list", async |client| {
+    let (view, seen) = remote::read_with_client(context, None, LIST_REQUEST, async |client| {
         let view = members::view(context, client).await?;
         let seen = status_report::view_through(context, client).await?;
         Ok((view, seen))

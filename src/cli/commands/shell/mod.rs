@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use raftctl_admin::leadership::LeaderReport;
 use raftctl_client::{Client, ClientError, DataReply, DataRequest};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -19,7 +20,6 @@ use crate::base::arguments::{ReadOptions, consistency_word};
 use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
 use crate::base::facts;
 use crate::connection::background_locks::HeldLocks;
-use crate::connection::leadership::Said;
 use crate::connection::outage;
 use crate::connection::remote;
 use crate::connection::requests::write::WriteOptions;
@@ -448,7 +448,7 @@ impl Shell<'_> {
             // The view names a leader only if that node itself says that it leads, so `node` is the same node.
             false => {
                 let term = view.term.unwrap_or_default();
-                let found = Said { leader: leader.to_owned(), term, node: leader.to_owned() };
+                let found = LeaderReport { leader: leader.to_owned(), term, node: leader.to_owned() };
                 context.printer.document("raftctl.leader/v1", &found)?;
             }
         }

@@ -1,0 +1,95 @@
+//! Reads and changes the settings that all members share, and their witness.
+
+use std::time::Duration;
+
+use raftctl_client::{ClientError, SettingsInForce};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::WitnessFacts;
+use raftctl_raft::{LogId, Settings};
+use raftctl_witness::CHECK_PAUSE_MIN;
+
+use crate::errors::failure;
+use crate::{Admin, Event, REQUEST_TIMEOUT};
+
+/// Name of the change in error messages.
+pub const CHANGE: &str = "the settings change";
+
+/// The default time limit for a change of the witness: the leader tests it, which takes long with a distant store.
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// Time of a voter's first read above which another one is measured: the first one may have included a login.
+const FIRST_READ_TIME_MAX: Duration = Duration::from_millis(50);
+
+/// Time to wait for the voters to check a new witness.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl Admin<'_> {
+    /// The settings in force; none when no leader reports them.
+    pub async fn settings(&mut self) -> Option<SettingsInForce> {
+        let timeout = self.timeout_or(REQUEST_TIMEOUT);
+        self.client().settings(timeout).await.ok()
+    }
+
+    /// Applies `make` to the settings in force, again if another client changes them meanwhile. Returns the entry with
+    /// which the new settings come into force.
+    pub async fn change_settings(
+        &mut self,
+        make: &dyn Fn(&Settings) -> Result<Settings, Failure>,
+    ) -> Result<LogId, Failure> {
+        let invalid = |failure: Failure| ClientError::Invalid { because: failure.cause.unwrap_or(failure.what) };
+        let timeout = self.timeout_or(REQUEST_TIMEOUT);
+        let changed = self.client().change_settings(|in_force| make(in_force).map_err(invalid), timeout).await;
+        changed.map_err(|error| failure(CHANGE, &error))
+    }
+
+    /// Gives the cluster the witness at `address`, or none if the address is empty. Returns the entry of the change.
+    pub async fn change_witness(&mut self, address: &str) -> Result<LogId, Failure> {
+        let timeout = self.timeout_or(WITNESS_TIMEOUT);
+        let changed = self.client().set_witness(address, timeout).await;
+        let at = changed.map_err(|error| self.witness_failure(&error))?;
+        if !address.is_empty() {
+            self.check_new_witness().await;
+        }
+        Ok(at)
+    }
+
+    /// Reports what the voters make of their new witness. Only the leader has tested it so far.
+    async fn check_new_witness(&mut self) {
+        let mut answers = self.status_of_all(CHECK_TIMEOUT).await;
+        let client = self.client();
+        client.check_witness(&mut answers, Duration::ZERO, CHECK_TIMEOUT).await;
+        let is_slow = |witness: &WitnessFacts| Duration::from_millis(witness.read_ms) > FIRST_READ_TIME_MAX;
+        if client.facts().values().filter_map(|facts| facts.witness.as_ref()).any(is_slow) {
+            tokio::time::sleep(CHECK_PAUSE_MIN).await;
+            client.check_witness(&mut answers, Duration::ZERO, CHECK_TIMEOUT).await;
+        }
+        let facts = client.facts();
+        let mut slowest = None;
+        for status in answers.iter().filter_map(|(_, status)| status.as_ref().ok()) {
+            let Some(witness) = facts.get(&status.id).and_then(|facts| facts.witness.as_ref()) else { continue };
+            if let Some(problem) = &witness.problem {
+                self.emit(Event::WitnessProblem { node: status.name.clone(), problem: problem.clone() });
+            } else if witness.age_ms.is_some() {
+                slowest = slowest.max(Some((witness.read_ms, status.election_timeout_ms)));
+            }
+        }
+        if let Some((read_ms, election_timeout_ms)) = slowest {
+            self.emit(Event::WitnessMeasured {
+                election_timeout: Duration::from_millis(election_timeout_ms),
+                read_time: Duration::from_millis(read_ms),
+            });
+        }
+    }
+
+    fn witness_failure(&self, error: &ClientError) -> Failure {
+        match error {
+            ClientError::Invalid { because } => {
+                Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness")
+                    .cause(self.local_facts().evidence.wording.of_text(because, raftctl("config set")))
+                    .fix(("see the requirements for a witness: ", raftctl("explain").with(Code::WitnessUnusable)))
+            }
+            error => failure("the witness change", error),
+        }
+    }
+}

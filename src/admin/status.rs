@@ -1,0 +1,154 @@
+//! Asks all members for their status: once, or until the cluster is in a wanted state.
+
+use std::time::{Duration, Instant};
+
+use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_client::{ClientError, Endpoint};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::NodeStatus;
+use raftctl_kv::api::problems::Severity;
+
+use crate::{Admin, LocalFacts, WitnessCheck};
+
+/// Time to wait for silent nodes.
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Time to wait for silent nodes in each round of a wait, short enough to notice soon that a node is back.
+pub const ANSWER_TIMEOUT_WHILE_WAITING: Duration = Duration::from_millis(500);
+
+/// Pause between two rounds of requests while waiting.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Default time to wait for a state.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A member, and its status or the reason why there is none.
+pub type StatusAnswer = (Endpoint, Result<NodeStatus, ClientError>);
+
+/// A state of a cluster that users wait for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    Writable,
+    Healthy,
+}
+
+impl State {
+    pub fn is_met(self, view: &ClusterView) -> bool {
+        match self {
+            State::Writable => view.writable,
+            State::Healthy => view.is_healthy(),
+        }
+    }
+
+    pub fn word(self) -> &'static str {
+        match self {
+            State::Writable => "writable",
+            State::Healthy => "healthy",
+        }
+    }
+
+    /// The failure of a wait that has ended with `view`.
+    pub fn not_reached(self, view: &ClusterView) -> Failure {
+        let failure = Failure::new(Code::StateNotReached, format!("the cluster is not {}", self.word()));
+        // A mere note, such as the one about mixed versions, is never the cause.
+        if let Some(problem) = view.problems.first().filter(|problem| problem.severity > Severity::Info) {
+            return failure.cause(problem.message.clone()).fix(problem.fix.clone());
+        }
+        let cause = view.unfinished().unwrap_or_else(|| "it reached this state only for a moment".to_owned());
+        failure.cause(cause).fix("wait a little")
+    }
+}
+
+impl Admin<'_> {
+    /// The status of each member. It waits at most `wait`, and not at all for processes that are known to be down.
+    pub async fn status_of_all(&mut self, wait: Duration) -> Vec<StatusAnswer> {
+        let silent = self.local_facts().silent();
+        self.client().status_of_all(&silent, wait).await
+    }
+
+    /// Asks all members once, and waits at most `wait` for silent ones.
+    pub async fn report(&mut self, wait: Duration, check: WitnessCheck) -> ClusterReport {
+        let local = self.local_facts();
+        self.report_with(local, wait, check).await
+    }
+
+    /// `report` with local facts that the caller has gathered.
+    pub async fn report_with(&mut self, local: LocalFacts, wait: Duration, check: WitnessCheck) -> ClusterReport {
+        self.requests.report_with(local, wait, check).await
+    }
+
+    /// The report that `raftctl status` shows: the present one, or the last one of a wait for `wanted`. With
+    /// `checks_health`, members that lack the newest entries get the time to apply them.
+    pub async fn watch(&mut self, wanted: Option<State>, checks_health: bool) -> ClusterReport {
+        let timeout = self.timeout_or(WAIT_TIMEOUT);
+        let report = match wanted {
+            None => self.fresh_report().await,
+            Some(state) => {
+                self.poll(Instant::now() + timeout, state == State::Healthy, &|report| state.is_met(report)).await
+            }
+        };
+        if checks_health && wanted != Some(State::Healthy) {
+            self.await_catch_up(report, timeout).await
+        } else {
+            report
+        }
+    }
+
+    /// Fails unless the cluster reaches `state` in time.
+    pub async fn wait_for_state(&mut self, state: State) -> Result<(), Failure> {
+        let report = self.watch(Some(state), false).await;
+        if state.is_met(&report) { Ok(()) } else { Err(state.not_reached(&report)) }
+    }
+
+    /// Asks repeatedly until `done` returns true or the time is over. Returns the last report.
+    pub async fn report_until(&mut self, deadline: Instant, done: &dyn Fn(&ClusterReport) -> bool) -> ClusterReport {
+        self.poll(deadline, false, done).await
+    }
+
+    async fn poll(
+        &mut self,
+        deadline: Instant,
+        awaits_catch_up: bool,
+        done: &dyn Fn(&ClusterReport) -> bool,
+    ) -> ClusterReport {
+        loop {
+            let mut report = self.report(ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
+            if awaits_catch_up {
+                report = self.await_catch_up(report, deadline.saturating_duration_since(Instant::now())).await;
+            }
+            if done(&report) || Instant::now() >= deadline {
+                return report;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// If a majority is silent, the leader's answer is older than the wait for them, so the members are asked again.
+    async fn fresh_report(&mut self) -> ClusterReport {
+        let wait = self.timeout_or(ANSWER_TIMEOUT).min(ANSWER_TIMEOUT);
+        let first = self.report(wait, WitnessCheck::NOW).await;
+        let answering = |report: &ClusterReport| report.members.iter().filter(|member| member.reachable).count();
+        if !first.writable || first.witness.is_some() || first.quorum.is_none_or(|quorum| answering(&first) >= quorum) {
+            return first;
+        }
+        let second = self.report(wait.min(ANSWER_TIMEOUT_WHILE_WAITING), WitnessCheck::NOW).await;
+        if answering(&second) >= answering(&first) { second } else { first }
+    }
+
+    /// Asks again while members lack entries that were committed at the time of `report`, and returns the last report.
+    /// So in a healthy report, every member has applied all writes that were acknowledged before the wait began.
+    async fn await_catch_up(&mut self, mut report: ClusterReport, timeout: Duration) -> ClusterReport {
+        let Some(committed) = report.committed() else { return report };
+        let deadline = Instant::now() + report.catch_up_time.min(timeout);
+        let mut is_late = false;
+        while report.is_catching_up() && !is_late {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            // Only a request that leaves after the deadline proves that a member is late: this process may have stalled.
+            is_late = Instant::now() >= deadline;
+            let mut local = self.local_facts();
+            local.evidence.committed_earlier = Some(committed);
+            report = self.report_with(local, ANSWER_TIMEOUT, WitnessCheck::NOW_AND_THEN).await;
+        }
+        report
+    }
+}

@@ -1,0 +1,43 @@
+//! Prints what an `Admin` reports while it works.
+
+use std::time::Duration;
+
+use raftctl_admin::Event;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_witness::failover_time;
+
+use crate::Context;
+
+pub fn print(context: &Context, event: Event) {
+    let printer = &context.printer;
+    match event {
+        Event::WaitingForPermit { node, cause } => {
+            printer.note(format_args!("{node}: waiting for the permit to stop: {cause}"));
+        }
+        Event::WitnessDoubts(doubts) => printer.alert(format_args!("the witness was not fully checked: {doubts}")),
+        Event::StopsWithoutPermit { node, cause } => {
+            printer.warning(format_args!("{node} stops without a permit: {cause}"));
+        }
+        Event::ReplacesLearner(name) => printer.next_step((
+            format!("{name} is a learner, but a node that replaces it becomes a voter; for another learner: "),
+            raftctl("member remove").with(&name),
+            ", then ",
+            raftctl("token create").with("--learner"),
+        )),
+        Event::WitnessProblem { node, problem } => {
+            printer.warning(format_args!("{node} could not continue alone: {problem}"));
+        }
+        // The voters have only read, and a write takes about as long.
+        Event::WitnessMeasured { election_timeout, read_time } => {
+            printer.note(expected_failover(election_timeout, read_time, read_time));
+        }
+    }
+}
+
+/// The time without writes after the leader's machine has died, in words.
+pub fn expected_failover(election_timeout: Duration, read_time: Duration, write_time: Duration) -> String {
+    format!(
+        "expect a failover to take about {:.1} s",
+        failover_time(election_timeout, read_time, write_time).as_secs_f64()
+    )
+}
