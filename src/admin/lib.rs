@@ -19,6 +19,7 @@ pub mod quorums;
 mod requests;
 pub mod settings;
 pub mod status;
+pub mod store_errors;
 #[cfg(test)]
 mod testing;
 

@@ -2,7 +2,8 @@
 //!
 //! `spec` reads a cluster file. `plan` compares a goal with what was observed, and `drive` is the loop that carries the
 //! plan out, on this machine or on hosts. `host_record` is what a host remembers. `inventory` says what
-//! becomes of each part of a cluster when it is recovered, restored or deleted.
+//! becomes of each part of a cluster when it is recovered, restored or deleted. `node_log` reads what
+//! the directory of an old node can contribute then.
 //!
 //! On this machine, `present` describes a cluster, and `ports` checks that its ports are free. `make` creates it in an
 //! empty directory, its `place`, and writes its `record`. `applied` remembers which files were applied.
@@ -25,6 +26,7 @@ pub mod check;
 pub mod drive;
 pub mod failures;
 pub mod faults;
+pub mod file_failures;
 pub mod follow;
 pub mod host_record;
 pub mod inventory;
@@ -37,6 +39,7 @@ pub mod logged;
 pub mod lost;
 pub mod make;
 pub mod newcomers;
+pub mod node_log;
 pub mod operator;
 pub mod place;
 pub mod plan;
@@ -61,6 +64,7 @@ pub mod supervisor;
 pub mod temporary;
 #[cfg(test)]
 mod testing;
+pub mod waiting;
 pub mod watched;
 pub mod work_error;
 

@@ -1,26 +1,8 @@
-//! Finds, reads and closes the witness of a cluster that is being replaced. `cluster::plan::witness` judges it.
-
-use std::path::Path;
+//! Reads and closes the witness of a cluster that is being replaced. `cluster::plan::witness` judges it.
 
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
-use raftctl_raft::{ClusterId, Config, WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessState};
-use raftctl_storage::disk::RealDisk;
-use raftctl_storage::{layout, witness_seen};
+use raftctl_raft::{WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessState};
 use raftctl_witness::{Cause, WitnessAddress, WitnessStore};
-
-/// The witness in the newest configuration of the node in `directory`. Damage may hide a later configuration, so then
-/// the witness that the node has used last counts too.
-pub fn of_node(directory: &Path, cluster_id: ClusterId, config: &Config, is_damaged: bool) -> Vec<NamedWitness> {
-    // A note that cannot be read must not prevent the recovery.
-    let seen = witness_seen::read(&RealDisk, &layout::data_dir(directory)).ok();
-    let hidden = seen.as_ref().filter(|seen| is_damaged && seen.version > 0 && config.witness() != Some(&seen.address));
-    let hidden = hidden.map(|seen| NamedWitness::at(cluster_id, &seen.address, seen.id));
-    let with_version = |named: NamedWitness| {
-        let seen_version = seen.as_ref().map(|seen| seen.version_of(&named.address, WitnessId(named.id)));
-        NamedWitness { seen_version, ..named }
-    };
-    NamedWitness::in_config(cluster_id, config).into_iter().chain(hidden).map(with_version).collect()
-}
 
 /// Reads a witness from this machine. An error completes the sentence "the witness …".
 pub async fn read(witness: &NamedWitness) -> Result<WitnessContents, String> {

@@ -308,6 +308,29 @@ pub struct Examined {
     pub successor: Option<String>,
 }
 
+impl From<Log> for Examined {
+    fn from(log: Log) -> Examined {
+        let last = log.last();
+        Examined {
+            cluster_id: log.cluster_id,
+            node: log.node,
+            name: log.route.node,
+            term: last.term.0,
+            index: last.index.0,
+            last_write: log.last_write.index.0,
+            time: log.time,
+            voter_sets: log.voter_sets,
+            members: log.members,
+            can_vote: log.can_vote,
+            damage: log.damage,
+            last_write_term: Some(log.last_write.term.0),
+            outline: Some(log.outline),
+            witnesses: log.witnesses,
+            successor: log.successor,
+        }
+    }
+}
+
 impl Examined {
     /// The log for the planner, without what only its host knows.
     pub fn into_log(self, route: &Route, directory: &Path) -> Log {

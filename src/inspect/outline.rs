@@ -75,6 +75,17 @@ impl Outline {
     }
 }
 
+/// The position of the log from which a recovery continues, as in a `recovery_plan::Plan`. Each outline comes with
+/// whether its node can vote, which decides between equal logs.
+pub fn best_survivor<'a>(survivors: impl Iterator<Item = (&'a Outline, bool)>) -> Option<usize> {
+    let member_log = |(outline, can_vote): (&Outline, bool)| {
+        let mut log = outline.member_log();
+        log.is_intact = can_vote;
+        log
+    };
+    decide(&survivors.map(member_log).collect::<Vec<_>>()).ranking.first().copied()
+}
+
 impl From<&Scan> for Outline {
     fn from(scan: &Scan) -> Outline {
         let is_intact = scan.damage.is_none() && !scan.recovering && scan.term > 0;

@@ -10,12 +10,12 @@ use raftctl_diagnostic::{Code, Failure};
 use rustix::fs::{Access, access};
 
 pub use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish, publish_new};
+pub use raftctl_cluster::file_failures::{AFTER_FAILED_READ, cannot_read, check_readable, unwritable};
 use raftctl_cluster::place;
 use raftctl_kv::codec::text::{self, TextError};
 use raftctl_storage::disk;
-use raftctl_storage::layout;
 
-use crate::text::words::{self, quoted_path};
+use crate::text::words::quoted_path;
 
 /// Checks whether a command can write this file, before it does any work.
 ///
@@ -37,53 +37,6 @@ pub fn check_output_file(path: &Path, may_replace: bool) -> Result<(), Failure> 
         return Err(unwritable(path, &ErrorKind::NotADirectory.into()));
     }
     access(directory, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| unwritable(path, &error.into()))
-}
-
-/// The error for a file that cannot be written, with a suggestion.
-pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    let failure = Failure::new(Code::Unwritable, format!("cannot write {}", path.display()));
-    let directory = disk::parent(path);
-    let shown = directory.display();
-    match error.kind() {
-        ErrorKind::NotFound if !directory.exists() => {
-            let word = words::quoted(&directory.to_string_lossy());
-            failure.cause(format!("the directory {shown} does not exist")).fix(format!("mkdir -p {word}"))
-        }
-        ErrorKind::NotADirectory => failure.cause(format!("{shown} is not a directory")).fix("choose another location"),
-        ErrorKind::PermissionDenied => {
-            failure.because(error).fix("choose a directory that you can write to, or run this as its owner")
-        }
-        ErrorKind::InvalidInput => failure.because(error).fix("specify a file name"),
-        ErrorKind::ReadOnlyFilesystem => failure.because(error).fix("choose a location on another file system"),
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-            failure.because(error).fix("free disk space, or choose a location on another file system")
-        }
-        _ => failure.because(error),
-    }
-}
-
-/// The error for a file or directory that cannot be read, with a suggestion.
-pub fn cannot_read(path: &Path, error: &io::Error) -> Failure {
-    Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(error).fix(match error.kind() {
-        ErrorKind::NotFound | ErrorKind::NotADirectory => "check the path",
-        ErrorKind::PermissionDenied => "run the command as the owner of the files, or with sudo",
-        ErrorKind::IsADirectory => "specify a file, not a directory",
-        _ => AFTER_FAILED_READ,
-    })
-}
-
-/// The next step after a read has failed for a reason outside the file.
-pub const AFTER_FAILED_READ: &str = "keep the data, which may be intact; fix the cause, and run the command again";
-
-/// Checks that a path exists, and that a directory and the data of a node in it can be listed. Otherwise, it would
-/// seem to be empty.
-///
-/// # Errors
-/// It cannot be read.
-pub fn check_readable(path: &Path) -> Result<(), Failure> {
-    fs::metadata(path).map_err(|error| cannot_read(path, &error))?;
-    let mut directories = [path.to_path_buf(), layout::data_dir(path)].into_iter().filter(|place| place.is_dir());
-    directories.try_for_each(|place| fs::read_dir(&place).map(drop).map_err(|error| cannot_read(&place, &error)))
 }
 
 /// Writes a file atomically: creates a temporary file, syncs it, and renames it.

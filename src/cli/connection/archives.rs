@@ -1,28 +1,11 @@
-//! Finds the archive of a continuous backup at an address, downloads a part of it, and words its errors.
+//! The options with which a user opens the archive of a continuous backup.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use raftctl_archive::access::{Access, Trial, mounted_key, read_key};
-use raftctl_archive::download::Download;
-use raftctl_archive::folder::{Folder, FolderName};
-use raftctl_archive::rules::catalog::Span;
-use raftctl_archive::rules::histories::{Fork, History};
-use raftctl_archive::rules::names::Name;
-use raftctl_archive::rules::restore::{Reader, Wanted};
-use raftctl_archive::rules::{ArchiveError, Head};
-use raftctl_diagnostic::advice::{Advice, raftctl};
-use raftctl_diagnostic::{Code, Failure};
-use raftctl_inspect::entry::time_text;
-use raftctl_inspect::log::Source;
-use raftctl_inspect::moment::{Numbering, Target};
-use raftctl_kv::api::OldestState;
-use raftctl_raft::{ClusterId, Index};
+use raftctl_diagnostic::Failure;
+use raftctl_recovery::archives::{Archive, ArchiveKey};
+pub use raftctl_recovery::archives::{check_store, is_archive, unusable};
 use raftctl_storage::layout::BackupConfig;
-
-use crate::Context;
-use crate::base::files::TemporaryDirectory;
-use crate::terminal::progress::with_spinner;
-use crate::text::words::quoted;
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct KeyArgs {
@@ -35,241 +18,17 @@ pub struct KeyArgs {
     pub history: Option<u32>,
 }
 
-/// The archive of one cluster.
-pub struct Archive {
-    folder: Folder,
-    /// Its address without options.
-    shown: String,
-    history: Option<u32>,
-}
-
-/// A snapshot and the entries after it, in temporary files.
-pub struct Downloaded {
-    pub source: Source,
-    pub oldest: OldestState,
-    pub last: Index,
-    _scratch: TemporaryDirectory,
+impl KeyArgs {
+    /// None unless one of the places is an archive.
+    pub fn archive_among(
+        &self,
+        places: &[PathBuf],
+        section: Option<&BackupConfig>,
+    ) -> Result<Option<Archive>, Failure> {
+        Archive::among(places, ArchiveKey { key_file: self.key_file.as_deref(), history: self.history }, section)
+    }
 }
 
 fn history_id(text: &str) -> Result<u32, String> {
     u32::from_str_radix(text, 16).map_err(|_| "the id of a history has eight hexadecimal digits".to_owned())
-}
-
-/// Whether a place is an S3 address, the folder of an archive, or a directory with such folders.
-pub fn is_archive(place: &Path) -> bool {
-    let is_folder = |path: &Path| path.file_name().and_then(|name| FolderName::parse(name.to_str()?)).is_some();
-    let has_objects = |path: &Path| {
-        let is_object = |file: std::fs::DirEntry| Name::parse(&file.file_name().to_string_lossy()).is_some();
-        // If this user may not read the folder, the error must say so.
-        is_folder(path) && path.read_dir().map_or(path.is_dir(), |files| files.flatten().any(is_object))
-    };
-    place.to_string_lossy().starts_with("s3://")
-        || has_objects(place)
-        || place.read_dir().into_iter().flatten().flatten().any(|entry| has_objects(&entry.path()))
-}
-
-/// Tries the store from this machine. `folder` is that of an existing cluster.
-pub fn check_store(config: &BackupConfig, folder: Option<String>) -> Result<(), Failure> {
-    let trial = Trial { tag: rand::random(), folder, ..Trial::default() };
-    Access::of(config, None).and_then(|access| access.try_out(&trial)).map_err(unusable)
-}
-
-/// The address of a cluster's archive, and the last entry that it can restore.
-pub fn last_entry(section: &BackupConfig, cluster: &str, id: ClusterId) -> Result<(String, u64), Failure> {
-    let (root, _) = split_options(section.to.as_deref().unwrap_or_default());
-    let archive = Archive::open(&format!("{root}/{cluster}-{id}"), &KeyArgs::default(), Some(section))?;
-    let last = archive.reader()?.spans().last().map_or(0, |span| span.last);
-    Ok((archive.shown, last))
-}
-
-pub fn unusable(error: ArchiveError) -> Failure {
-    let code = match error {
-        ArchiveError::Unavailable { .. } | ArchiveError::Unreadable(..) => Code::ArchiveUnreachable,
-        ArchiveError::Forked(_) | ArchiveError::NoHistory(_) => Code::ForkedHistory,
-        ArchiveError::WrongKey(Name::Head, _) => Code::WrongArchiveKey,
-        ArchiveError::Newer(_) => Code::EntriesTooNew,
-        ArchiveError::NoSnapshot | ArchiveError::EndsEarlier => Code::NotInLog,
-        _ => Code::NotInArchive,
-    };
-    Failure::new(code, "cannot use the archive").because(&error).fix(error.fix().to_owned())
-}
-
-/// An address and its options, which begin with `?`.
-fn split_options(address: &str) -> (&str, &str) {
-    let (place, options) =
-        address.split_at(address.find('?').filter(|_| address.starts_with("s3:")).unwrap_or(address.len()));
-    (place.trim_end_matches('/'), options)
-}
-
-impl Archive {
-    /// None unless one of the places is an archive. `section` supplies the key, and the options of its own address.
-    pub fn among(
-        places: &[PathBuf],
-        key: &KeyArgs,
-        section: Option<&BackupConfig>,
-    ) -> Result<Option<Archive>, Failure> {
-        match places.iter().find(|place| is_archive(place)) {
-            None if key.history.is_some() => {
-                Err(Failure::new(Code::Usage, "--history needs the archive of a continuous backup")
-                    .fix("omit --history"))
-            }
-            None => Ok(None),
-            Some(place) if places.len() == 1 => Archive::open(&place.to_string_lossy(), key, section).map(Some),
-            Some(_) => Err(Failure::new(Code::Usage, "an archive cannot be combined with other sources")
-                .fix("specify only the archive")),
-        }
-    }
-
-    fn open(address: &str, key: &KeyArgs, section: Option<&BackupConfig>) -> Result<Archive, Failure> {
-        let (place, options) = split_options(address);
-        let (above, last) = place.rsplit_once('/').unwrap_or((".", place));
-        let named = FolderName::parse(last);
-        let root = if named.is_some() { above } else { place };
-        let own = section.and_then(|section| section.to.as_deref()).map(split_options);
-        let options = own.filter(|(own, _)| *own == root && options.is_empty()).map_or(options, |(_, options)| options);
-        let key_file =
-            key.key_file.clone().or_else(|| section?.key_file.as_ref().map(PathBuf::from)).or_else(mounted_key);
-        let config = BackupConfig { to: Some(format!("{root}/{options}")), encrypt: false, ..BackupConfig::default() };
-        let mut access = Access::of(&config, None).map_err(unusable)?;
-        access.key = key_file.as_deref().map(read_key).transpose().map_err(unusable)?;
-        let name = named.map_or_else(|| only_cluster(&access, root, options), Ok)?;
-        let shown = format!("{root}/{name}");
-        let folder = access.open(name).map_err(unusable)?;
-        folder.store.be_patient();
-        Ok(Archive { folder, shown, history: key.history })
-    }
-
-    pub fn cluster(&self) -> &str {
-        &self.folder.name.cluster
-    }
-
-    pub fn reader(&self) -> Result<Reader<'_, Folder>, Failure> {
-        let open = || {
-            let mut reader = Reader::open(&self.folder)?;
-            self.history.map_or(Ok(()), |id| reader.choose(id)).map(|()| reader)
-        };
-        open().map_err(|error| match error {
-            ArchiveError::WrongKey(..) => self.failure(error, &[]).fix((
-                "name the key of an encrypted archive with --key-file\nto use one that has no key, first save it as a file: ",
-                raftctl("snapshot save").with("FILE --from ADDRESS"),
-            )),
-            _ => self.failure(error, &[]),
-        })
-    }
-
-    pub fn download(
-        &self,
-        context: &Context,
-        reader: &mut Reader<'_, Folder>,
-        target: Target,
-    ) -> Result<Downloaded, Failure> {
-        let wanted = match target {
-            Target::Time { wall_ms } => Wanted::Time(wall_ms),
-            Target::Revision { number, numbering, is_before } => {
-                let index = number.saturating_sub(u64::from(is_before));
-                match numbering {
-                    Numbering::Index => Wanted::Entry(index),
-                    // The entry of such a revision may have a much higher index.
-                    Numbering::Etcd => Wanted::From(reader.spans().first().map_or(index, |span| span.first.max(index))),
-                    _ => Wanted::From(index),
-                }
-            }
-            _ => Wanted::Newest,
-        };
-        let scratch = raftctl_hosts::scratch_directory()?;
-        let mut files = Download::new(scratch.path());
-        let fetched = with_spinner(context, "downloading the archive", || reader.fetch(wanted, &mut files));
-        let (base, last) = fetched.map_err(|error| self.failure(error, &reader.spans()))?;
-        for fault in reader.faults.iter().filter(|fault| !matches!(fault, ArchiveError::Missing(Name::Log(_)))) {
-            if fault.is_unavailable() {
-                context.printer.alert(format_args!(
-                    "{fault}; this state does not need that object, but it was not checked for a second history"
-                ));
-            } else {
-                context.printer.warning(format_args!("{fault}; this state does not need that object"));
-            }
-        }
-        if let Some(split) = reader.split() {
-            let time = time_text(split.found_ms).unwrap_or_default();
-            let way_back = format!("; the one that noticed had archived up to --at index:{}", split.last);
-            context.printer.alert(format_args!(
-                "two copies of this cluster have run, and at {time} one of them found the other's entries in this \
-                 archive; check that this state is that of the right copy{}",
-                if split.last > 0 { way_back.as_str() } else { "" }
-            ));
-        }
-        let source = Source::of_node(&self.shown, files.finish().map_err(unusable)?);
-        Ok(Downloaded {
-            source,
-            oldest: OldestState::new(Index(base.last), base.since_ms),
-            last: Index(last),
-            _scratch: scratch,
-        })
-    }
-
-    /// An error, with the states that can still be restored.
-    pub fn failure(&self, error: ArchiveError, spans: &[Span]) -> Failure {
-        let describe = |span: &Span| {
-            let times = time_text(span.from_ms).zip(time_text(span.until_ms)).filter(|_| span.from_ms <= span.until_ms);
-            let times = times.map(|(from, until)| format!(", from {from} to {until}")).unwrap_or_default();
-            format!("\nit can restore entries {} to {}{times}", span.first, span.last)
-        };
-        let (cause, newest) = (format!("{error}{}", spans.iter().map(describe).collect::<String>()), spans.last());
-        let mut failure = unusable(error.clone());
-        failure.what = format!("cannot use the archive {}", self.shown);
-        match (&error, newest) {
-            (ArchiveError::Forked(fork), _) => {
-                let histories: String = fork.histories.iter().map(describe_history).collect();
-                failure.cause(format!("{error}{histories}")).fix(advice_for_fork(fork))
-            }
-            (ArchiveError::Unreadable(..), _) => {
-                let lossy = |span: &Span| {
-                    format!("\nonly if the store has lost this object for good, use --at index:{}", span.last)
-                };
-                let lossy = newest.map(lossy).unwrap_or_default();
-                failure.fix(format!("try again later: the store may be busy, or deny access to this object{lossy}"))
-            }
-            (ArchiveError::Unavailable { .. } | ArchiveError::Newer(_), _) | (_, None) => failure,
-            (_, Some(span)) => {
-                failure.cause(cause).fix(format!("restore one of these states; the last is --at index:{}", span.last))
-            }
-        }
-    }
-}
-
-fn describe_history(history: &History) -> String {
-    let until = time_text(history.until_ms).filter(|_| history.until_ms > 0);
-    let until = until.map(|time| format!(", and is complete until {time}")).unwrap_or_default();
-    format!("\n--history {:08x} ends at entry {}{until}", history.id, history.last)
-}
-
-fn advice_for_fork(fork: &Fork) -> Advice {
-    let shared = fork.shared.map(|index| format!("\nor use --at index:{index} for a state that they share"));
-    let show = raftctl("snapshot show").with("ADDRESS --history ID --items");
-    ("choose one with --history ID; to see its keys, run `", show, format!("`{}", shared.unwrap_or_default())).into()
-}
-
-fn only_cluster(access: &Access, root: &str, options: &str) -> Result<FolderName, Failure> {
-    let mut names = access.address.open().and_then(|store| store.names()).map_err(unusable)?;
-    names.sort();
-    let folders: Vec<FolderName> = names.iter().filter_map(|name| FolderName::parse(name)).collect();
-    let address = |name: &FolderName| quoted(&format!("{root}/{name}{options}"));
-    let describe = |name: &FolderName| match access.open(name.clone()).and_then(|folder| Head::read(&folder)) {
-        Ok(Head { until_ms, .. }) => {
-            (until_ms, format!("{} reaches at least {}", address(name), time_text(until_ms).unwrap_or_default()))
-        }
-        Err(error) => (0, format!("{}: {error}", address(name))),
-    };
-    match &folders[..] {
-        [only] => Ok(only.clone()),
-        [] => Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))
-            .fix("use the address in `backup.to`")),
-        _ => {
-            let mut lines: Vec<(u64, String)> = folders.iter().map(describe).collect();
-            lines.sort();
-            Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", folders.len()))
-                .cause(lines.into_iter().rev().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
-                .fix("use one of these addresses; the newest comes first"))
-        }
-    }
 }

@@ -17,6 +17,8 @@ use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::EtcdBackupError;
 use raftctl_node::wall_ms;
 use raftctl_raft::{Index, NodeId, SnapshotId, SnapshotMeta};
+use raftctl_recovery::earlier_state::may_have_members;
+pub use raftctl_recovery::running_nodes::{STATUS_TIMEOUT, TIMEOUT};
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_storage::etcd_file::EtcdFile;
 use raftctl_storage::restore::ETCD_CLUSTER;
@@ -38,9 +40,6 @@ const COMPRESSED_FORMATS: [(&[u8], &str); 4] =
 
 /// Maximum number of nodes from which the snapshot is requested, one after another.
 const NODES_TRIED_MAX: usize = 3;
-
-/// Time for one part of the file, or for a node to take the snapshot.
-pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Saves a backup at `path`. Returns the id of its file, the name of the node, and the id of the cluster.
 pub async fn fetch(
@@ -135,9 +134,6 @@ async fn choose(context: &Context, client: &mut Client, tried: &[NodeId]) -> Opt
     suitable.max_by_key(|(_, status)| (status.node_state() == NodeState::Follower, status.applied)).map(|(id, _)| id)
 }
 
-/// Time to wait for the status of all nodes before one is chosen.
-pub const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// Copies a snapshot that covers `at_least` from the node that `aim` selects into the file at `path`. Returns the id of
 /// the snapshot and the name of the node. The outer error is a problem on this machine, such as a full disk. The inner
 /// one means that the node refused or did not answer.
@@ -206,7 +202,7 @@ fn may_lack_writes(database: &Path) -> String {
 /// Verifies and reads a backup, of raftctl or etcd, for a cluster with these settings. A directory stands for what is
 /// left of the members of etcd in it.
 pub fn read_for_cluster(context: &Context, file: &Path, settings: &Settings) -> Result<Backup, Failure> {
-    if file.is_dir() && rescued::may_have_members(file) {
+    if file.is_dir() && may_have_members(file) {
         return rescued::read_as_backup(context, &[file.to_path_buf()], Target::End, settings);
     }
     match open_etcd(file)? {

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use raftctl_admin::errors::{OPEN_THE_PORT, new_identity, not_accepted, repeat_only_if_harmless, wait_for_writes};
 use raftctl_client::{
-    Aim, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, NotDone, Reply,
+    Aim, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, Reply,
 };
 use raftctl_cluster::local::{LocalCluster, LocalNode, original};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
@@ -25,7 +25,7 @@ use raftctl_transport::identity::{Authority, ClientRole, Identity, IdentityError
 use tokio::runtime::Runtime;
 
 use crate::connection::first_contact::{IDENTIFY_TIMEOUT, identify_until, with_addresses_of};
-use crate::connection::{renewal, store, tunnel};
+use crate::connection::{renewal, tunnel};
 use crate::processes::interrupt::Interrupt;
 use crate::processes::signals::until_ctrl_c;
 use crate::targets::joined;
@@ -39,6 +39,7 @@ use crate::text::words::{counted, quoted_path};
 
 pub use raftctl_admin::REQUEST_TIMEOUT;
 pub use raftctl_admin::errors::{clocks_differ, failure, unexpected_answer};
+pub use raftctl_admin::store_errors::not_done;
 
 /// Time after which a user learns that a request may be waiting for nodes that are down.
 const SILENCE_MAX: Duration = Duration::from_millis(1_500);
@@ -648,14 +649,6 @@ fn other_cluster(error: &IdentifyError, target: &Target) -> Failure {
     };
     let removal = raftctl("context rm").with(name);
     failure.fix((new_identity(), "; only if that is the identity of the context, also run: ", removal))
-}
-
-/// The failure for a read, or for a request about leases, that was not done.
-pub fn not_done(what: &str, why: NotDone) -> Failure {
-    match why {
-        NotDone::Store(error) => store::refused(what, error),
-        _ => unexpected_answer(what),
-    }
 }
 
 /// One page of a scan.

@@ -1,9 +1,7 @@
-//! Functions for commands that send requests to the store: they parse ranges of keys and ids of leases, and turn the
-//! store's errors into failures.
+//! Functions for commands that send requests to the store: they parse ranges of keys and ids of leases.
 
-use raftctl_diagnostic::advice::raftctl;
-use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::state_machine::{KeyRange, LeaseId, Order, StoreError};
+pub(crate) use raftctl_admin::store_errors::refused;
+use raftctl_kv::state_machine::{KeyRange, LeaseId, Order};
 
 /// The keys from `from` on, up to the one before `to`.
 ///
@@ -52,24 +50,6 @@ pub fn order(text: &str) -> Result<Order, String> {
 
 /// The arguments of `order`.
 pub(crate) const ORDERS: [&str; 5] = ["key", "revision", "created", "version", "value"];
-
-/// The failure for a request that the store has refused.
-pub(crate) fn refused(what: &str, error: StoreError) -> Failure {
-    let failed = |code| Failure::new(code, format!("{what} failed and had no effect")).because(&error);
-    match error {
-        StoreError::LeaseNotFound => failed(Code::UnknownLease).fix(raftctl("leases list")),
-        StoreError::Users(_) => failed(Code::PermissionDenied)
-            .cause("the lease has keys outside the prefixes of this identity")
-            .fix(("use a lease of your own: ", raftctl("leases grant").with("30s"))),
-        StoreError::LeaseExists => failed(Code::ConditionFailed).fix("omit the ID to get a new one"),
-        StoreError::Compacted { oldest } => {
-            failed(Code::Compacted).fix(format!("use revision {oldest} or a later one, or read the current state"))
-        }
-        StoreError::FutureRevision { .. } => failed(Code::Usage).fix("wait for a revision with --at-least"),
-        StoreError::ValueTooLarge { .. } => failed(Code::TooLarge),
-        _ => failed(Code::Inapplicable).exit(Exit::Failed),
-    }
-}
 
 #[cfg(test)]
 mod tests {

@@ -7,18 +7,18 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
-use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{self, Bundle};
 use raftctl_inspect::log::Source;
-use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::unreadable::is_unreadable;
-use raftctl_storage::archive::ArchiveError;
-use raftctl_storage::reader::{Damage, DamageKind, WalkError};
+pub use raftctl_recovery::log_failures::{
+    AFTER_DAMAGE, archive_failure, damaged, logs_in_bundle, replay_failure, walk_failure,
+};
+use raftctl_storage::reader::Damage;
 
 use crate::Context;
-use crate::base::files::{cannot_read, check_readable};
+use crate::base::files::check_readable;
 use crate::targets::selection;
 
 /// The logs that NODE|PATH arguments name: one with `/` or `.` is a path, others are nodes of the selected local
@@ -90,32 +90,6 @@ fn bundle_in(argument: &OsString) -> Result<Option<Bundle>, Failure> {
     }
 }
 
-/// The logs of a bundle: the one that the user named, or all.
-pub fn logs_in_bundle(bundle: &Bundle) -> Result<Vec<Source>, Failure> {
-    let file = bundle.path().display();
-    if let Some(named) = bundle.named().filter(|_| !bundle.logs().is_empty()) {
-        let is_there = named.disk().exists(&named.path).unwrap_or(false);
-        let known: Vec<String> = bundle.nodes().iter().map(|node| bundle.name_of(node)).collect();
-        return match is_there {
-            true => Ok(vec![named]),
-            false => Err(Failure::new(Code::NotInBundle, format!("{} not found", named.name()))
-                .cause(format!("{file} does not contain it"))
-                .fix(format!("choose one of {}", known.join(", ")))),
-        };
-    }
-    let logs = bundle.logs();
-    match logs.is_empty() {
-        false => Ok(logs),
-        true => Err(Failure::new(Code::NotInBundle, format!("{file} contains no logs"))
-            .cause("it was created without --with-log")
-            .fix((
-                raftctl("inspect").with(file),
-                " shows its contents; for logs: ",
-                raftctl("bundle").with("FILE --with-log"),
-            ))),
-    }
-}
-
 fn warn_of_redaction(context: &Context, sources: &[Source]) {
     let names: Vec<String> = sources.iter().filter(|source| source.is_redacted()).map(Source::name).collect();
     if !names.is_empty() {
@@ -176,30 +150,6 @@ pub fn without_link(directory: PathBuf) -> PathBuf {
     std::fs::read_link(&directory).ok().filter(|target| target.is_absolute()).unwrap_or(directory)
 }
 
-pub fn archive_failure(error: &ArchiveError) -> Failure {
-    match error {
-        ArchiveError::Io { path, .. } => {
-            Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(error)
-        }
-        ArchiveError::Foreign { .. } => Failure::new(Code::UnknownFormat, error.to_string())
-            .fix("unpack it with tar, and specify the directory of a node"),
-        ArchiveError::Damaged { path, .. } => Failure::new(Code::Damaged, format!("{} is damaged", path.display()))
-            .because(error)
-            .fix("copy it again from its source"),
-    }
-}
-
-pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
-    match error {
-        WalkError::NotALog { .. } => {
-            Failure::new(Code::UnknownFormat, format!("{} does not contain a log", source.name()))
-                .because(error)
-                .fix("specify a node, its data directory or a segment")
-        }
-        WalkError::Io { path, source } => cannot_read(path, source),
-    }
-}
-
 /// The result of a command that has printed everything it could read.
 pub fn damage_failure(context: &Context, damage: &[Damage]) -> Result<Exit, Failure> {
     let Some(worst) = worst(damage) else { return Ok(Exit::Done) };
@@ -212,69 +162,4 @@ pub fn damage_failure(context: &Context, damage: &[Damage]) -> Result<Exit, Fail
 /// The finding that decides the exit code: the first damage, or else the first failed read.
 pub fn worst(findings: &[Damage]) -> Option<&Damage> {
     findings.iter().min_by_key(|finding| is_unreadable(finding))
-}
-
-/// The error for a place that is damaged, or that cannot be read.
-pub fn damaged(first: &Damage) -> Failure {
-    if is_unreadable(first) {
-        let cause = format!("at byte {}: {}", first.offset, first.explanation);
-        return cannot_read(&first.file, &std::io::Error::other(cause));
-    }
-    Failure::new(Code::Damaged, format!("damaged data in {}", first.file.display()))
-        .cause(first.to_string())
-        .fix(AFTER_DAMAGE)
-}
-
-/// The next step after damage. Whether other nodes have the damaged entries is not known.
-pub const AFTER_DAMAGE: &str = "keep a copy: other nodes may lack these entries; `raftctl snapshot save FILE --from \
-                                DIR...` combines what is intact in their directories, and reports what is missing";
-
-/// Why the state at an entry of `source` cannot be computed.
-pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {
-    let name = source.name();
-    match error {
-        ReplayError::Walk(error) => walk_failure(source, error),
-        ReplayError::Damaged { damage, reached } if is_unreadable(damage) => damaged(damage)
-            .also(&format!("the states after entry {} depend on it", reached.index))
-            .fix("fix the cause, or use the log of another node; keep this one, which may be intact"),
-        ReplayError::Damaged { damage, .. } if damage.kind == DamageKind::Snapshot => {
-            Failure::new(Code::Damaged, format!("the snapshot that {name} needs for that state is damaged"))
-                .cause(damage.to_string())
-                .fix("use the log of another node")
-        }
-        ReplayError::Damaged { damage, reached } => {
-            let failure = Failure::new(Code::Damaged, format!("the log of {name} is damaged after entry {reached}"));
-            failure.cause(damage.to_string()).fix(format!(
-                "add the log of another node, or give up all later writes with --at index:{}",
-                reached.index
-            ))
-        }
-        ReplayError::BeginsLater { .. } if source.is_redacted() => {
-            Failure::new(Code::Redacted, format!("{name} does not contain that state"))
-                .cause(format!("{error}: snapshots contain values and were omitted"))
-                .fix((
-                    "print the remaining entries with ",
-                    raftctl("log show"),
-                    ", or create a bundle without --redact-values",
-                ))
-        }
-        ReplayError::BeginsLater { .. } => {
-            Failure::new(Code::NotInLog, format!("{name} no longer contains that state"))
-                .because(error)
-                .fix("the log of another node may start earlier")
-        }
-        ReplayError::Forgotten { oldest } => {
-            Failure::new(Code::NotInLog, format!("{name} no longer contains that state"))
-                .because(error)
-                .fix(format!("use --at {} or later; the log of another node may start earlier", oldest.index))
-        }
-        ReplayError::Ends { last } => Failure::new(Code::NotInLog, format!("{name} does not contain that entry"))
-            .because(error)
-            .fix(format!("use --at {} or earlier", last.index)),
-        ReplayError::NotUnderstood { id, .. } => {
-            Failure::new(Code::EntriesTooNew, format!("{name} contains entries that this version does not support"))
-                .because(error)
-                .fix(format!("use --at {} or earlier, or a newer raftctl", id.index.prev()))
-        }
-    }
 }

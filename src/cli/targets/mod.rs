@@ -11,5 +11,6 @@ pub(crate) mod program_calls;
 pub mod saved_contexts;
 pub(crate) mod saved_hosts;
 pub mod selection;
-pub mod waiting;
 pub(crate) mod worlds;
+
+pub use raftctl_cluster::waiting;

@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_inspect::calls::{Calls, call_in};
+use raftctl_inspect::calls::Calls;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::replay::{Begin, Replay, ReplayError};
 use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_node::program::lines::{Id, Line, json};
 use raftctl_raft::Index;
+use raftctl_recovery::earlier_state::PROGRAM_OFF;
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::snapshot_file::Loaded;
 
@@ -22,9 +23,6 @@ use crate::terminal::progress::Progress;
 
 /// Largest state that a program may save. Nodes have the same limit.
 const STATE_BYTES_MAX: usize = 1 << 30;
-
-/// Value of `--program` for a cluster without its program, as in cluster files.
-pub const PROGRAM_OFF: &str = "off";
 
 /// Gives the image the state that the program has after the last entry. `named` is the command of the
 /// program, if the user has named one. The program is started only if the newest snapshot lacks some of its calls. With
@@ -43,12 +41,6 @@ pub fn complete_program(
         }
         _ => run_calls(context, source, named, loaded).map(|()| None),
     }
-}
-
-/// Whether an intact entry of this log is a call.
-pub fn has_calls(source: &Source) -> Result<bool, Failure> {
-    let entries = source.entries().map_err(|error| walk_failure(source, &error))?;
-    Ok(entries.flatten().any(|entry| call_in(entry.header.kind, &entry.payload).is_some()))
 }
 
 fn run_calls(context: &Context, source: &Source, named: Option<&str>, loaded: &mut Loaded) -> Result<(), Failure> {

@@ -5,7 +5,9 @@
 
 use core::cmp::Reverse;
 use core::net::IpAddr;
+use std::collections::BTreeMap;
 
+use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, name_of_predecessor};
 use raftctl_storage::layout::OldNode;
 
@@ -23,6 +25,9 @@ const SEARCH_DAYS: i64 = 90;
 
 /// Number of old nodes in a record: those of several large clusters.
 const LISTED_MAX: usize = 64;
+
+/// The entries with which a cluster has begun, by the id of each cluster that it has replaced.
+type KeptEntries = BTreeMap<String, Outline>;
 
 /// The list for the successor of the cluster with this id, whose last known files are `files`.
 pub(super) fn of_cluster(hosts: &Hosts, id: ClusterId, files: &AppliedFiles) -> Vec<OldNode> {
@@ -145,14 +150,20 @@ pub(super) fn disable(plan: &mut Plan, hosts: &Hosts) {
 
 /// Asks before old nodes are stopped for good. Names the writes that only they have, and saves those on this machine.
 pub(super) fn give_up(plan: &mut Plan, hosts: &Hosts, sites: &[&Site]) {
-    let mut saved: Vec<&Log> = Vec::new();
+    let kept = hosts.files().kept;
     for site in sites {
         plan.ask(Question::SetAside(site.route.clone()));
-        let log = log_of(hosts, site);
-        let Some(writes) = log.map_or(Some(MissingWrites::Unknown), |log| missing(hosts, log)) else { continue };
-        plan.ask(Question::GiveUp { route: site.route.clone(), directory: site.directory(), writes });
-        saved.extend(log.filter(|_| writes != MissingWrites::Unknown));
+        if let Some(writes) = log_of(hosts, site).map_or(Some(MissingWrites::Unknown), |log| missing(log, &kept)) {
+            plan.ask(Question::GiveUp { route: site.route.clone(), directory: site.directory(), writes });
+        }
     }
+    save_missing_writes(plan, sites.iter().filter_map(|site| log_of(hosts, site)), &kept);
+}
+
+/// Saves on this machine the logs with writes that are not `kept`, except those whose writes are in a newer one.
+pub(super) fn save_missing_writes<'a>(plan: &mut Plan, logs: impl Iterator<Item = &'a Log>, kept: &KeptEntries) {
+    let has_writes = |log: &&Log| missing(log, kept).is_some_and(|writes| writes != MissingWrites::Unknown);
+    let mut saved: Vec<&Log> = logs.filter(has_writes).collect();
     saved.sort_by_key(|log| Reverse(log.last()));
     for (position, log) in saved.iter().enumerate() {
         let has_it = |newer: &&Log| newer.cluster_id == log.cluster_id && !newer.outline.is_forked_from(&log.outline);
@@ -165,15 +176,16 @@ pub(super) fn give_up(plan: &mut Plan, hosts: &Hosts, sites: &[&Site]) {
 /// The newest log of an old node with writes after those that the present cluster has begun with.
 pub(super) fn with_later_writes(hosts: &Hosts) -> Option<&Log> {
     let logs = replaced(hosts).into_iter().filter_map(|site| log_of(hosts, site));
-    logs.filter(|log| missing(hosts, log) == Some(MissingWrites::Later)).max_by_key(|log| log.last())
+    let kept = hosts.files().kept;
+    logs.filter(|log| missing(log, &kept) == Some(MissingWrites::Later)).max_by_key(|log| log.last())
 }
 
 fn log_of<'a>(hosts: &'a Hosts, site: &Site) -> Option<&'a Log> {
     hosts.remains.log_in(&site.route, &site.directory())
 }
 
-fn missing(hosts: &Hosts, log: &Log) -> Option<MissingWrites> {
-    match hosts.files().kept.get(&log.cluster_id.to_string()) {
+fn missing(log: &Log, kept: &KeptEntries) -> Option<MissingWrites> {
+    match kept.get(&log.cluster_id.to_string()) {
         Some(kept) => missing_writes(log, kept).or(log.damage.as_ref().map(|_| MissingWrites::Unknown)),
         None => Some(MissingWrites::Unknown),
     }

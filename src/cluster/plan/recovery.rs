@@ -91,11 +91,8 @@ fn source(hosts: &Hosts) -> Result<&Log, Refusal> {
     let logs = &hosts.remains.logs;
     let only = || logs.first().map(|log| log.cluster_id).filter(|id| logs.iter().all(|log| log.cluster_id == *id));
     let newest = known.or_else(only).and_then(|id| hosts.remains.newest_of(id)).ok_or(Refusal::NoSurvivor)?;
+    hosts.remains.refuse_second_recovery(newest.cluster_id, None)?;
     let own = || hosts.remains.logs_of(newest.cluster_id);
-    if let Some((log, note)) = hosts.remains.successor_note(Some(newest.cluster_id)) {
-        let note = note.to_owned();
-        return Err(Refusal::AlreadyRecovered { route: log.route.clone(), directory: log.directory.clone(), note });
-    }
     let is_intact = |(id, _): &&(NodeId, String)| own().any(|log| log.node == *id && log.can_vote);
     let has_majority =
         |voters: &Vec<(NodeId, String)>| voters.iter().filter(is_intact).count() >= majority(voters.len());
@@ -193,9 +190,9 @@ fn make_room(plan: &mut Plan, hosts: &Hosts, site: &Site, source: &Log) {
         old_nodes::give_up(plan, hosts, &[site]);
     }
     // `old_nodes` saves the other forked logs later, but the new node takes the place of this one.
-    for log in forked(hosts, source).filter(|log| log.route.destination == site.route.destination) {
-        plan.push(Action::SaveOldData { route: log.route.clone(), directory: log.directory.clone() });
-    }
+    let on_this_host = forked(hosts, source).filter(|log| log.route.destination == site.route.destination);
+    let kept = [(source.cluster_id.to_string(), source.outline.clone())].into();
+    old_nodes::save_missing_writes(plan, on_this_host, &kept);
     plan.warnings.push(Warning::UnitRemoved(site.route.clone()));
     plan.push(Action::Disable(routes([site])));
 }

@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use raftctl_inspect::outline::Outline;
+use raftctl_inspect::outline::{Outline, best_survivor};
 use raftctl_raft::{ClusterId, LogId, NodeId};
 
+use super::finding::Refusal;
 use super::site::Route;
 use super::witness::{NamedWitness, ReadWitness, Source};
 use crate::host_record::HostRecord;
@@ -51,9 +52,10 @@ impl Remains {
         self.logs.iter().filter(move |log| log.cluster_id == cluster_id)
     }
 
-    /// The log that an election would prefer: the highest term, then the highest index.
+    /// The log from which a recovery continues: the newest by term and index, without entries that were never committed.
     pub fn newest_of(&self, cluster_id: ClusterId) -> Option<&Log> {
-        self.logs_of(cluster_id).rev().max_by_key(|log| (log.last(), log.can_vote))
+        let best = best_survivor(self.logs_of(cluster_id).map(|log| (&log.outline, log.can_vote)))?;
+        self.logs_of(cluster_id).nth(best)
     }
 
     pub fn log_in(&self, route: &Route, directory: &Path) -> Option<&Log> {
@@ -64,6 +66,18 @@ impl Remains {
     pub fn successor_note(&self, cluster_id: Option<ClusterId>) -> Option<(&Log, &str)> {
         let mut logs = self.logs.iter().filter(|log| cluster_id.is_none_or(|id| id == log.cluster_id));
         logs.find_map(|log| Some((log, log.successor.as_deref()?)))
+    }
+
+    /// Refuses to recover a cluster that has a successor. `own_note`: what an interrupted run of this recovery has left.
+    pub fn refuse_second_recovery(&self, cluster_id: ClusterId, own_note: Option<&str>) -> Result<(), Refusal> {
+        match self.successor_note(Some(cluster_id)) {
+            Some((log, note)) if Some(note) != own_note => Err(Refusal::AlreadyRecovered {
+                route: log.route.clone(),
+                directory: log.directory.clone(),
+                note: note.to_owned(),
+            }),
+            _ => Ok(()),
+        }
     }
 
     /// The names of those voters whose logs were not read to their end.
@@ -108,5 +122,26 @@ impl Log {
             successor: None,
             damage: None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CLUSTER: ClusterId = ClusterId(1);
+
+    fn log(node: u64, last: LogId) -> Log {
+        Log::example(&Route::here(&format!("n{node}")), CLUSTER, NodeId(node), last)
+    }
+
+    #[test]
+    fn a_recovery_prefers_the_later_term_then_the_longer_log_then_a_node_that_can_vote() {
+        let chosen = |logs| Remains { logs, ..Remains::default() }.newest_of(CLUSTER).map(|log| log.node.0);
+        let last = LogId::new(9, 2);
+        assert_eq!(chosen(vec![]), None);
+        assert_eq!(chosen(vec![log(1, last), log(2, LogId::new(8, 3))]), Some(2));
+        assert_eq!(chosen(vec![log(1, last), log(2, LogId::new(10, 2))]), Some(2));
+        assert_eq!(chosen(vec![Log { can_vote: false, ..log(1, last) }, log(2, last), log(3, last)]), Some(2));
     }
 }

@@ -16,7 +16,6 @@ mod run;
 mod service;
 mod set_aside;
 mod store;
-mod survivor;
 mod systemd;
 mod trust;
 mod units;
@@ -32,7 +31,6 @@ use self::checks::Listener;
 pub use self::look::unit_of_node;
 pub use self::owner::serve as serve_as_owner;
 use self::store::Store;
-pub use self::survivor::examine;
 use raftctl_diagnostic::Failure;
 
 use self::wire::{Wire, failed};

@@ -12,6 +12,7 @@ use raftctl_archive::access::{Access, Secrets};
 use raftctl_cluster::atomic_file::write_public;
 use raftctl_cluster::joined;
 use raftctl_cluster::local::LocalNode;
+use raftctl_cluster::node_log;
 use raftctl_cluster::place::{NODE_FILE, Place, publish_staged};
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::spec::NodeConfig;
@@ -22,8 +23,8 @@ use raftctl_storage::layout::{self, NodeFile, OldNode};
 use raftctl_transport::identity::{Authority, ClientRole, LEAF_VALID_DAYS, RENEWABLE, Subject};
 use serde::{Deserialize, Serialize};
 
+use super::trust;
 use super::wire::{failed, failed_at, output_of};
-use super::{survivor, trust};
 use crate::backup::archive_failure;
 use crate::old_witness;
 use crate::protocol::{Examined, Signed, StoreTrial};
@@ -287,7 +288,7 @@ pub fn serve() -> Result<(), Failure> {
             let names = layout::other_hosts(&data_dir).map_err(failed_at("read", &data_dir))?;
             serde_json::to_writer(io::stdout().lock(), &names).map_err(failed("cannot send the names"))
         }
-        Job::Examine { data_dir } => print_answer(&survivor::examine(&data_dir)?),
+        Job::Examine { data_dir } => print_answer(&Examined::from(node_log::read(&data_dir)?)),
         Job::ReadWitness(witness) => print_answer(&crate::block_on(old_witness::read(&witness))?),
         Job::CloseWitness(witness) => print_answer(&crate::block_on(old_witness::close(&witness))?),
         Job::NoteSuccessor { data_dir, note } => {

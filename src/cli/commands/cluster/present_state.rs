@@ -86,11 +86,8 @@ pub(super) fn present_state(
 pub(super) fn add_remains(context: &Context, cluster: &LocalCluster, state: &mut PresentState) {
     for node in &selection::readable_nodes(cluster) {
         let route = Route::here(&node.name);
-        match with_spinner(context, "reading the logs", || raftctl_hosts::agent::examine(&node.directory)) {
-            Ok(examined) => {
-                let log = examined.into_log(&route, &node.directory);
-                state.remains.logs.push(Log { is_running: selection::is_node_running(node), ..log });
-            }
+        match with_spinner(context, "reading the logs", || raftctl_cluster::node_log::read(&node.directory)) {
+            Ok(log) => state.remains.logs.push(Log { route, is_running: selection::is_node_running(node), ..log }),
             Err(error) => state.remains.unreadable.push((route, error.to_string())),
         }
     }

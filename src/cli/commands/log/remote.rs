@@ -4,10 +4,10 @@ use std::ffi::OsString;
 
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::log::Source;
+use raftctl_recovery::remote_log::RemoteLog;
 
 use crate::Context;
 use crate::connection::remote;
-use crate::connection::remote_log::RemoteLog;
 use crate::targets::{log_source, selection};
 
 /// Whether the arguments name nodes that only a connection can reach.

@@ -13,13 +13,14 @@ use raftctl_inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes}
 use raftctl_kv::codec::Kind;
 use raftctl_kv::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
 use raftctl_raft::Index;
+use raftctl_recovery::earlier_state::index_in;
 use serde::Serialize;
 
 use super::program::ReadRequest;
 use super::{answers, preview, remote, warn_of_uncommitted};
 use crate::Context;
 use crate::base::facts;
-use crate::connection::earlier_state::{index_in, moment};
+use crate::connection::earlier_state::moment;
 use crate::targets::log_source::{replay_failure, source};
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::Progress;

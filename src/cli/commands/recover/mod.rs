@@ -1,25 +1,19 @@
 //! `raftctl recover`: continues after the permanent loss of a majority of the nodes.
 //!
-//! `hosts` does all the work for a cluster that is managed over SSH. For any other there are three steps.
-//! Scan the remaining nodes, create a plan, and apply it on the one machine that the plan names. Only the last step
-//! writes.
+//! `hosts` is for a cluster that is managed over SSH. The subcommands are the steps of `raftctl_recovery::manual`.
 
 mod apply;
 mod hosts;
 mod plan;
-mod witness;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use raftctl_cluster::spec::NAME_LENGTH_MAX;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_inspect::log::Source;
 use raftctl_inspect::recovery_plan::Plan;
-use raftctl_inspect::replay::ReplayError;
-use raftctl_inspect::survivor::{MemberIds, Scan, Survivor, SurvivorError, survivor};
-use raftctl_inspect::unreadable::is_unreadable;
+use raftctl_inspect::survivor::{MemberIds, Scan, Survivor};
+use raftctl_recovery::manual;
 use raftctl_storage::disk::{self, RealDisk};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -27,8 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::Context;
 use crate::base::facts;
 use crate::base::files::{self, check_output_file, write_file};
-use crate::targets::log_source::{damaged, source, walk_failure};
-use crate::terminal::progress::Progress;
+use crate::targets::log_source::source;
 
 /// Maximum size of a scan or plan.
 const DOCUMENT_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -156,7 +149,7 @@ pub fn run(context: &Context, Args { hosts, command }: Args) -> Result<Exit, Fai
         Command::Report(arguments) => {
             let plan = read_plan(&arguments.plan)?;
             plan::print(context, &plan)?;
-            plan::warn_of_dropped(context, &plan, None, &[]);
+            manual::plan::warn_of_dropped(context, &plan, None, &[]);
             Ok(Exit::Done)
         }
     }
@@ -164,7 +157,7 @@ pub fn run(context: &Context, Args { hosts, command }: Args) -> Result<Exit, Fai
 
 fn scan(context: &Context, arguments: &ScanArgs) -> Result<Exit, Failure> {
     let source = source(context, &arguments.source)?;
-    let document = read_scan(context, &source)?;
+    let document = ScanWithIds::from(manual::scan(context, &source)?);
     let scan = &document.scan;
     if source.is_outdated() {
         context.printer.alert(format_args!(
@@ -190,61 +183,6 @@ fn scan(context: &Context, arguments: &ScanArgs) -> Result<Exit, Failure> {
         scan.commit
     ));
     Ok(Exit::Done)
-}
-
-/// Scans a node for a plan, which does not read the witness.
-fn read_scan(context: &Context, source: &Source) -> Result<ScanWithIds, Failure> {
-    let survivor = read_survivor(context, source)?;
-    if witness::may_continue_alone(&survivor) && !source.is_superseded() && !source.is_outdated() {
-        context.printer.alert(format_args!(
-            "the cluster has a witness, so {node} may need no recovery: start {node} first, and recover only if it \
-             cannot continue alone",
-            node = survivor.scan.node
-        ));
-    }
-    Ok(survivor.into())
-}
-
-fn read_survivor(context: &Context, source: &Source) -> Result<Survivor, Failure> {
-    if source.is_superseded() {
-        context.printer.alert(format_args!(
-            "an earlier recovery has replaced the cluster of {}; this directory lacks all later writes\nif the recovered \
-             cluster has run, use that one; `raftctl cluster ls` lists it on the machine where it was created",
-            source.name()
-        ));
-    }
-    let progress = Progress::new(context, format!("reading {}", source.name()), source.length_bytes());
-    survivor(source, &|bytes| progress.advance(bytes)).map_err(|error| refused(source, &error))
-}
-
-fn refused(source: &Source, error: &SurvivorError) -> Failure {
-    match error {
-        SurvivorError::Running { .. } => Failure::new(Code::NodeRunning, format!("{} is running", source.name()))
-            .because(error)
-            .fix(("stop it first: ", raftctl("cluster stop"), ", or SIGTERM to its process")),
-        SurvivorError::Redacted { .. } => {
-            Failure::new(Code::Redacted, format!("cannot recover from {}", source.name()))
-                .because(error)
-                .fix("scan the node's own directory, or a bundle created without --redact-values")
-        }
-        SurvivorError::Walk(walk) | SurvivorError::Replay(ReplayError::Walk(walk)) => walk_failure(source, walk),
-        SurvivorError::Replay(ReplayError::Damaged { damage, .. }) if is_unreadable(damage) => damaged(damage),
-        SurvivorError::NoNode { .. } | SurvivorError::File(_) => {
-            Failure::new(Code::NoNodeDirectory, format!("cannot recover from {}", source.name())).because(error).fix((
-                "specify the directory that contains node.yaml and data/; for etcd: ",
-                raftctl("snapshot save").with("FILE --from DIR"),
-            ))
-        }
-        SurvivorError::Replay(_) => Failure::new(Code::Damaged, format!("cannot recover from {}", source.name()))
-            .because(error)
-            .fix(("check what is readable with ", raftctl("inspect"), "; try another surviving node, or a backup")),
-    }
-}
-
-/// The name of a cluster that follows this one. A long name is shortened to fit.
-fn name_after(cluster: &str, suffix: &str) -> String {
-    let start: String = cluster.chars().take(NAME_LENGTH_MAX - 1 - suffix.len()).collect();
-    format!("{start}-{suffix}")
 }
 
 /// Writes a JSON document. Replaces an existing file only with `force`.

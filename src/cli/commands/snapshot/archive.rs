@@ -5,11 +5,11 @@ use raftctl_client::view::BackupView;
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::moment::{Numbering, Target};
+use raftctl_recovery::archives::Archive;
+use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, replay_archive};
 use serde::Serialize;
 
 use crate::Context;
-use crate::connection::archives::Archive;
-use crate::connection::earlier_state::{Found, ProgramUse, replay_archive};
 use crate::terminal::progress::with_spinner;
 
 /// Times are in RFC 3339, UTC.
@@ -46,7 +46,7 @@ impl ArchiveView {
 }
 
 /// Reads all objects, and restores the newest state. Returns that state, and the size of the objects.
-pub(super) fn verify(context: &Context, archive: &Archive) -> Result<(Found, u64), Failure> {
+pub(super) fn verify(context: &Context, archive: &Archive) -> Result<(ChosenState, u64), Failure> {
     let mut reader = archive.reader()?;
     let read = with_spinner(context, "reading all objects", || reader.read_all());
     let bytes = read.map_err(|error| archive.failure(error, &reader.spans()))?;

@@ -4,15 +4,15 @@
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
+use raftctl_recovery::earlier_state::{ProgramUse, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::BackupLabel;
 use raftctl_storage::snapshot_file::write_backup;
 
 use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
 use crate::base::files::{Temporary, check_output_file, unwritable};
-use crate::connection::archives::Archive;
 use crate::connection::backup::add_label;
-use crate::connection::earlier_state::{ProgramUse, in_archive, in_cluster, in_directories};
+use crate::connection::earlier_state::{in_cluster, print_doubts};
 use crate::terminal::output::object;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::{counted, quoted_path};
@@ -29,12 +29,14 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let program = ProgramUse::RunsCalls(arguments.program.as_deref());
     let found = match arguments.from.as_slice() {
         [] => in_cluster(context, arguments.node.as_deref(), moment, program)?,
-        places => match Archive::among(places, &arguments.archive, None)? {
+        places => match arguments.archive.archive_among(places, None)? {
             Some(archive) => in_archive(context, &archive, Some(moment), program)?,
             None => in_directories(context, places, Some(moment), program)?,
         },
     };
-    let (position, from, warnings) = (found.position(), found.from.clone(), found.warn(context));
+    let position = found.position();
+    let from = found.from.clone();
+    let warnings = print_doubts(context, &found);
     let label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);
     let backup = found.into_backup();
     let temporary = Temporary::beside(place);

@@ -15,15 +15,16 @@ use raftctl_inspect::entry::{ConfigView, MemberView, time_text};
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::stopped_nodes::{are_of_etcd, logs_at};
 use raftctl_raft::SnapshotMeta;
+use raftctl_recovery::archives::is_archive;
+use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, in_archive};
 use raftctl_storage::snapshot_file;
 use serde::Serialize;
 
 use self::archive::ArchiveView;
 use crate::Context;
 use crate::base::facts;
-use crate::connection::archives::{Archive, KeyArgs, is_archive};
+use crate::connection::archives::KeyArgs;
 use crate::connection::backup::{file_or_stdin, open_etcd, read_any, read_label, refused};
-use crate::connection::earlier_state::{Found, ProgramUse, in_archive};
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::with_spinner;
 use crate::terminal::values::{self, ItemView};
@@ -187,7 +188,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
 
 fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     let file = file_or_stdin(&arguments.file)?;
-    let (label, backup, archive) = match Archive::among(&[file.to_owned()], &arguments.archive, None)? {
+    let (label, backup, archive) = match arguments.archive.archive_among(&[file.to_owned()], None)? {
         Some(archive) => {
             let found = in_archive(context, &archive, None, ProgramUse::Ignored)?;
             (LabelView::of(&found), found.into_backup(), Some(ArchiveView::read(&archive)?))
@@ -247,7 +248,7 @@ fn check(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Fa
 }
 
 fn check_any(context: &Context, place: &Path, key: &KeyArgs, path: String) -> Result<Verified, Failure> {
-    let Some(archive) = Archive::among(&[place.to_owned()], key, None)? else {
+    let Some(archive) = key.archive_among(&[place.to_owned()], None)? else {
         return check(context, place).map(|(meta, label)| Verified::intact(path, &meta, label));
     };
     let (found, bytes) = archive::verify(context, &archive)?;
@@ -305,7 +306,7 @@ fn or_unknown(text: Option<&str>) -> String {
 }
 
 impl LabelView {
-    fn of(found: &Found) -> LabelView {
+    fn of(found: &ChosenState) -> LabelView {
         LabelView {
             cluster: found.cluster_name.clone(),
             saved: None,

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::process;
+use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_node::wall_ms;
 use raftctl_raft::ClusterId;
-use raftctl_storage::layout::NodeFile;
+use raftctl_recovery::waiting_node::FirstNode;
 
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
@@ -25,12 +25,8 @@ use crate::targets::joined;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
-use crate::targets::waiting::Waiting;
 use crate::terminal::output::object;
 use crate::text::words::counted;
-
-/// Time for a waiting node to ask all its peers again.
-const PEERS_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Time for a waiting node to start with the restored data.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
@@ -90,17 +86,9 @@ pub struct RestoreArgs {
 }
 
 pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Failure> {
-    let waiting = waiting_for(context, arguments)?;
-    if let Ok(file) = NodeFile::read(&arguments.data_dir) {
-        let (directory, name) = (arguments.data_dir.display(), &file.name);
-        return Err(Failure::new(
-            Code::ClusterExists,
-            format!("{directory} is not empty: it has {name} of cluster {}", file.cluster),
-        )
-        .fix(
-            "use another --data-dir; with containers, restore in one that has no data, as in docs/emergencies/lost-quorum-containers.md",
-        ));
-    }
+    let home = selection::home(&context.environment)?;
+    let first = FirstNode { cluster: &arguments.new_cluster, name: &arguments.name, directory: &arguments.data_dir };
+    let waiting = first.check(&home, context.global.timeout)?;
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;
     let backup = backup_for_new(
         context,
@@ -127,7 +115,6 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     };
     if waiting.is_some() {
         // The state directory may have outlived the data. No cluster has the id 0.
-        let home = selection::home(&context.environment)?;
         if !joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))? {
             return Err(Failure::new(
                 Code::ClusterExists,
@@ -153,49 +140,6 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         context.printer.note(format_args!("start it: raftctl cluster start {name} --cluster {cluster}"));
     }
     Ok(Exit::Done)
-}
-
-/// The node with `--secret` that waits for this directory.
-///
-/// # Errors
-/// That node could not use it, or would be the third cluster among its peers.
-fn waiting_for(context: &Context, arguments: &RestoreArgs) -> Result<Option<Waiting>, Failure> {
-    let is_there = |one: &Waiting| std::path::absolute(&arguments.data_dir).is_ok_and(|path| path == one.directory);
-    let home = selection::home(&context.environment)?;
-    let near =
-        || Waiting::all(&home).filter(|one| is_there(one) || one.cluster == arguments.new_cluster).max_by_key(is_there);
-    let Some(waiting) = near() else { return Ok(None) };
-    let Waiting { cluster, name, directory, .. } = &waiting;
-    if !is_there(&waiting) || (cluster, name) != (&arguments.new_cluster, &arguments.name) {
-        return Err(Failure::new(
-            Code::InvalidSettings,
-            format!("{name} of {cluster} waits here, and could not use that node"),
-        )
-        .fix(format!("use --new-cluster {cluster} --name {name} --data-dir {}", directory.display())));
-    }
-    Waiting::refuse_damaged(&home, cluster)?;
-    // A peer may have been restored a moment ago, so only answers from now on count.
-    let (began_ms, deadline) = (wall_ms(), Instant::now() + context.timeout_or(PEERS_TIMEOUT));
-    loop {
-        let cause = match near() {
-            Some(one) if one.asked_ms < began_ms && Instant::now() < deadline => {
-                std::thread::sleep(POLL_INTERVAL);
-                continue;
-            }
-            Some(one) if one.asked_ms < began_ms => {
-                return Err(one.failure().also("it has not heard from its peers in time, so nothing was restored"));
-            }
-            Some(one) if !one.has_other_cluster => return Ok(Some(one)),
-            Some(one) => one.reason,
-            None => format!("{name} no longer waits"),
-        };
-        return Err(Failure::new(Code::InvalidSettings, "a peer already has a restored cluster, or one that works")
-            .cause(cause)
-            .fix(
-                "one restore is enough, and the other nodes join\n\
-            to restore another backup, save the data of that cluster, apply --no-create, and only then delete that data",
-            ));
-    }
 }
 
 /// Copies stdin to a file, because a backup is read more than once.

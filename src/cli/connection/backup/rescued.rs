@@ -1,6 +1,6 @@
 //! Reads what is left of members of etcd, and tells users what came back and what did not.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use raftctl_cluster::make::Backup;
@@ -49,12 +49,6 @@ pub fn members_at(paths: &[PathBuf]) -> Result<Sources, Failure> {
         }
     }
     Ok(Sources::find(paths))
-}
-
-/// Whether a directory has members of etcd, or something that may hide one.
-pub fn may_have_members(directory: &Path) -> bool {
-    let found = Sources::find(&[directory.to_path_buf()]);
-    !found.members.is_empty() || found.may_have_more()
 }
 
 /// Merges what these members have, with as much history as a cluster with these settings keeps.

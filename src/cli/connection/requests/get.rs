@@ -8,13 +8,14 @@ use raftctl_inspect::moment::Target;
 use raftctl_kv::api::Item;
 use raftctl_kv::codec::text::values::{self, ItemView};
 use raftctl_raft::Index;
+use raftctl_recovery::earlier_state::ProgramUse;
 
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
 use crate::Context;
 use crate::base::arguments::{ReadOptions, bytes};
 use crate::base::facts;
-use crate::connection::earlier_state::{ProgramUse, in_cluster, moment};
+use crate::connection::earlier_state::{in_cluster, moment, print_doubts};
 use crate::connection::remote;
 use crate::terminal::output::{object, printable};
 
@@ -75,7 +76,7 @@ pub fn print_earlier(context: &Context, arguments: &Args, target: Target) -> Res
     let key = bytes(&arguments.key, arguments.base64)?;
     let found = in_cluster(context, arguments.reading.node.as_deref(), target, ProgramUse::Ignored)?;
     context.printer.note(format_args!("after {}", found.position()));
-    found.warn(context);
+    print_doubts(context, &found);
     let loaded = &found.state.loaded;
     let item = loaded.image.map().get(&key).map(values::item_of);
     print(context, arguments, item.as_ref(), loaded.meta.last.index, found.from)?;

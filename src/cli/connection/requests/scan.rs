@@ -10,6 +10,7 @@ use raftctl_kv::api::{Item, SCAN_BYTES_MAX};
 use raftctl_kv::codec::text::values::{self, ItemView};
 use raftctl_kv::state_machine::{Order, RangeQuery};
 use raftctl_raft::Index;
+use raftctl_recovery::earlier_state::ProgramUse;
 
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
@@ -17,7 +18,7 @@ use crate::Context;
 use crate::base::arguments::refuse_options_as_values;
 use crate::base::arguments::{ReadOptions, bytes};
 use crate::base::facts;
-use crate::connection::earlier_state::{ProgramUse, in_cluster, moment};
+use crate::connection::earlier_state::{in_cluster, moment, print_doubts};
 use crate::connection::remote;
 use crate::connection::store;
 use crate::terminal::output::{object, printable};
@@ -215,7 +216,7 @@ pub fn print_earlier(context: &Context, arguments: &Args, moment: Target) -> Res
     let query = arguments.query()?;
     let found = in_cluster(context, arguments.reading.node.as_deref(), moment, ProgramUse::Ignored)?;
     context.printer.note(format_args!("after {}", found.position()));
-    found.warn(context);
+    print_doubts(context, &found);
     let loaded = &found.state.loaded;
     let mut skip = 0;
     loop {

@@ -3,10 +3,7 @@
 use raftctl_cluster::plan::finding::RestoreLoss;
 use raftctl_cluster::plan::remains::Remains;
 use raftctl_cluster::plan::witness::WitnessFinding;
-use raftctl_raft::ClusterId;
-use raftctl_storage::layout::BackupConfig;
-
-use crate::connection::archives;
+pub use raftctl_recovery::archives::ArchiveEnd;
 
 /// The question before a restore. `backup` describes its contents.
 pub fn restore(backup: &str, losses: &[RestoreLoss], remains: &Remains) -> String {
@@ -98,39 +95,4 @@ pub fn leave_witness_open(address: &str, cause: &str) -> String {
         "leave the witness {address} open, because it {cause}\n    make sure that the lost nodes never start again: one \
          of them could continue alone, and accept writes for the old cluster"
     )
-}
-
-/// How the continuous backup of an old cluster compares with the data of the new one.
-pub enum ArchiveEnd {
-    NotLater,
-    Later { address: String, last: u64 },
-    Unreadable(String),
-}
-
-impl ArchiveEnd {
-    /// `last`: the last entry that the new cluster gets.
-    pub fn read(section: &BackupConfig, cluster: &str, id: ClusterId, last: u64) -> ArchiveEnd {
-        match archives::last_entry(section, cluster, id) {
-            Ok((_, archived)) if archived <= last => ArchiveEnd::NotLater,
-            Ok((address, archived)) => ArchiveEnd::Later { address, last: archived },
-            Err(failure) => ArchiveEnd::Unreadable(failure.to_string()),
-        }
-    }
-
-    /// The kind and the text of a warning, if one is due.
-    pub fn warning(&self) -> Option<(&'static str, String)> {
-        match self {
-            ArchiveEnd::NotLater => None,
-            ArchiveEnd::Later { address, last } => Some((
-                "writes-lost",
-                format!(
-                    "the continuous backup has later entries, up to {last}, which the new cluster will lack; to keep \
-                     them, restore {address}"
-                ),
-            )),
-            ArchiveEnd::Unreadable(cause) => {
-                Some(("not-checked", format!("the continuous backup may have later writes: {cause}")))
-            }
-        }
-    }
 }

@@ -10,7 +10,8 @@ use raftctl_system::process::start_of;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::base::files::{Temporary, unwritable, write_file};
+use crate::atomic_file::{Temporary, write_private};
+use crate::file_failures::unwritable;
 
 const PREFIX: &str = ".waiting-";
 const CONFLICT_PREFIX: &str = ".conflict-";
@@ -56,7 +57,8 @@ fn write_note(home: &Path, file: &Temporary, content: impl Serialize) -> Result<
     let pid = std::process::id();
     let note = Note { pid, start: start_of(pid).ok().flatten(), content };
     fs::create_dir_all(home).map_err(|error| unwritable(home, &error))?;
-    write_file(file.path(), &serde_json::to_vec(&note).expect("a note is plain data"))
+    let content = serde_json::to_vec(&note).expect("a note is plain data");
+    write_private(file.path(), &content).map_err(|error| unwritable(file.path(), &error))
 }
 
 /// The notes of the processes that still run.

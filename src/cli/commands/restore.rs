@@ -1,42 +1,38 @@
 //! `raftctl restore`: puts keys back as they were at an earlier moment, in the running cluster. All other keys stay as
 //! they are.
 
-mod write;
-
 use std::ffi::OsString;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::time::UNIX_EPOCH;
 
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::entry::time_text;
-use raftctl_inspect::moment::{EarlierState, Target};
+use raftctl_inspect::moment::Target;
 use raftctl_inspect::restore_plan::{Action, KeyPlan, LeasePlan};
-use raftctl_inspect::stopped_nodes::are_of_etcd;
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::text::values::encode_base64;
 use raftctl_kv::state_machine::{Entry, KeyRange};
+use raftctl_recovery::earlier_state::{ChosenState, Origin, ProgramUse, in_archive, in_directories};
+use raftctl_recovery::keys::{Comparison, Outcome, Restore, Risk, count, saved_at_ms, unfinished};
+use raftctl_recovery::running_nodes;
 use raftctl_storage::restore::ETCD_CLUSTER;
 
 use crate::Context;
 use crate::base::arguments::{bytes, node_name};
 use crate::base::facts;
 use crate::base::threads;
-use crate::connection::archives::{Archive, KeyArgs};
+use crate::connection::archives::KeyArgs;
 use crate::connection::backup::rescued::read_with_warnings;
 use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_database};
-use crate::connection::earlier_state::{
-    Found, MomentArgs, ProgramUse, in_archive, in_cluster, in_directories, is_backup_file, since_ms_in_cluster,
-};
+use crate::connection::earlier_state::{MomentArgs, in_cluster, print_doubts};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::{object, printable};
 use crate::text::words::quoted_path;
-use write::{Outcome, Restore, leader_status};
 
 /// Restore keys to an earlier state, for example after an accidental deletion
 #[derive(Clone, Debug, clap::Args)]
@@ -139,35 +135,35 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let found = earlier_state(context, arguments, &keys, &mut warnings)?;
     selection::print_cluster_unless_named(context);
     context.printer.note(format_args!("as of {}, from {}", found.position(), found.from));
-    warnings.extend(found.warn(context));
+    warnings.extend(print_doubts(context, &found));
     let mut as_of =
         AsOf { position: found.position(), complete_until: found.complete_until_ms.and_then(time_text), warnings };
-    let (mut since_ms, saved_ms) = (found.since_ms, saved_at_ms(&arguments.from, &found.from));
-    // The file of a backup may be much newer than its state.
-    if since_ms.is_none() && !found.state.loaded.image.map().leases().is_empty() {
-        since_ms = since_ms_in_cluster(context, &found.state)?;
-    }
+    let saved_ms = saved_at_ms(context, &arguments.from, &found.from);
+    let since_ms = if Restore::lacks_age(&found) {
+        running_nodes::since_ms(context, remote::runtime()?, remote::open(context, None), &found.state)?
+    } else {
+        found.since_ms
+    };
     let restore = Restore { former: &found.state, since_ms, saved_ms, keys, exact: arguments.exact };
-    let (plan, is_foreign, omits_empty_key) = remote::block_on(remote::with_client(context, None, async |client| {
-        let is_foreign = !arguments.from.is_empty() && !restore.is_own(&leader_status(context, client).await?);
-        let omits_empty_key = arguments.all && restore.would_change_empty_key(context, client).await?;
-        Ok((restore.plan(context, client).await?, is_foreign, omits_empty_key))
-    }))?;
+    let compare =
+        async |client: &mut _| restore.compare(context, client, !arguments.from.is_empty(), arguments.all).await;
+    let Comparison { plan, is_foreign, omits_empty_key } =
+        remote::block_on(remote::with_client(context, None, compare))?;
     let mut alert = |text: String| {
         context.printer.alert(&text);
         as_of.warnings.push(text);
     };
     if is_foreign {
-        let text = match found.state.cluster_id == ETCD_CLUSTER {
-            true => format!("{} is in etcd's format, which does not name its cluster", found.from),
-            false => format!("{} comes from another cluster; that is normal after a restore or a recovery", found.from),
+        let text = if found.state.cluster_id == ETCD_CLUSTER {
+            format!("{} is in etcd's format, which does not name its cluster", found.from)
+        } else {
+            format!("{} comes from another cluster; that is normal after a restore or a recovery", found.from)
         };
         if arguments.exact { alert(text) } else { context.printer.note(text) }
     }
     let empty_key = omits_empty_key.then(|| format!("the empty key differs, and stays as it is; {EMPTY_KEY_ADVICE}"));
-    lease_warnings(&plan, since_ms.is_some()).chain(empty_key).for_each(alert);
-    let is_empty = found.state.loaded.image.map().entries_in(&restore.keys).next().is_none();
-    if is_empty {
+    restore.lease_warnings(&plan).into_iter().chain(empty_key).for_each(alert);
+    if restore.is_empty() {
         context.printer.alert("no such key existed then; check the time or revision, and the key or --prefix");
     }
     // A relative time means a later moment in the next command.
@@ -178,15 +174,16 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         fixed.inspect(|fixed| context.printer.note(format_args!("to restore exactly this moment, use {fixed}")));
         return shown;
     }
-    // `--before REVISION` undoes one known write, which may well have created all the keys.
-    let undoes_write = matches!(arguments.moment.before, Some(Target::Revision { .. }));
-    let Outcome { changed, removed, .. } = Outcome::expected(&plan);
-    if is_empty && removed > 0 && !undoes_write {
-        confirm(context, arguments.yes, &format!("remove {}, and restore none", count(removed)))?;
-    } else if is_foreign && changed + removed > 0 && std::io::stdin().is_terminal() {
+    match Outcome::expected(&plan).risk(restore.is_empty(), is_foreign, arguments.moment.moment()) {
+        Some(Risk::OnlyRemoves { removed }) => {
+            confirm(context, arguments.yes, &format!("remove {}, and restore none", count(removed)))?;
+        }
         // Scripts restore from the backups of a former cluster without --yes.
-        let question = format!("change {} and remove {removed}, as in that other cluster", count(changed));
-        confirm(context, arguments.yes, &question)?;
+        Some(Risk::OtherCluster { changed, removed }) if std::io::stdin().is_terminal() => {
+            let question = format!("change {} and remove {removed}, as in that other cluster", count(changed));
+            confirm(context, arguments.yes, &question)?;
+        }
+        _ => {}
     }
     *is_writing.lock().expect("no holder of the lock panics") = true;
     let mut outcome = Outcome::default();
@@ -199,28 +196,6 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     });
     done.map_err(|failure| unfinished(failure, &outcome, fixed.as_deref()))?;
     report(context, &outcome, as_of)
-}
-
-fn lease_warnings(plan: &[KeyPlan], is_age_known: bool) -> impl Iterator<Item = String> {
-    let has_new_lease = plan.iter().any(|key| matches!(key.action, Action::Put(LeasePlan::New { .. })));
-    let unknown_age = "the age of that state is not known for sure: keys whose TTL has expired may come back";
-    let written = plan.iter().filter(|key| matches!(key.action, Action::Put(_) | Action::Remove));
-    let leased = written.flat_map(|key| &key.now).filter(|now| !now.lease().is_none()).count() as u64;
-    let locks = format!("this changes or removes {} with a lease, which a program may use as a lock", count(leased));
-    (has_new_lease && !is_age_known).then(|| unknown_age.to_owned()).into_iter().chain((leased > 0).then_some(locks))
-}
-
-/// Adds what was done to the failure of a write. `fixed` names the moment, if the user gave a time.
-fn unfinished(mut failure: Failure, outcome: &Outcome, fixed: Option<&str>) -> Failure {
-    if outcome.written() > 0 {
-        failure = failure.also(&format!("{} restored already", count(outcome.written())));
-    }
-    let again =
-        fixed.map_or_else(|| "the same command again".to_owned(), |fixed| format!("the command again with {fixed}"));
-    match failure.fix.clone().filter(|_| failure.exit != Exit::Interrupted) {
-        Some(fix) => failure.fix((fix, format!("; to finish, run {again}"))),
-        None => failure.fix(format!("to finish, run {again}")),
-    }
 }
 
 /// Listens for interrupts. Reading a log cannot be cancelled, so an interrupt ends the process until the caller sets
@@ -241,18 +216,6 @@ fn listen(context: &Context) -> Result<(Interrupt, Arc<Mutex<bool>>), Failure> {
         }
     })?;
     Ok((interrupt, is_writing))
-}
-
-/// When the backup among these places was written, unless a log has led to a later state. Without a label, the date
-/// of the file counts. That of a copy may be newer, so its keys may only last longer.
-fn saved_at_ms(places: &[PathBuf], state_from: &str) -> Option<u64> {
-    let has_state = |place: &&PathBuf| places.len() == 1 || place.display().to_string() == state_from;
-    let file = places.iter().filter(has_state).find(|place| is_backup_file(place))?;
-    if let Ok(Some(label)) = read_label(file) {
-        return Some(label.saved_ms);
-    }
-    let changed = file.metadata().ok()?.modified().ok()?;
-    u64::try_from(changed.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
 }
 
 fn wanted(arguments: &Args) -> Result<KeyRange, Failure> {
@@ -289,38 +252,31 @@ fn earlier_state(
     arguments: &Args,
     keys: &KeyRange,
     warnings: &mut Vec<String>,
-) -> Result<Found, Failure> {
-    if let Some(archive) = Archive::among(&arguments.from, &arguments.archive, None)? {
-        return in_archive(context, &archive, arguments.moment.moment(), ProgramUse::Ignored);
+) -> Result<ChosenState, Failure> {
+    let places = arguments.from.as_slice();
+    let moment = arguments.moment.moment();
+    if let Some(archive) = arguments.archive.archive_among(places, None)? {
+        return in_archive(context, &archive, moment, ProgramUse::Ignored);
     }
-    let mut label = None;
-    let backup = match (arguments.from.as_slice(), arguments.moment.moment()) {
-        ([], Some(moment)) => {
-            // `--all` also compares the empty key, which no range includes.
-            let wanted = if arguments.all { ProgramUse::Ignored } else { ProgramUse::OnlyKeys(keys) };
-            return in_cluster(context, arguments.node.as_deref(), moment, wanted);
+    let Some(first) = places.first() else {
+        // `--all` also compares the empty key, which no range includes.
+        let wanted = if arguments.all { ProgramUse::Ignored } else { ProgramUse::OnlyKeys(keys) };
+        return in_cluster(context, arguments.node.as_deref(), moment.ok_or_else(|| no_moment(arguments))?, wanted);
+    };
+    match Origin::of_keys(places, moment) {
+        Origin::Backup => {
+            warnings.extend(warning_for_database(first)?);
+            let backup = read_for_cluster(context, first, &Settings::default())?;
+            Ok(ChosenState::of_backup(backup, read_label(first)?, places))
         }
-        ([], None) => return Err(no_moment(arguments)),
-        ([file], None) if is_backup_file(file) => {
-            warnings.extend(warning_for_database(file)?);
-            let backup = read_for_cluster(context, file, &Settings::default())?;
-            label = read_label(file)?;
-            backup
-        }
-        (places, moment) if are_of_etcd(places) => {
+        Origin::EtcdMembers => {
             let (backup, reasons) =
                 read_with_warnings(context, places, moment.unwrap_or(Target::End), &Settings::default())?;
             warnings.extend(reasons);
-            backup
+            Ok(ChosenState::of_backup(backup, None, places))
         }
-        (places, moment) => return in_directories(context, places, moment, ProgramUse::Ignored),
-    };
-    let state =
-        EarlierState { cluster_id: backup.cluster_id, loaded: backup.loaded, wall_ms: None, lacks_calls: false };
-    let from = arguments.from.iter().map(|place| quoted_path(place)).collect::<Vec<_>>().join(" ");
-    let (complete_until_ms, cluster_name) =
-        label.map(|label| (label.complete_until_ms, label.cluster)).unwrap_or_default();
-    Ok(Found { state, from, doubts: Vec::new(), since_ms: None, complete_until_ms, cluster_name })
+        Origin::Logs => in_directories(context, places, moment, ProgramUse::Ignored),
+    }
 }
 
 fn no_moment(arguments: &Args) -> Failure {
@@ -400,11 +356,6 @@ fn keeps_lease(key: &KeyPlan) -> bool {
     matches!(key.action, Action::KeepRenewed | Action::Put(LeasePlan::Kept(_)))
 }
 
-/// `1 key`, `2 keys`
-fn count(keys: u64) -> String {
-    if keys == 1 { "1 key".to_owned() } else { format!("{keys} keys") }
-}
-
 fn report(context: &Context, outcome: &Outcome, as_of: AsOf) -> Result<Exit, Failure> {
     let printer = &context.printer;
     let &Outcome { put, changed, removed, newer, expired, renewed, locks, transactions, revision } = outcome;
@@ -454,16 +405,4 @@ fn report(context: &Context, outcome: &Outcome, as_of: AsOf) -> Result<Exit, Fai
         printer.note(format_args!("{} {LOCKS}", count(locks)));
     }
     Ok(Exit::Done)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_interrupted_restore_to_a_time_is_finished_with_the_index_of_that_time() {
-        let (outcome, fixed) = (Outcome { put: 2, ..Outcome::default() }, "--at index:7 instead of the time");
-        let failure = unfinished(Failure::interrupted("the restore"), &outcome, Some(fixed));
-        assert_eq!(failure.fix_text(), format!("to finish, run the command again with {fixed}"));
-    }
 }

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use raftctl_admin::{Admin, REQUEST_TIMEOUT};
 use raftctl_client::Client;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{EarlierState, Numbering, Search, Target};
@@ -15,26 +16,28 @@ use raftctl_kv::state_machine::{
 };
 use raftctl_raft::{Index, SnapshotMeta};
 
-use crate::Context;
-use crate::connection::remote_log::RemoteLog;
-use crate::connection::{members, remote};
+use crate::Frontend;
+use crate::remote_log::RemoteLog;
 
 /// A state that has only the values of `keys`. None if the log must be replayed, which also reports any error.
-pub(super) fn read(
-    context: &Context,
+pub(crate) fn read(
+    frontend: &dyn Frontend,
     (log, source): (&RemoteLog, &Source),
     target: Target,
     search: &Search<'_>,
     keys: &KeyRange,
 ) -> Option<EarlierState> {
-    let config = log.with_client(async |client| members::view(context, client).await).ok()?.config;
+    let config = log
+        .with_client(async |client| Admin::of(client, frontend.timeout(), |_| {}).configuration().await)
+        .ok()?
+        .config;
     // Only a replay shows whether etcd clients know another state by a plain number.
     let is_plain = matches!(target, Target::Revision { numbering: Numbering::Unstated, .. });
     if is_plain && config.member_urls().next().is_some() || config.entry_version < ENTRY_VERSION_OF_REQUESTS {
         return None;
     }
     let entry = last_entry(source, target, search)?;
-    let timeout = context.timeout_or(remote::REQUEST_TIMEOUT);
+    let timeout = frontend.timeout_or(REQUEST_TIMEOUT);
     let image = log.with_client(async |client| values_at(client, keys, entry.id.index, timeout).await)?;
     let meta = SnapshotMeta {
         last: entry.id,

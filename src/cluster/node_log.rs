@@ -1,61 +1,100 @@
-//! Reads what a recovery can get from the directory of a node. It decides as `snapshot save --from` does.
+//! Describes the directory of a node as a `Log`, for every command that replaces its cluster.
 
 use std::path::Path;
 
-use raftctl_cluster::plan::witness::voter_sets;
-use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{FindError, Numbering, Target};
 use raftctl_inspect::outline::Outline;
 use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::stopped_nodes::{FoundState, StoppedNodes};
-use raftctl_inspect::survivor::TERM_RUNS_MAX;
+use raftctl_inspect::survivor::{Survivor, TERM_RUNS_MAX};
 use raftctl_kv::codec::Kind;
-use raftctl_raft::{Index, LogId};
+use raftctl_raft::{ClusterId, Config, Index, LogId, WitnessId};
+use raftctl_storage::disk::RealDisk;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_storage::reader::{Damage, WalkError};
+use raftctl_storage::witness_seen;
 
-use super::wire::{failed, failed_at};
-use crate::old_witness;
-use crate::protocol::Examined;
+use crate::plan::remains::Log;
+use crate::plan::site::Route;
+use crate::plan::witness::{NamedWitness, voter_sets};
 
-/// Reads the directory as the user of this process.
-pub fn examine(directory: &Path) -> Result<Examined, Failure> {
-    let file = NodeFile::read(directory).map_err(failed_at("read", directory))?;
+/// Reads a node, which may be running. Its log ends where that of `snapshot save --from` would.
+pub fn read(directory: &Path) -> Result<Log, Failure> {
+    let unreadable = format!("cannot read {}", directory.display());
+    let file = NodeFile::read(directory).map_err(failed(&unreadable))?;
     let present = Source::at(directory);
     let logs = present.with_unrepaired().map_err(failed("cannot read the log"))?;
     let (found, obstacle) = furthest_state(&logs)?;
-    let (last, config) = (found.state.loaded.meta.last, &found.state.loaded.meta.config);
-    let summary = summarize(&logs[found.source.unwrap_or(0)], last).map_err(failed("cannot read the log"))?;
+    let meta = &found.state.loaded.meta;
+    let summary = summarize(&logs[found.source.unwrap_or(0)], meta.last).map_err(failed("cannot read the log"))?;
     // A node does not need the older logs that it keeps for users.
     let kept = layout::kept_dir(&layout::data_dir(directory));
     let damage = summary.damage.iter().find(|damage| !damage.file.starts_with(&kept)).map(Damage::to_string);
     let lost_votes = present.hard_state().is_none().then(|| "its term and its vote cannot be read".to_owned());
     let damage = damage.or(obstacle).or(lost_votes);
-    let is_retired = present.is_outdated() || present.is_superseded() || layout::is_removed(directory);
+    let may_start = !(present.is_outdated() || present.is_superseded() || layout::is_removed(directory));
     let is_intact = damage.is_none() && !present.is_recovering();
     let mut outline = summary.outline.shortened(TERM_RUNS_MAX);
     outline.commit = present.newest_commit().0;
-    outline.last_check = Some(format!("{:08x}", found.state.loaded.meta.link));
+    outline.last_check = Some(format!("{:08x}", meta.link));
     outline.node_term = present.hard_state().filter(|_| is_intact).map(|slot| slot.hard_state.term.0);
-    Ok(Examined {
+    Ok(Log {
+        last_write: summary.last_write,
+        time: summary.wall_ms.and_then(time_text),
+        can_vote: is_intact && may_start,
+        successor: layout::superseded(directory).map_err(failed(&unreadable))?,
+        damage,
+        ..describe(directory, &file, &meta.config, outline, is_intact)
+    })
+}
+
+/// The log of a node that was scanned for a recovery plan. It ends where the plan says.
+pub fn of_survivor(directory: &Path, survivor: &Survivor) -> Log {
+    let Survivor { scan, file, loaded, .. } = survivor;
+    let is_intact = scan.damage.is_none() && !scan.recovering;
+    Log { damage: scan.damage.clone(), ..describe(directory, file, &loaded.meta.config, scan.into(), is_intact) }
+}
+
+fn describe(directory: &Path, file: &NodeFile, config: &Config, outline: Outline, is_intact: bool) -> Log {
+    Log {
+        route: Route::here(&file.name),
+        directory: directory.to_path_buf(),
+        record: None,
         cluster_id: file.cluster_id,
         node: file.id,
-        name: file.name,
-        term: last.term.0,
-        index: last.index.0,
-        last_write: summary.last_write.index.0,
-        time: summary.wall_ms.and_then(time_text),
+        last_write: outline.last(),
+        outline,
+        time: None,
         voter_sets: voter_sets(config),
         members: config.members.iter().map(|member| (member.name.clone(), member.address.clone())).collect(),
-        can_vote: is_intact && !is_retired,
-        damage,
-        last_write_term: Some(summary.last_write.term.0),
-        outline: Some(outline),
-        witnesses: Some(old_witness::of_node(directory, file.cluster_id, config, !is_intact)),
-        successor: layout::superseded(directory).map_err(failed_at("read", directory))?,
-    })
+        witnesses: Some(witnesses(directory, file.cluster_id, config, !is_intact)),
+        can_vote: is_intact,
+        is_running: false,
+        is_retired: false,
+        successor: None,
+        damage: None,
+    }
+}
+
+/// The witness in the newest configuration of the node in `directory`. Damage may hide a later configuration, so then
+/// the witness that the node has used last counts too.
+fn witnesses(directory: &Path, cluster_id: ClusterId, config: &Config, is_damaged: bool) -> Vec<NamedWitness> {
+    // A note that cannot be read must not prevent the recovery.
+    let seen = witness_seen::read(&RealDisk, &layout::data_dir(directory)).ok();
+    let hidden = seen.as_ref().filter(|seen| is_damaged && seen.version > 0 && config.witness() != Some(&seen.address));
+    let hidden = hidden.map(|seen| NamedWitness::at(cluster_id, &seen.address, seen.id));
+    let with_version = |named: NamedWitness| {
+        let seen_version = seen.as_ref().map(|seen| seen.version_of(&named.address, WitnessId(named.id)));
+        NamedWitness { seen_version, ..named }
+    };
+    NamedWitness::in_config(cluster_id, config).into_iter().chain(hidden).map(with_version).collect()
+}
+
+fn failed<E: std::error::Error + 'static>(what: &str) -> impl FnOnce(E) -> Failure {
+    move |error| Failure::new(Code::HostUnsuitable, what).because(&error)
 }
 
 /// The newest state that can be built, and what keeps later entries from being applied.
