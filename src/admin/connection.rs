@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use raftctl_client::view::{ClusterReport, Evidence, LocalProcess};
-use raftctl_client::{Aim, Client, ClientError, Endpoint};
-use raftctl_diagnostic::Failure;
+use raftctl_client::{Aim, Client, ClientError, ClientOptions, Endpoint};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, Answer, Consistency, RequestBody};
 use raftctl_kv::state_machine::{Branch, Command, Condition, Operation, Outcome, Step, Test, Transaction, Update};
 use raftctl_raft::{Index, NodeId};
@@ -50,6 +50,11 @@ impl WitnessCheck {
 
     /// For a screen that is refreshed: a later round shows the result.
     pub const NOW_AND_THEN: WitnessCheck = WitnessCheck { age_max: Duration::from_secs(10), wait: Duration::ZERO };
+}
+
+/// Must be called inside a runtime. Fails if the identity cannot be used for TLS.
+pub fn start_client(options: ClientOptions) -> Result<Client, Failure> {
+    Client::start(options).map_err(|error| Failure::new(Code::ClientFailed, "cannot start the client").because(&error))
 }
 
 impl<'a> Connection<'a> {

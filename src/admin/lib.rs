@@ -8,6 +8,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod certificates;
 mod connection;
 pub mod errors;
 pub mod invitations;
@@ -27,7 +28,7 @@ use std::time::Duration;
 
 use raftctl_client::Client;
 
-pub use connection::{Connection, LocalFacts, WitnessCheck};
+pub use connection::{Connection, LocalFacts, WitnessCheck, start_client};
 pub use requests::{Requests, StoredValue, WriteOutcome};
 
 /// Default time for one request.
@@ -63,7 +64,8 @@ impl<'a, R> Admin<'a, R> {
         Admin { requests, timeout, on_event: Box::new(on_event) }
     }
 
-    fn timeout_or(&self, default: Duration) -> Duration {
+    /// The user's time limit, or else `default`.
+    pub fn timeout_or(&self, default: Duration) -> Duration {
         self.timeout.unwrap_or(default)
     }
 
@@ -88,6 +90,11 @@ impl<'a> Admin<'a> {
     /// The client, for requests that involve no decision.
     pub fn client(&mut self) -> &mut Client {
         self.requests.client
+    }
+
+    /// Waits on the runtime of the client.
+    pub async fn pause(&mut self, time: Duration) {
+        self.requests.pause(time).await;
     }
 
     fn local_facts(&self) -> LocalFacts {

@@ -9,6 +9,9 @@ use raftctl_raft::{Config, LogId, Member, NodeId, TrustChange};
 use crate::errors::{failure, unexpected_answer};
 use crate::{Admin, REQUEST_TIMEOUT, Requests};
 
+/// The word for the current leader.
+pub const LEADER: &str = "leader";
+
 /// Name of the request for the configuration in error messages.
 pub const LIST_REQUEST: &str = "the request for the member list";
 

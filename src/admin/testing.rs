@@ -48,6 +48,10 @@ pub fn finish<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
+fn name_of(id: NodeId) -> String {
+    format!("n{}", id.0)
+}
+
 impl FakeCluster {
     pub fn of(voters: u64) -> FakeCluster {
         let node = |id| FakeNode { id: NodeId(id), is_up: true, starts: 0, gets_entries: true };
@@ -55,7 +59,7 @@ impl FakeCluster {
     }
 
     pub fn node(&mut self, name: &str) -> &mut FakeNode {
-        self.nodes.iter_mut().find(|node| node.id.numbered() == name).unwrap()
+        self.nodes.iter_mut().find(|node| name_of(node.id) == name).unwrap()
     }
 
     pub fn admin(&mut self) -> Admin<'static, &mut FakeCluster> {
@@ -66,7 +70,7 @@ impl FakeCluster {
     pub fn view(&self) -> View {
         let member = |FakeNode { id, .. }: &FakeNode| Member {
             id: *id,
-            name: id.numbered(),
+            name: name_of(*id),
             address: format!("host{}:1", id.0),
             storage: StorageId(id.0.into()),
         };
@@ -77,7 +81,7 @@ impl FakeCluster {
     pub fn status(&self, id: NodeId) -> NodeStatus {
         let member = |node: &FakeNode| MemberStatus {
             id: node.id,
-            name: node.id.numbered(),
+            name: name_of(node.id),
             role: "voter".to_owned(),
             matched: Some(if node.gets_entries { self.last_entry } else { Index(0) }),
             last_contact_ms: node.is_up.then_some(0),
@@ -85,7 +89,7 @@ impl FakeCluster {
         };
         NodeStatus {
             id,
-            name: id.numbered(),
+            name: name_of(id),
             state: if id == LEADER { "leader" } else { "follower" }.to_owned(),
             leader: Some(LEADER),
             quorum_contact: true,
@@ -107,7 +111,7 @@ impl Requests for &mut FakeCluster {
 
     async fn report(&mut self, _: Duration) -> Result<ClusterReport, Failure> {
         let answer = |node: &FakeNode| {
-            let endpoint = Endpoint { id: node.id, name: node.id.numbered(), address: String::new() };
+            let endpoint = Endpoint { id: node.id, name: name_of(node.id), address: String::new() };
             (endpoint, node.is_up.then(|| self.status(node.id)).ok_or(ClientError::Unavailable(Cause::NoLeader)))
         };
         let answers: Vec<_> = self.nodes.iter().map(answer).collect();

@@ -54,6 +54,7 @@ pub mod record;
 pub mod renew;
 pub mod restarts;
 pub mod rolling;
+pub mod rotation;
 pub mod settle;
 pub mod shared_settings;
 pub mod slow_disks;

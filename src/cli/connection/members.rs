@@ -2,9 +2,9 @@
 
 use raftctl_admin::members::LIST_REQUEST;
 pub use raftctl_admin::members::View;
-use raftctl_client::{Aim, Client};
+use raftctl_client::Client;
 use raftctl_diagnostic::Failure;
-use raftctl_kv::api::{Administration, AdministrationAnswer, MemberChange};
+use raftctl_kv::api::MemberChange;
 use raftctl_raft::LogId;
 
 use crate::Context;
@@ -31,14 +31,4 @@ pub async fn change(
 /// `change` with a client of its own.
 pub fn change_once(context: &Context, what: &str, wanted: MemberChange) -> Result<LogId, Failure> {
     remote::request_with_client(context, None, what, async |client| change(context, client, what, wanted).await)
-}
-
-pub async fn administer(
-    context: &Context,
-    client: &mut Client,
-    what: &str,
-    request: Administration,
-    aim: Aim,
-) -> Result<AdministrationAnswer, Failure> {
-    admin::of(context, client).administer(what, request, aim).await
 }

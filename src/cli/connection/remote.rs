@@ -39,6 +39,7 @@ use crate::text::words::{counted, quoted_path};
 
 pub use raftctl_admin::REQUEST_TIMEOUT;
 pub use raftctl_admin::errors::{clocks_differ, failure, unexpected_answer};
+pub use raftctl_admin::members::LEADER;
 pub use raftctl_admin::store_errors::not_done;
 
 /// Time after which a user learns that a request may be waiting for nodes that are down.
@@ -58,9 +59,6 @@ const OTHERS_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Remaining lifetime below which a client's certificate causes a warning, in seconds.
 const CERTIFICATE_NOTED_S: i64 = 14 * 24 * 3_600;
-
-/// The word for the current leader.
-pub const LEADER: &str = "leader";
 
 /// Runs `work` on a runtime of its own. Tasks that it spawned end with it.
 pub fn block_on<'a, T: 'a>(work: impl Future<Output = Result<T, Failure>> + 'a) -> Result<T, Failure> {
@@ -473,11 +471,8 @@ pub(crate) fn checked_options(
 }
 
 /// A client with the options of `options`. Must be called inside a runtime.
-///
-/// # Errors
-/// The identity cannot be used for TLS.
 pub fn start(options: ClientOptions) -> Result<Client, Failure> {
-    Client::start(options).map_err(|error| Failure::new(Code::ClientFailed, "cannot start the client").because(&error))
+    raftctl_admin::start_client(options)
 }
 
 async fn endpoints(context: &Context, target: &Target, identity: &Identity) -> Result<Vec<Endpoint>, Failure> {

@@ -2,28 +2,24 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
+use raftctl_admin::certificates::{Earlier, Issued, Rights, Terms, load_authority, sign_here, unusable};
 use raftctl_client::{Aim, Client};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::RequestBody;
-use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
+use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::{ClusterId, Config};
 use raftctl_transport::identity::{BACKUPS, ClientRole, Identity, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE, Subject};
 
-use super::rights::{Earlier, Rights};
-use super::{Terms, certify, clients, issued, load_authority, sign_here, unusable};
+use super::issued;
 use crate::Context;
 use crate::base::arguments::client_name;
 use crate::base::facts;
-use crate::connection::members::{self, View};
-use crate::connection::remote;
+use crate::connection::{admin, remote};
 use crate::targets::identity_secret;
 use crate::terminal::output::object;
+use crate::text::hints::issue_options;
 use crate::text::words::quoted_path;
-
-/// Longest pause before a second certificate is requested, if the cluster would still refuse the first one.
-const WAIT_MAX: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster()
@@ -180,34 +176,16 @@ fn issue(
         return Ok((identity, None, Earlier { rights: Vec::new(), doubt: is_known.then(|| doubt.to_owned()) }));
     }
     remote::request_with_client(context, None, "the certificate", async |client| {
-        let view = members::view(context, client).await?;
-        if (prefixes.is_some() || arguments.backups) && view.config.entry_version < ENTRY_VERSION_OF_AUTHORS {
-            return Err(Failure::new(Code::IdentityTooNew, "the cluster does not support --prefix and --backups yet")
-                .cause("a member may run a version before 0.3.0, or the upgrade is still open")
-                .fix("upgrade all members, and finish the upgrade"));
-        }
-        // The new certificate may replace an earlier one in the members' lists.
-        let mut earlier = ask_for_earlier(context, client, &view.config, &arguments.name).await;
-        let mut identity = certify(context, client, subject, terms, None).await?;
+        let Issued { identity, config, mut earlier } =
+            admin::of(context, client).issue(subject, &arguments.name, terms).await?;
         if was_issued_here(context, identity.cluster(), &arguments.name) {
             earlier.doubt.get_or_insert_with(|| "the cluster does not list its earlier certificate".to_owned());
         }
-        let refused = time_refused(&view, &arguments.name, &identity);
-        if refused > Duration::ZERO && refused <= WAIT_MAX {
-            tokio::time::sleep(refused).await;
-            identity = certify(context, client, subject, terms, None).await?;
-        }
-        check_accepted(&view, &arguments.name, &identity)?;
-        if arguments.renewable && identity.facts().renewable_since_s.is_none() {
-            return Err(Failure::new(Code::InvalidRequest, "the leader cannot issue a renewable certificate")
-                .cause("it runs an older version")
-                .fix("upgrade the nodes, or omit --renewable"));
-        }
         explain_etcd_users(context, client, arguments).await;
         if prefixes.is_some() {
-            warn_of_wider_access(context, &view.config, &arguments.name, &identity, &earlier);
+            warn_of_wider_access(context, &config, &arguments.name, &identity, &earlier);
         }
-        Ok((identity, Some(view.config), earlier))
+        Ok((identity, Some(config), earlier))
     })
 }
 
@@ -226,21 +204,6 @@ fn prefixes(arguments: &Args) -> Result<Option<Prefixes>, Failure> {
     })
 }
 
-/// What the members know about earlier certificates of this name.
-async fn ask_for_earlier(context: &Context, client: &mut Client, config: &Config, name: &str) -> Earlier {
-    let members: Vec<_> = config.members.iter().map(|member| (member.id, member.name.clone())).collect();
-    // The signing CA only decides between certificates with equal rights, so it does not matter here.
-    let mut known = clients::ask(context, client, &members, "").await;
-    known.clients.retain(|earlier| earlier.name == name);
-    known.clients.sort_by_key(|earlier| earlier.issued_s);
-    let doubt = if config.trust.revoked.iter().any(|revoked| revoked.name == name) {
-        Some("the cluster does not list revoked certificates".to_owned())
-    } else {
-        (!known.gaps.is_empty()).then(|| known.gaps.join(", "))
-    };
-    Earlier { rights: known.clients.iter().map(Rights::of_known).collect(), doubt }
-}
-
 fn was_issued_here(context: &Context, cluster: ClusterId, name: &str) -> bool {
     issued::names(&context.environment, cluster).is_ok_and(|names| names.iter().any(|known| known == name))
 }
@@ -255,8 +218,22 @@ fn warn_of_more_rights(context: &Context, arguments: &Args, new: &Identity, mut 
     }
     let overwritten = Identity::load(&arguments.out).ok();
     earlier.rights.extend(overwritten.and_then(|identity| Rights::of_identity(&identity, name)));
-    if let Some(warning) = Rights::of_identity(new, name).and_then(|rights| earlier.warning(name, &rights)) {
-        context.printer.alert(warning);
+    let Some(new) = Rights::of_identity(new, name) else { return };
+    if let Some(narrower) = earlier.narrower_than(&new) {
+        context.printer.alert(format_args!(
+            "this certificate gives {name} more than an earlier one: {}\n\
+             if you did not mean that, delete it, and issue one with: {}\n\
+             if it has left your hands, first run `cert revoke {name}`, which ends all certificates of that name",
+            new.beyond(narrower).join(", "),
+            issue_options(narrower.role.word(), name, &narrower.prefixes, narrower.backups)
+        ));
+    } else if let Some(doubt) = earlier.unknown_because() {
+        let keys = if new.prefixes.is_empty() { "all keys".to_owned() } else { new.prefixes.join(" ") };
+        let backups = if new.backups { ", and backups" } else { "" };
+        context.printer.alert(format_args!(
+            "cannot check whether {name} had fewer rights before: {doubt}; it now has the role {} for {keys}{backups}",
+            new.role.word()
+        ));
     }
 }
 
@@ -301,22 +278,4 @@ fn check_place(place: &Path, force: bool) -> Result<(), Failure> {
     }
     Err(Failure::new(Code::Unwritable, format!("{} already exists", place.display()))
         .fix("use --force to overwrite the identity in it"))
-}
-
-/// How long the cluster will still refuse new certificates for this name. After a revocation, it accepts only
-/// certificates of later seconds, and if clocks differ, a new certificate can look older than the revocation.
-fn time_refused(view: &View, name: &str, identity: &Identity) -> Duration {
-    let revoked = view.config.trust.revoked.iter().find(|one| one.name == name);
-    let refused_s = revoked.map_or(0, |revoked| revoked.issued_until_s + 1 - identity.facts().issued_s());
-    Duration::from_secs(u64::try_from(refused_s).unwrap_or(0))
-}
-
-fn check_accepted(view: &View, name: &str, identity: &Identity) -> Result<(), Failure> {
-    let refused = time_refused(view, name, identity);
-    if refused.is_zero() {
-        return Ok(());
-    }
-    Err(Failure::new(Code::StillRevoked, format!("a new certificate for {name} would still be refused"))
-        .cause("the name was revoked by a node whose clock is ahead of that of the signing node")
-        .fix(format!("try again in {} s", refused.as_secs())))
 }

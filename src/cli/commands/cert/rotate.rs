@@ -1,21 +1,18 @@
 //! `raftctl cert rotate`: new certificates for nodes, and a new authority for all of them.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use raftctl_client::Aim;
+use raftctl_admin::certificates::{ExternalAuthority, RenewalScope, Rotated, Session, rotation};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::Administration;
-use raftctl_transport::identity::Subject;
+use raftctl_transport::identity::{Identity, Subject};
 
-use super::authorities::{Authorities, Rotated};
-use super::succession::{begin, finish, load_external};
-use super::{clients, open_with_all_members, renew_own, theft};
+use super::access::CommandAccess;
+use super::{clients, theft};
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::connection::status_report as status;
-use crate::connection::{members, remote};
+use crate::connection::remote;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::text::hints::issue_options;
@@ -73,22 +70,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         Some(directory) if arguments.after_theft => {
             return theft::run(context, directory.as_deref(), arguments.new_secret.as_deref(), arguments.yes);
         }
-        Some(directory) => {
-            let target = selection::target(context)?;
-            let cluster = target.name.as_deref().unwrap_or("the cluster");
-            let what = if arguments.finish { "distrusting the old CA" } else { "replacing the CA" };
-            let check = || remote::block_on_read("the request for the clients", clients::warn_of_lockouts(context));
-            let locked_out = arguments.finish.then(check).transpose()?;
-            confirm(context, arguments.yes, &format!("{what} of {cluster} ({})", target.how))?;
-            let external = load_external(directory.as_deref())?;
-            match arguments.finish {
-                true => Rotated {
-                    locked_out,
-                    ..remote::block_on_request("removing the old CA", finish(context, external))?
-                },
-                false => remote::block_on_request("the new CA", begin(context, external))?,
-            }
-        }
+        Some(directory) if arguments.finish => finish(context, directory.as_deref(), arguments.yes)?,
+        Some(directory) => begin(context, directory.as_deref(), arguments.yes)?,
     };
     if !context.printer.is_table() {
         context.printer.document("raftctl.rotation/v1", &rotated)?;
@@ -96,69 +79,68 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
+fn begin(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Rotated, Failure> {
+    confirm(context, yes, &format!("replacing the CA of {}", selected(context)?))?;
+    let external = ExternalAuthority::load(directory)?;
+    let rotated = remote::block_on_request(rotation::BEGIN, rotation::begin(&CommandAccess(context), external))?;
+    context
+        .printer
+        .note("join tokens and any shared secret stay valid; after a theft, follow docs/emergencies/stolen-machine.md");
+    let old = rotated.also_trusted.join(" ");
+    context.printer.next_step((
+        format!("{old} stays trusted; when all clients have new identities, run: "),
+        raftctl("cert rotate").with("--ca --finish"),
+    ));
+    Ok(rotated)
+}
+
+fn finish(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Rotated, Failure> {
+    let question = format!("distrusting the old CA of {}", selected(context)?);
+    let locked_out = remote::block_on_read("the request for the clients", clients::warn_of_lockouts(context))?;
+    confirm(context, yes, &question)?;
+    let external = ExternalAuthority::load(directory)?;
+    let rotated = remote::block_on_request(rotation::FINISH, rotation::finish(&CommandAccess(context), external))?;
+    Ok(Rotated { locked_out: Some(locked_out), ..rotated })
+}
+
+/// The selected cluster, and how it was selected.
+fn selected(context: &Context) -> Result<String, Failure> {
+    let target = selection::target(context)?;
+    Ok(format!("{} ({})", target.name.as_deref().unwrap_or("the cluster"), target.how))
+}
+
 async fn renew(context: &Context, arguments: &Args) -> Result<Rotated, Failure> {
-    let names = &arguments.nodes;
-    let (mut client, view, own) = open_with_all_members(context).await?;
-    let mut aims = Vec::new();
-    for name in names {
-        aims.push((name.clone(), if name == remote::LEADER { Aim::Leader } else { Aim::Node(view.member(name)?.id) }));
-    }
-    if names.is_empty() && !arguments.client {
-        aims.extend(view.config.members.iter().map(|member| (member.name.clone(), Aim::Node(member.id))));
-    }
-    let silent = status::silent(&selection::target(context)?);
-    let (mut renewed, mut failed) = (Vec::new(), None);
-    let mut fail = |name: &str, failure: Failure| {
-        context.printer.warning(format_args!("{name}: {}", failure.cause.as_deref().unwrap_or(&failure.what)));
-        failed.get_or_insert(failure);
+    let scope = match arguments.nodes.as_slice() {
+        [] if arguments.client => RenewalScope::Client,
+        [] => RenewalScope::All,
+        names => RenewalScope::Nodes(names),
     };
-    for (name, aim) in aims {
-        let what = format!("the new certificate of {name}");
-        let result = match aim {
-            Aim::Node(id) if silent.contains(&id) => Err(Failure::new(Code::NodeDown, format!("{name} is down"))
-                .cause("it renews its certificate automatically once it runs")
-                .fix(raftctl("cluster start").with(&name))),
-            aim => members::administer(context, &mut client, &what, Administration::Renew, aim).await,
-        };
-        match result {
-            Ok(_) => {
-                context.printer.note(format_args!("{name}: certificate renewed"));
-                renewed.push(name);
-            }
-            Err(failure) => fail(&name, failure),
+    let access = CommandAccess(context);
+    let mut session = Session::open(&access).await?;
+    let renewed = match session.renew(scope).await {
+        Err(failure) if failure.code == Code::PermissionDenied && arguments.client => {
+            Err(explain_denial(failure, &session.own))
         }
+        renewed => renewed,
+    };
+    session.close().await;
+    renewed
+}
+
+/// Says why the cluster does not renew the certificate of this client, and how to get a new one.
+fn explain_denial(failure: Failure, own: &Identity) -> Failure {
+    if own.facts().renewable_since_s.is_some() {
+        return failure
+            .fix("a leader before 0.2.0 renews no client: upgrade the cluster, or ask an admin for a new identity");
     }
-    if names.is_empty() {
-        let name = own.subject().to_string();
-        match renew_own(context, &mut client, &own, None).await {
-            Ok(place) => {
-                context.printer.note(format_args!("{name}: certificate renewed, in {}", place.display()));
-                renewed.push(name);
-            }
-            Err(failure)
-                if failure.code == Code::PermissionDenied
-                    && arguments.client
-                    && own.facts().renewable_since_s.is_some() =>
-            {
-                let fix =
-                    "a leader before 0.2.0 renews no client: upgrade the cluster, or ask an admin for a new identity";
-                return Err(failure.fix(fix));
-            }
-            Err(failure) if failure.code == Code::PermissionDenied && arguments.client => {
-                // As a command of the advice, it would get the identity of this one.
-                let (role, holder) = match own.subject() {
-                    Subject::Client { role, name } => (role.word(), name.as_str()),
-                    _ => ("ROLE", "NAME"),
-                };
-                let options = issue_options(role, holder, &own.facts().prefix_list(), own.facts().may_back_up);
-                let issue = format!("raftctl cert issue --renewable {options} --out DIR");
-                return Err(failure
-                    .cause("this certificate is not renewable")
-                    .fix(format!("an admin can replace it, with their own identity: {issue}")));
-            }
-            Err(failure) => fail(&name, failure),
-        }
-    }
-    client.close().await;
-    failed.map_or_else(|| Ok(Authorities::of(&view, &own).rotated(renewed)), Err)
+    let (role, holder) = match own.subject() {
+        Subject::Client { role, name } => (role.word(), name.as_str()),
+        _ => ("ROLE", "NAME"),
+    };
+    let options = issue_options(role, holder, &own.facts().prefix_list(), own.facts().may_back_up);
+    // This is text, because the printer would add the identity of this command to a command in advice.
+    let issue = format!("raftctl cert issue --renewable {options} --out DIR");
+    failure
+        .cause("this certificate is not renewable")
+        .fix(format!("an admin can replace it, with their own identity: {issue}"))
 }

@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_admin::certificates::unusable;
 use raftctl_client::{Aim, Client};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -20,11 +21,11 @@ use raftctl_transport::identity::{
 use serde::Serialize;
 
 use super::clients::{self, NOT_LISTED};
-use super::{issued, unusable};
+use super::issued;
 use crate::Context;
 use crate::base::arguments::{instant, timeout};
 use crate::base::facts;
-use crate::connection::members::administer;
+use crate::connection::admin;
 use crate::connection::remote;
 use crate::connection::status_report as status;
 use crate::targets::selection;
@@ -184,7 +185,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     let signing = trusted.first().map(|authority| authority.name.clone()).unwrap_or_default();
     let answering = statuses.iter().filter_map(|(_, status)| status.as_ref().ok());
     let members: Vec<_> = answering.map(|status| (status.id, status.name.clone())).collect();
-    let known = clients::ask(context, &mut client, &members, &signing).await;
+    let known = admin::of(context, &mut client).known_clients(&members, &signing).await;
     client.close().await;
     shown.extend(trusted);
     shown.push(CertificateView { note: Some(THIS_CLIENT), ..of_facts(own.facts(), None) });
@@ -208,7 +209,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
 
 async fn trust(context: &Context, client: &mut Client) -> Result<Trust, Failure> {
     let what = "the request for the CAs";
-    match administer(context, client, what, Administration::Config, Aim::Anyone).await? {
+    match admin::of(context, client).administer(what, Administration::Config, Aim::Anyone).await? {
         AdministrationAnswer::Config { config, .. } => Ok(config.trust),
         _ => Err(remote::unexpected_answer(what)),
     }

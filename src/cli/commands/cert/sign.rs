@@ -3,17 +3,17 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use raftctl_admin::certificates::{Session, load_authority};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::CertifyRequest;
 use raftctl_raft::Config;
 use raftctl_transport::identity::Subject;
 use serde::Serialize;
 
-use super::authorities::{Authorities, exchange, sign_all};
-use super::{load_authority, open_with_all_members};
+use super::access::CommandAccess;
 use crate::Context;
 use crate::base::facts;
-use crate::connection::{members, remote};
+use crate::connection::remote;
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
 
@@ -44,29 +44,23 @@ pub struct Args {
 /// Default time limit of `--wait`.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Interval between two requests for the waiting nodes.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
-
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let authority = load_authority(&arguments.ca)?;
     let deadline = Instant::now() + context.timeout_or(TIMEOUT);
     let signed = remote::block_on_request("signing", async {
-        let (mut client, view, own) = open_with_all_members(context).await?;
-        let authority = Authorities::of(&view, &own).signing(authority, &arguments.ca)?;
-        let mut requests = exchange(context, &mut client, Vec::new()).await?;
-        while requests.is_empty() && arguments.wait && Instant::now() < deadline {
-            tokio::time::sleep(POLL_INTERVAL).await;
-            requests = exchange(context, &mut client, Vec::new()).await?;
-        }
+        let access = CommandAccess(context);
+        let mut session = Session::open(&access).await?;
+        let authority = session.authorities().signing(authority, &arguments.ca)?;
+        let requests = session.admin().signing_requests(arguments.wait.then_some(deadline)).await?;
         if requests.is_empty() {
             return Ok(Vec::new());
         }
-        let config = members::view(context, &mut client).await?.config;
+        let config = session.admin().configuration().await?.config;
         let nodes: Vec<Signed> = requests.iter().map(|request| Signed::of(request, &config)).collect();
         let names: Vec<String> = nodes.iter().map(Signed::text).collect();
         confirm(context, arguments.yes, &format!("signing for {}", names.join(", ")))?;
-        sign_all(context, &mut client, &authority, &requests).await?;
-        client.close().await;
+        session.admin().sign_all(&authority, &requests).await?;
+        session.close().await;
         names.iter().for_each(|name| context.printer.note(format_args!("{name}: signed")));
         Ok(nodes)
     })?;

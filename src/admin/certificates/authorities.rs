@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
-use raftctl_client::{Aim, Client};
+use raftctl_client::Aim;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest};
@@ -13,13 +14,16 @@ use raftctl_transport::identity::{
 use serde::Serialize;
 
 use super::unusable;
-use crate::Context;
-use crate::connection::members::{self, View};
-use crate::connection::remote;
+use crate::Admin;
+use crate::errors::unexpected_answer;
+use crate::members::View;
+
+/// Interval between two requests for the nodes that wait for a signature.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// `raftctl.rotation/v1`
 #[derive(Serialize)]
-pub(super) struct Rotated {
+pub struct Rotated {
     /// Names of the nodes and clients with new certificates.
     pub renewed: Vec<String>,
     /// The authority that signs now, by its name in `cert show`.
@@ -31,7 +35,7 @@ pub(super) struct Rotated {
 }
 
 /// The authorities that are trusted.
-pub(super) struct Authorities {
+pub struct Authorities {
     /// Certificates in DER, that of the signing authority first. An authority may have several certificates for its
     /// key.
     pub certificates: Vec<Vec<u8>>,
@@ -60,9 +64,7 @@ impl Authorities {
     /// Returns the authority that signs for the cluster: `authority`, or its successor in `directory`. The successor is
     /// already in use if the cluster accepted it but the response was lost. Then it also replaces `authority` in
     /// `directory`.
-    ///
-    /// # Errors
-    /// Neither of them signs for the cluster, which would reject the holders of their certificates.
+    /// Fails if neither signs for the cluster, which would reject the holders of their certificates.
     pub fn signing(&self, authority: Authority, directory: &Path) -> Result<Authority, Failure> {
         let name = name_of(&authority);
         if self.signs(Some(&name)) {
@@ -78,6 +80,11 @@ impl Authorities {
             .fix((raftctl("cert show"), " lists the signing CA")))
     }
 
+    /// Whether a rotation has begun, and is not finished.
+    pub fn is_rotating(&self) -> bool {
+        self.names.len() > 1
+    }
+
     pub fn signs(&self, issuer: Option<&str>) -> bool {
         issuer.is_some() && self.names.first().map(String::as_str) == issuer
     }
@@ -86,6 +93,34 @@ impl Authorities {
         let (authority, also_trusted) = self.names.split_first().expect("an identity has an authority");
         Rotated { renewed, authority: authority.clone(), also_trusted: also_trusted.to_vec(), locked_out: None }
     }
+}
+
+/// An authority whose key is on this machine and not on the nodes.
+pub struct ExternalAuthority<'a> {
+    pub(super) directory: &'a Path,
+    pub(super) authority: Authority,
+}
+
+impl<'a> ExternalAuthority<'a> {
+    /// None without a directory.
+    pub fn load(directory: Option<&'a Path>) -> Result<Option<ExternalAuthority<'a>>, Failure> {
+        directory
+            .map(|directory| Ok(ExternalAuthority { directory, authority: load_authority(directory)? }))
+            .transpose()
+    }
+
+    /// The authority that signs for the cluster: this one, or its successor.
+    pub(super) fn or_successor(self, trusted: &Authorities) -> Result<ExternalAuthority<'a>, Failure> {
+        Ok(ExternalAuthority { directory: self.directory, authority: trusted.signing(self.authority, self.directory)? })
+    }
+}
+
+/// Loads the authority whose key the admin keeps.
+pub fn load_authority(directory: &Path) -> Result<Authority, Failure> {
+    Authority::load(directory).map_err(|error| {
+        unusable(&format!("the CA in {}", directory.display()), &error)
+            .fix("specify the directory that contains ca.pem and ca-key.pem")
+    })
 }
 
 fn name_of(authority: &Authority) -> String {
@@ -103,34 +138,38 @@ pub(super) fn install(successor: &Authority, directory: &Path) -> Result<(), Fai
     })
 }
 
-/// Signs all `requests`, and sends each certificate to the leader.
-pub(super) async fn sign_all(
-    context: &Context,
-    client: &mut Client,
-    authority: &Authority,
-    requests: &[CertifyRequest],
-) -> Result<(), Failure> {
-    for request in requests {
-        // Only nodes send these requests, and they get only certificates for nodes.
-        let Some(subject @ Subject::Node(_)) = Subject::parse(&request.subject) else { continue };
-        let chain = authority
-            .sign(&request.request, &subject, &request.hosts, LEAF_VALID_DAYS)
-            .map_err(|error| unusable(&format!("the request of {subject}"), &error))?;
-        exchange(context, client, chain).await?;
+impl Admin<'_> {
+    /// The open signing requests of nodes. With a deadline, it waits until there is one.
+    pub async fn signing_requests(&mut self, deadline: Option<Instant>) -> Result<Vec<CertifyRequest>, Failure> {
+        loop {
+            let requests = self.send_chain(Vec::new()).await?;
+            if !requests.is_empty() || deadline.is_none_or(|deadline| Instant::now() >= deadline) {
+                return Ok(requests);
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
     }
-    Ok(())
-}
 
-/// Sends `chain` to the leader unless it is empty, and returns the signing requests that are still open.
-pub(super) async fn exchange(
-    context: &Context,
-    client: &mut Client,
-    chain: Vec<Vec<u8>>,
-) -> Result<Vec<CertifyRequest>, Failure> {
-    let what = "signing";
-    match members::administer(context, client, what, Administration::Sign(chain), Aim::Leader).await? {
-        AdministrationAnswer::Unsigned(requests) => Ok(requests),
-        _ => Err(remote::unexpected_answer(what)),
+    /// Signs all `requests`, and sends each certificate to the leader.
+    pub async fn sign_all(&mut self, authority: &Authority, requests: &[CertifyRequest]) -> Result<(), Failure> {
+        for request in requests {
+            // Only nodes send these requests, and they get only certificates for nodes.
+            let Some(subject @ Subject::Node(_)) = Subject::parse(&request.subject) else { continue };
+            let chain = authority
+                .sign(&request.request, &subject, &request.hosts, LEAF_VALID_DAYS)
+                .map_err(|error| unusable(&format!("the request of {subject}"), &error))?;
+            self.send_chain(chain).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends `chain` to the leader unless it is empty, and returns the signing requests that are still open.
+    async fn send_chain(&mut self, chain: Vec<Vec<u8>>) -> Result<Vec<CertifyRequest>, Failure> {
+        let what = "signing";
+        match self.administer(what, Administration::Sign(chain), Aim::Leader).await? {
+            AdministrationAnswer::Unsigned(requests) => Ok(requests),
+            _ => Err(unexpected_answer(what)),
+        }
     }
 }
 

@@ -3,20 +3,18 @@
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_transport::identity::{ClientRole, Identity, Subject};
 
-use crate::text::hints::issue_options;
-
 /// What a client certificate allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Rights {
-    role: ClientRole,
+pub struct Rights {
+    pub role: ClientRole,
     /// Empty for all keys.
-    prefixes: Vec<String>,
-    backups: bool,
+    pub prefixes: Vec<String>,
+    pub backups: bool,
 }
 
 /// What is known about the earlier certificates of a name.
 #[derive(Default)]
-pub(super) struct Earlier {
+pub struct Earlier {
     /// The newest comes last.
     pub rights: Vec<Rights>,
     /// Why the name may have had a certificate although `rights` is empty.
@@ -65,32 +63,17 @@ impl Rights {
         let new: Vec<&str> = self.prefixes.iter().filter(is_new).map(String::as_str).collect();
         (!new.is_empty()).then(|| format!("keys that begin with {}", new.join(" ")))
     }
-
-    /// The options of `cert issue` for these rights.
-    fn options(&self, name: &str) -> String {
-        issue_options(self.role.word(), name, &self.prefixes, self.backups)
-    }
 }
 
 impl Earlier {
-    /// The warning for a new certificate that allows more than an earlier one, or that cannot be compared.
-    pub fn warning(&self, name: &str, new: &Rights) -> Option<String> {
-        if let Some(narrower) = self.rights.iter().rfind(|earlier| !new.beyond(earlier).is_empty()) {
-            return Some(format!(
-                "this certificate gives {name} more than an earlier one: {}\n\
-                 if you did not mean that, delete it, and issue one with: {}\n\
-                 if it has left your hands, first run `cert revoke {name}`, which ends all certificates of that name",
-                new.beyond(narrower).join(", "),
-                narrower.options(name)
-            ));
-        }
-        let doubt = self.doubt.as_ref().filter(|_| self.rights.is_empty())?;
-        let keys = if new.prefixes.is_empty() { "all keys".to_owned() } else { new.prefixes.join(" ") };
-        let backups = if new.backups { ", and backups" } else { "" };
-        Some(format!(
-            "cannot check whether {name} had fewer rights before: {doubt}; it now has the role {} for {keys}{backups}",
-            new.role.word()
-        ))
+    /// The newest earlier rights that allow less than `new` in some respect.
+    pub fn narrower_than(&self, new: &Rights) -> Option<&Rights> {
+        self.rights.iter().rfind(|earlier| !new.beyond(earlier).is_empty())
+    }
+
+    /// Why nothing can be compared, although there may have been an earlier certificate.
+    pub fn unknown_because(&self) -> Option<&str> {
+        self.doubt.as_deref().filter(|_| self.rights.is_empty())
     }
 }
 
@@ -120,7 +103,7 @@ mod tests {
     fn a_wide_certificate_that_was_issued_by_mistake_does_not_hide_the_limit() {
         let wide = rights(Client, &[], false);
         let earlier = Earlier { rights: vec![rights(Client, &["shop/"], false), wide.clone()], doubt: None };
-        assert!(earlier.warning("shop", &wide).is_some_and(|text| text.contains("--prefix=shop/")));
-        assert_eq!(Earlier::default().warning("shop", &wide), None);
+        assert_eq!(earlier.narrower_than(&wide).unwrap().prefixes, ["shop/"]);
+        assert_eq!(Earlier::default().narrower_than(&wide), None);
     }
 }

@@ -1,0 +1,193 @@
+//! Issues and revokes the certificates of clients.
+
+use std::time::Duration;
+
+use raftctl_client::Aim;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest, MemberChange};
+use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
+use raftctl_raft::{Config, Revoked, TrustChange};
+use raftctl_transport::identity::{Authority, BACKUPS, Identity, RENEWABLE, SigningRequest, Subject};
+
+use super::clients::ids_and_names;
+use super::{Earlier, Rights, unusable};
+use crate::Admin;
+use crate::errors::unexpected_answer;
+use crate::members::View;
+
+/// Name of a revocation in error messages.
+pub const REVOCATION: &str = "the revocation";
+
+/// Longest pause before a second certificate is requested, if the cluster would still refuse the first one.
+const WAIT_MAX: Duration = Duration::from_secs(3);
+
+/// What a certificate says besides the name and role of its holder.
+#[derive(Clone, Copy)]
+pub struct Terms<'a> {
+    pub days: u32,
+    /// For a client: the words that make it renewable, or allow backups.
+    pub hosts: &'a [String],
+    pub prefixes: Option<&'a Prefixes>,
+}
+
+/// A new identity of a client.
+pub struct Issued {
+    pub identity: Identity,
+    /// The configuration of the cluster that has issued it.
+    pub config: Config,
+    pub earlier: Earlier,
+}
+
+pub struct Revocation {
+    /// Certificates that were issued until this second are invalid.
+    pub issued_until_s: i64,
+    /// Whether a node has the same name. Its certificate stays valid.
+    pub is_also_node: bool,
+}
+
+impl Admin<'_> {
+    /// Lets the cluster issue an identity that it will accept. `name` is the name in `subject`.
+    pub async fn issue(&mut self, subject: &Subject, name: &str, terms: Terms<'_>) -> Result<Issued, Failure> {
+        let has_word = |wanted: &str| terms.hosts.iter().any(|word| word == wanted);
+        let view = self.configuration().await?;
+        if (terms.prefixes.is_some() || has_word(BACKUPS)) && view.config.entry_version < ENTRY_VERSION_OF_AUTHORS {
+            return Err(Failure::new(Code::IdentityTooNew, "the cluster does not support --prefix and --backups yet")
+                .cause("a member may run a version before 0.3.0, or the upgrade is still open")
+                .fix("upgrade all members, and finish the upgrade"));
+        }
+        // The new certificate may replace an earlier one in the members' lists.
+        let earlier = self.earlier_rights(&view.config, name).await;
+        let mut identity = self.certify(subject, terms, None).await?;
+        let refused = time_refused(&view, name, &identity);
+        if refused > Duration::ZERO && refused <= WAIT_MAX {
+            tokio::time::sleep(refused).await;
+            identity = self.certify(subject, terms, None).await?;
+        }
+        check_accepted(&view, name, &identity)?;
+        if has_word(RENEWABLE) && identity.facts().renewable_since_s.is_none() {
+            return Err(Failure::new(Code::InvalidRequest, "the leader cannot issue a renewable certificate")
+                .cause("it runs an older version")
+                .fix("upgrade the nodes, or omit --renewable"));
+        }
+        Ok(Issued { identity, config: view.config, earlier })
+    }
+
+    /// Creates a key, and lets the cluster sign a certificate for it. `previous` is the identity that the new one
+    /// replaces.
+    pub(super) async fn certify(
+        &mut self,
+        subject: &Subject,
+        Terms { days, hosts, prefixes }: Terms<'_>,
+        previous: Option<&Identity>,
+    ) -> Result<Identity, Failure> {
+        let what = "the certificate";
+        let key = SigningRequest::create().map_err(|error| unusable(what, &error))?;
+        let request = key.der().map_err(|error| unusable(what, &error))?;
+        let certify = CertifyRequest {
+            request,
+            subject: subject.limited_path(prefixes),
+            hosts: hosts.to_vec(),
+            days: Some(days),
+        };
+        match self.administer(what, Administration::Certify(certify), Aim::Leader).await? {
+            AdministrationAnswer::Certified(certified) => {
+                key.complete(&certified.chain, &certified.authorities, previous).map_err(|error| unusable(what, &error))
+            }
+            _ => Err(unexpected_answer(what)),
+        }
+    }
+
+    /// What the members know about earlier certificates of this name.
+    async fn earlier_rights(&mut self, config: &Config, name: &str) -> Earlier {
+        // The signing CA only decides between certificates with equal rights, so it does not matter here.
+        let mut known = self.known_clients(&ids_and_names(config), "").await;
+        known.clients.retain(|earlier| earlier.name == name);
+        known.clients.sort_by_key(|earlier| earlier.issued_s);
+        let doubt = if config.trust.revoked.iter().any(|revoked| revoked.name == name) {
+            Some("the cluster does not list revoked certificates".to_owned())
+        } else {
+            (!known.gaps.is_empty()).then(|| known.gaps.join(", "))
+        };
+        Earlier { rights: known.clients.iter().map(Rights::of_known).collect(), doubt }
+    }
+
+    /// Makes all existing client certificates with this name invalid.
+    pub async fn revoke(&mut self, name: &str) -> Result<Revocation, Failure> {
+        let issued_until_s = jiff::Timestamp::now().as_second();
+        let revoked = Revoked { name: name.to_owned(), issued_until_s };
+        self.change(REVOCATION, MemberChange::Trust(TrustChange::Revoke(revoked))).await?;
+        let is_also_node = self.configuration().await.is_ok_and(|view| view.config.member_named(name).is_some());
+        // Certificates have times in whole seconds. A certificate that is requested right after this call must be from a
+        // later second than the revocation.
+        while jiff::Timestamp::now().as_second() <= issued_until_s {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        Ok(Revocation { issued_until_s, is_also_node })
+    }
+}
+
+/// Fails if the revocation of `name` would lock out the client that asks for it.
+pub fn refuse_own_revocation(own: &Identity, name: &str) -> Result<(), Failure> {
+    if !matches!(own.subject(), Subject::Client { name: holder, .. } if holder == name) {
+        return Ok(());
+    }
+    let other_admin = raftctl("cert issue").with("--role admin --name OTHER --out DIR");
+    Err(Failure::new(Code::SelfRevocation, format!("{name} is the identity in use, and would lock itself out"))
+        .fix((other_admin, ", then revoke with --identity DIR")))
+}
+
+/// Signs a new certificate with an authority whose key is on this machine.
+pub fn sign_here(
+    authority: &Authority,
+    subject: &Subject,
+    Terms { days, hosts, prefixes }: Terms<'_>,
+    previous: Option<&Identity>,
+) -> Result<Identity, Failure> {
+    let signed = SigningRequest::create().and_then(|key| {
+        let chain = authority.sign_limited(&key.der()?, subject, prefixes, hosts, days.into())?;
+        key.complete(&chain, &authority.certificates(), previous)
+    });
+    signed.map_err(|error| unusable("the certificate", &error))
+}
+
+/// How long the cluster will still refuse new certificates for this name. After a revocation, it accepts only
+/// certificates of later seconds, and if clocks differ, a new certificate can look older than the revocation.
+fn time_refused(view: &View, name: &str, identity: &Identity) -> Duration {
+    let revoked = view.config.trust.revoked.iter().find(|revoked| revoked.name == name);
+    let refused_s = revoked.map_or(0, |revoked| revoked.issued_until_s + 1 - identity.facts().issued_s());
+    Duration::from_secs(u64::try_from(refused_s).unwrap_or(0))
+}
+
+fn check_accepted(view: &View, name: &str, identity: &Identity) -> Result<(), Failure> {
+    let refused = time_refused(view, name, identity);
+    if refused.is_zero() {
+        return Ok(());
+    }
+    Err(Failure::new(Code::StillRevoked, format!("a new certificate for {name} would still be refused"))
+        .cause("the name was revoked by a node whose clock is ahead of that of the signing node")
+        .fix(format!("try again in {} s", refused.as_secs())))
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_raft::ClusterId;
+    use raftctl_transport::identity::ClientRole;
+
+    use super::*;
+    use crate::testing::FakeCluster;
+
+    #[test]
+    fn a_revocation_covers_its_own_second_and_never_the_identity_in_use() {
+        let app = Authority::create("demo", ClusterId(7)).unwrap().issue_client(ClientRole::Admin, "app").unwrap();
+        assert_eq!(refuse_own_revocation(&app, "app").unwrap_err().code, Code::SelfRevocation);
+        assert_eq!(refuse_own_revocation(&app, "web"), Ok(()));
+        let is_accepted = |seconds_later: i64| {
+            let mut view = FakeCluster::of(1).view();
+            let issued_until_s = app.facts().issued_s() - seconds_later;
+            view.config.trust.revoked.push(Revoked { name: "app".to_owned(), issued_until_s });
+            check_accepted(&view, "app", &app).is_ok()
+        };
+        assert_eq!([0, 1].map(is_accepted), [false, true]);
+    }
+}

@@ -1,0 +1,207 @@
+//! Replaces the certificate authority in two steps. First both authorities are trusted, and all certificates are
+//! renewed. Then only the new authority is trusted.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use raftctl_client::Aim;
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::{Administration, MemberChange};
+use raftctl_raft::{AUTHORITIES_MAX, NodeId, TrustChange};
+use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, authority_text};
+
+use super::authorities::install;
+use super::{Access, Authorities, CertificateEvent, ExternalAuthority, Rotated, Session, unusable};
+use crate::members::View;
+use crate::status::StatusAnswer;
+use crate::{Admin, start_client};
+
+/// Name of the first step in error messages.
+pub const BEGIN: &str = "the new CA";
+
+/// Name of the second step in error messages.
+pub const FINISH: &str = "removing the old CA";
+
+/// Maximum time to wait for the next node to get its new certificate.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Interval between two requests for the status of the nodes.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Time for the nodes to answer such a request. A node does not answer while it syncs new keys to its disk.
+pub const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Makes a new authority sign from now on, and waits until every node that answers has a certificate of it.
+pub async fn begin(access: &impl Access, external: Option<ExternalAuthority<'_>>) -> Result<Rotated, Failure> {
+    let mut session = Session::open(access).await?;
+    let before = session.authorities();
+    let external = external.map(|external| external.or_successor(&before)).transpose()?;
+    if before.is_rotating() {
+        return Err(Failure::new(Code::OldCaNeeded, "a CA rotation is already in progress")
+            .cause("the previous one is still trusted")
+            .fix(raftctl("cert rotate").with("--ca --finish")));
+    }
+    let successor = match external {
+        None => {
+            session.admin().administer(BEGIN, Administration::Succeed, Aim::Leader).await?;
+            None
+        }
+        Some(old) => Some(create_successor(&mut session.admin(), &old).await?),
+    };
+    let view = session.admin().configuration().await?;
+    let authorities = Authorities::of(&view, &session.own);
+    access.report(CertificateEvent::NewAuthoritySigns(&authorities.names[0]));
+    let mut renewed = wait_for_nodes(access, &mut session.admin(), &view, &authorities, successor.as_ref()).await?;
+    renewed.push(session.renew_own_and_report(successor.as_ref()).await?);
+    session.close().await;
+    Ok(authorities.rotated(renewed))
+}
+
+/// Creates the successor of an external authority, and makes the cluster trust it. The new key is synced to this disk
+/// before its certificate is sent to the cluster.
+async fn create_successor(admin: &mut Admin<'_>, old: &ExternalAuthority<'_>) -> Result<Authority, Failure> {
+    let next = old.directory.join(SUCCESSOR_DIRECTORY);
+    let successor = Authority::succeed(&old.authority).and_then(|successor| successor.save(&next).map(|()| successor));
+    let successor = successor.map_err(|error| unusable(BEGIN, &error))?;
+    let mut trusted = successor.certificates();
+    trusted.truncate(AUTHORITIES_MAX);
+    admin.change(BEGIN, MemberChange::Trust(TrustChange::Authorities(trusted))).await?;
+    install(&successor, old.directory)?;
+    Ok(successor)
+}
+
+/// Waits until every member that answers has a certificate of the signing authority; returns their names.
+async fn wait_for_nodes(
+    access: &impl Access,
+    admin: &mut Admin<'_>,
+    view: &View,
+    authorities: &Authorities,
+    external: Option<&Authority>,
+) -> Result<Vec<String>, Failure> {
+    let timeout = admin.timeout_or(TIMEOUT);
+    let mut done: BTreeSet<NodeId> = BTreeSet::new();
+    let mut deadline = Instant::now() + timeout;
+    loop {
+        if let Some(authority) = external {
+            let requests = admin.signing_requests(None).await?;
+            admin.sign_all(authority, &requests).await?;
+        }
+        let mut late = Vec::new();
+        let mut silent = Vec::new();
+        for (node, status) in admin.status_of_all(STATUS_TIMEOUT).await {
+            let name = view.name(node.id);
+            match status {
+                _ if done.contains(&node.id) => {}
+                Ok(status) if authorities.signs(status.cert_issuer.as_deref()) => {
+                    done.insert(node.id);
+                    access.report(CertificateEvent::NodeRenewed(&name));
+                    deadline = Instant::now() + timeout;
+                }
+                Ok(_) => late.push(name),
+                Err(_) => silent.push(name),
+            }
+        }
+        if late.is_empty() {
+            silent.iter().for_each(|name| access.report(CertificateEvent::RenewalPostponed(name)));
+            return Ok(done.into_iter().map(|id| view.name(id)).collect());
+        }
+        if Instant::now() >= deadline {
+            let what = format!("{} did not get a new certificate in time", late.join(" "));
+            let fix =
+                ("check its log with ", raftctl("cluster logs"), "; ", raftctl("cert show"), " lists the certificates");
+            return Err(Failure::new(Code::OldCaNeeded, what)
+                .cause("both CAs are trusted, so everything keeps working")
+                .fix(fix));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Removes the old authority, once no node needs it.
+pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>>) -> Result<Rotated, Failure> {
+    let mut session = Session::open(access).await?;
+    let authorities = session.authorities();
+    let external = external.map(|external| external.or_successor(&authorities)).transpose()?;
+    let mut renewed = Vec::new();
+    if authorities.is_rotating() {
+        let statuses = session.admin().status_of_all(STATUS_TIMEOUT).await;
+        refuse_while_needed(&session.view, &authorities, &statuses)?;
+        if !authorities.signs(Some(&authority_text(&session.own.facts().issuer))) {
+            session.renew_own(external.as_ref().map(|external| &external.authority)).await?;
+            renewed.push(session.own.subject().to_string());
+            // Nodes close connections of clients with a certificate of the old authority once it is removed.
+            session.client.close().await;
+            session.client = start_client(access.options().await?)?;
+        }
+        let only_new = TrustChange::Authorities(authorities.certificates[..1].to_vec());
+        session.admin().change(FINISH, MemberChange::Trust(only_new)).await?;
+    }
+    session.close().await;
+    let signing = &authorities.names[0];
+    access.report(if authorities.is_rotating() {
+        CertificateEvent::OnlyTrusted(signing)
+    } else {
+        CertificateEvent::NoRotationOpen(signing)
+    });
+    if let Err(failure) = forget_old_authority(access, &authorities.certificates) {
+        access.report(CertificateEvent::IdentityNotUpdated(&failure));
+    }
+    if authorities.is_rotating() {
+        access.report(CertificateEvent::OldAuthorityRefused);
+    }
+    Ok(Rotated { also_trusted: Vec::new(), ..authorities.rotated(renewed) })
+}
+
+/// Fails unless every member is known to have a certificate of the signing authority.
+fn refuse_while_needed(view: &View, authorities: &Authorities, statuses: &[StatusAnswer]) -> Result<(), Failure> {
+    for (node, status) in statuses {
+        let name = view.name(node.id);
+        let (because, fix) = match status {
+            Ok(status) if authorities.signs(status.cert_issuer.as_deref()) => continue,
+            Ok(_) => ("still uses a certificate of the old CA", Advice::from(raftctl("cert rotate").with(&name))),
+            Err(_) => (
+                "does not answer, and may still use a certificate of the old CA",
+                format!("start {name}, or remove it if it is gone for good").into(),
+            ),
+        };
+        return Err(Failure::new(Code::OldCaNeeded, "the old CA is still needed")
+            .cause(format!("{name} {because}"))
+            .fix(fix));
+    }
+    Ok(())
+}
+
+/// Makes the identity of this client trust only the first of these authorities.
+fn forget_old_authority(access: &impl Access, certificates: &[Vec<u8>]) -> Result<(), Failure> {
+    if certificates.len() < 2 {
+        return Ok(());
+    }
+    let directory = access.identity_directory()?;
+    let saved = Identity::load(&directory).and_then(|own| own.trusting(&certificates[..1])?.save(&directory));
+    saved.map_err(|error| Failure::new(Code::InvalidIdentity, "this identity still trusts the old CA").because(&error))
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_client::{Cause, ClientError, Endpoint};
+    use raftctl_kv::api::NodeStatus;
+
+    use super::*;
+    use crate::testing::FakeCluster;
+
+    #[test]
+    fn the_old_authority_is_needed_until_every_member_shows_a_new_certificate() {
+        let view = FakeCluster::of(1).view();
+        let authorities = Authorities { certificates: Vec::new(), names: vec!["new".to_owned(), "old".to_owned()] };
+        let cause = |status: Result<NodeStatus, ClientError>| {
+            let node = Endpoint { id: NodeId(1), name: "n1".to_owned(), address: String::new() };
+            refuse_while_needed(&view, &authorities, &[(node, status)]).err().and_then(|failure| failure.cause)
+        };
+        let issued_by = |issuer: &str| Ok(NodeStatus { cert_issuer: Some(issuer.to_owned()), ..NodeStatus::default() });
+        assert_eq!(cause(issued_by("new")), None);
+        assert_eq!(cause(issued_by("old")).unwrap(), "n1 still uses a certificate of the old CA");
+        assert!(cause(Ok(NodeStatus::default())).is_some(), "an unknown issuer may be the old one");
+        assert!(cause(Err(ClientError::Unavailable(Cause::NoLeader))).unwrap().starts_with("n1 does not answer"));
+    }
+}

@@ -1,0 +1,109 @@
+//! Locks out a thief: makes the credentials on a stolen disk worthless.
+//!
+//! Three things outlast a planned rotation and lead to the new CA key: being a member, a join token, and the shared
+//! secret. The lock-out rules out each of them, and trusts both CAs only for as long as the nodes need to switch. It
+//! cannot replace the secrets of other systems, such as those of the continuous backup, so it names them. `measures`
+//! says which of this applies to each part of the cluster.
+
+mod measures;
+mod survey;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use raftctl_admin::certificates::rotation::{self, POLL_INTERVAL, STATUS_TIMEOUT};
+use raftctl_admin::certificates::{Access, ExternalAuthority, Rotated, Session};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::MemberChange;
+use raftctl_raft::{InvitationId, Member, TrustChange};
+
+pub use measures::StolenSecret;
+use measures::{Grant, Measure};
+pub use survey::{Survey, survey};
+
+/// Time for a change to reach all nodes. Kubernetes takes up to two minutes to update a mounted Secret.
+const TIMEOUT: Duration = Duration::from_secs(150);
+
+/// The progress of a lock-out, besides that of its rotations.
+#[derive(Clone, Copy, Debug)]
+pub enum TheftEvent<'a> {
+    /// These members do not have the new shared secret yet.
+    WaitingForSecret(&'a [String]),
+    /// An open rotation is finished first, because the stolen disk may have both CA keys.
+    FinishingOpenRotation,
+}
+
+/// Replaces the CA at once, and revokes what leads to the new one. `external` is the directory of a CA whose key the
+/// nodes do not have. `confirmed` are the members that the user knows to be their own.
+pub async fn lock_out(
+    access: &impl Access,
+    external: Option<&Path>,
+    confirmed: &[Member],
+    on_event: &dyn Fn(TheftEvent<'_>),
+) -> Result<Rotated, Failure> {
+    let mut session = Session::open(access).await?;
+    revoke_grants(&mut session, confirmed).await?;
+    let is_rotating = session.authorities().is_rotating();
+    session.close().await;
+    if is_rotating {
+        on_event(TheftEvent::FinishingOpenRotation);
+        rotation::finish(access, ExternalAuthority::load(external)?).await?;
+    }
+    let renewed = rotation::begin(access, ExternalAuthority::load(external)?).await?.renewed;
+    let finished = rotation::finish(access, ExternalAuthority::load(external)?).await?;
+    // Until now, an admin of the old CA could create tokens.
+    let mut session = Session::open(access).await?;
+    revoke_grants(&mut session, confirmed).await?;
+    wait_until_applied(&mut session).await?;
+    session.close().await;
+    Ok(Rotated { renewed, ..finished })
+}
+
+/// Revokes everything that admits a node, and checks that none has joined since the user confirmed the members.
+async fn revoke_grants(session: &mut Session<'_, impl Access>, confirmed: &[Member]) -> Result<(), Failure> {
+    for measure in measures::all() {
+        let Measure::Revoke(grant) = measure else { continue };
+        match grant {
+            Grant::JoinTokens => revoke_tokens(session).await?,
+        }
+    }
+    let present = session.admin().configuration().await?.config.members;
+    refuse_newcomers(&present, confirmed)
+}
+
+async fn revoke_tokens(session: &mut Session<'_, impl Access>) -> Result<(), Failure> {
+    let open: Vec<InvitationId> =
+        session.view.config.trust.invitations.iter().map(|invitation| invitation.id).collect();
+    for id in open {
+        session.admin().change("revoking a token", MemberChange::Trust(TrustChange::Withdraw(id))).await?;
+    }
+    Ok(())
+}
+
+fn refuse_newcomers(present: &[Member], confirmed: &[Member]) -> Result<(), Failure> {
+    let newcomer = present.iter().find(|member| confirmed.iter().all(|known| known.id != member.id));
+    let Some(Member { name, address, .. }) = newcomer else { return Ok(()) };
+    Err(thief_may_renew(format!("{name} has joined from {address} in the meantime"))
+        .fix(("if that node is not yours, block its address, then run: ", raftctl("member remove").with(name))))
+}
+
+fn thief_may_renew(cause: String) -> Failure {
+    Failure::new(Code::ThiefMayRenew, "a stolen machine could get the new CA").cause(cause)
+}
+
+/// A node trusts the old CA until it has applied the configuration without it.
+async fn wait_until_applied(session: &mut Session<'_, impl Access>) -> Result<(), Failure> {
+    let deadline = Instant::now() + session.admin().timeout_or(TIMEOUT);
+    let entry = session.view.at.index;
+    loop {
+        let statuses = session.admin().client().status_of_all(&[], STATUS_TIMEOUT).await;
+        let late = statuses.iter().find(|(_, status)| !status.as_ref().is_ok_and(|status| status.applied >= entry));
+        let Some((node, _)) = late else { return Ok(()) };
+        if Instant::now() >= deadline {
+            let what = format!("{} may still trust the old CA", session.view.name(node.id));
+            return Err(Failure::new(Code::OldCaNeeded, what).fix((raftctl("status"), " shows why it is behind")));
+        }
+        session.admin().pause(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,169 @@
+//! Checks that a thief cannot get the new CA, and finds out what the lock-out will leave to the operator.
+
+use std::time::Instant;
+
+use raftctl_admin::certificates::rotation::{POLL_INTERVAL, STATUS_TIMEOUT};
+use raftctl_admin::certificates::{Access, Session};
+use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_kv::api::NodeFacts;
+use raftctl_kv::api::clients::KnownClient;
+use raftctl_raft::Member;
+
+use super::measures::{self, Measure, Precondition, StolenSecret};
+use super::{TIMEOUT, TheftEvent, thief_may_renew};
+
+/// The cluster before the lock-out.
+pub struct Survey {
+    pub members: Vec<Member>,
+    /// Members whose version does not report whether they have a shared secret.
+    pub unreported: Vec<String>,
+    /// The known clients, except the one that the rotation renews. The members forget them with the old CA.
+    pub locked_out: Vec<KnownClient>,
+    /// Reasons why `locked_out` may be incomplete.
+    pub gaps: Vec<String>,
+    pub stolen_secrets: Vec<StolenSecret>,
+}
+
+/// Whether a member may get the new CA.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Readiness {
+    Ready,
+    /// It may be the stolen node.
+    Silent,
+    /// It has a shared secret that is not known to be the new one.
+    OtherSecret,
+    /// Its version does not report whether it has a shared secret.
+    Unreported,
+}
+
+/// Surveys the cluster, once all members answer and none has another secret than the one with this fingerprint.
+pub async fn survey(
+    access: &impl Access,
+    fingerprint: Option<&str>,
+    on_event: &dyn Fn(TheftEvent<'_>),
+) -> Result<Survey, Failure> {
+    let mut session = Session::open(access).await?;
+    let members = wait_until_ready(&mut session, fingerprint, on_event).await?;
+    let facts: Vec<NodeFacts> = session.admin().client().facts().into_values().collect();
+    let known = session.known_clients().await;
+    let own_serial = &session.own.facts().serial;
+    let survey = Survey {
+        members: session.view.config.members.clone(),
+        unreported: names_with(&members, Readiness::Unreported),
+        locked_out: known.clients.into_iter().filter(|client| client.serial != *own_serial).collect(),
+        gaps: known.gaps,
+        stolen_secrets: measures::stolen_secrets(&facts),
+    };
+    session.close().await;
+    Ok(survey)
+}
+
+/// Returns the name and the readiness of each member, once all preconditions hold.
+async fn wait_until_ready(
+    session: &mut Session<'_, impl Access>,
+    fingerprint: Option<&str>,
+    on_event: &dyn Fn(TheftEvent<'_>),
+) -> Result<Vec<(String, Readiness)>, Failure> {
+    let deadline = Instant::now() + session.admin().timeout_or(TIMEOUT);
+    let mut announced = Vec::new();
+    loop {
+        let statuses = session.admin().client().status_of_all(&[], STATUS_TIMEOUT).await;
+        let facts = session.admin().client().facts();
+        let mut members = Vec::new();
+        for (node, status) in statuses {
+            let reported = status.is_ok().then(|| facts.get(&node.id).cloned().unwrap_or_default());
+            members.push((session.view.name(node.id), readiness(reported.as_ref(), fingerprint)));
+        }
+        let awaited = awaited_members(&members, fingerprint.is_some())?;
+        if awaited.is_empty() {
+            return Ok(members);
+        }
+        if Instant::now() >= deadline {
+            let fix = ("replace the secret there; ", raftctl("cert show"), " lists the fingerprint on each node");
+            return Err(thief_may_renew(format!("the new secret has not reached {}", awaited.join(" "))).fix(fix));
+        }
+        if awaited != announced {
+            on_event(TheftEvent::WaitingForSecret(&awaited));
+            announced = awaited;
+        }
+        session.admin().pause(POLL_INTERVAL).await;
+    }
+}
+
+/// The members that the new secret has yet to reach. Fails for a precondition that waiting does not bring about.
+fn awaited_members(members: &[(String, Readiness)], has_new_secret: bool) -> Result<Vec<String>, Failure> {
+    let mut awaited = Vec::new();
+    for measure in measures::all() {
+        let Measure::Require(precondition) = measure else { continue };
+        match precondition {
+            Precondition::AllMembersAnswer => {
+                let silent = names_with(members, Readiness::Silent);
+                if !silent.is_empty() {
+                    let removal = raftctl("member remove").with("NODE");
+                    return Err(thief_may_renew(format!("these members do not answer: {}", silent.join(" ")))
+                        .fix(("start the nodes that you still have, and remove the stolen one: ", removal)));
+                }
+            }
+            Precondition::NewSharedSecret => {
+                awaited = names_with(members, Readiness::OtherSecret);
+                if !awaited.is_empty() && !has_new_secret {
+                    let cause = format!("whoever has the shared secret can join through {}", awaited.join(" "));
+                    return Err(thief_may_renew(cause).fix(
+                        "replace the secret on every node, then add --new-secret FILE; see \
+                         docs/emergencies/stolen-machine.md",
+                    ));
+                }
+            }
+        }
+    }
+    Ok(awaited)
+}
+
+fn names_with(members: &[(String, Readiness)], wanted: Readiness) -> Vec<String> {
+    members.iter().filter(|(_, readiness)| *readiness == wanted).map(|(name, _)| name.clone()).collect()
+}
+
+/// `facts`: none if the member does not answer. `fingerprint`: that of the new secret.
+fn readiness(facts: Option<&NodeFacts>, fingerprint: Option<&str>) -> Readiness {
+    let Some(facts) = facts else { return Readiness::Silent };
+    match facts.has_secret {
+        None => Readiness::Unreported,
+        Some(true) if fingerprint.is_none() || facts.secret_fingerprint.as_deref() != fingerprint => {
+            Readiness::OtherSecret
+        }
+        Some(_) => Readiness::Ready,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_is_ready_only_if_it_reports_the_new_secret_or_that_it_has_none() {
+        let judged = |has_secret, reported: Option<&str>, wanted| {
+            let mut facts = NodeFacts::default();
+            (facts.has_secret, facts.secret_fingerprint) = (has_secret, reported.map(str::to_owned));
+            readiness(Some(&facts), wanted)
+        };
+        assert_eq!(judged(Some(false), None, None), Readiness::Ready);
+        assert_eq!(judged(Some(true), Some("new"), Some("new")), Readiness::Ready);
+        for (reported, wanted) in [(Some("old"), Some("new")), (Some("old"), None), (None, Some("new")), (None, None)] {
+            assert_eq!(judged(Some(true), reported, wanted), Readiness::OtherSecret);
+        }
+        assert_eq!(judged(None, None, Some("new")), Readiness::Unreported);
+        assert_eq!(readiness(None, None), Readiness::Silent);
+    }
+
+    #[test]
+    fn only_a_new_secret_is_waited_for_and_a_silent_member_is_named_first() {
+        let awaited = |second, has_new_secret| {
+            let members = [("n1".to_owned(), Readiness::OtherSecret), ("n2".to_owned(), second)];
+            awaited_members(&members, has_new_secret).map_err(|failure| failure.cause.unwrap())
+        };
+        assert_eq!(awaited(Readiness::Unreported, true).unwrap(), ["n1"]);
+        assert_eq!(awaited(Readiness::Ready, false).unwrap_err(), "whoever has the shared secret can join through n1");
+        assert_eq!(awaited(Readiness::Silent, false).unwrap_err(), "these members do not answer: n2");
+    }
+}
