@@ -111,7 +111,7 @@ const CRATES_OF_A_NODE: &[&str] = &[
     "node",
     "objects",
     "observe",
-    "peers",
+    "pods",
     "replica",
     "storage",
     "transport",
@@ -129,6 +129,7 @@ const LASTING_THREADS: &[&str] = &[
     "src/node/lost_directory.rs",
     "src/node/worker.rs",
     "src/observe/log.rs",
+    "src/pods/schedule.rs",
 ];
 
 struct Source {
@@ -221,7 +222,7 @@ fn error_codes_are_values_of_the_enum() {
 
 #[test]
 fn only_the_loop_acts() {
-    let steps = [".act(", "carry_out::carry_out", "rolling::", "newcomers::add", "newcomers::remove", "steps::steps"];
+    let steps = [".act(", "carry_out::carry_out", "rolling::", "steps::changes"];
     assert_none(
         "steps outside the loop",
         &lines_with(&steps, |path| path.starts_with("cli") || path.starts_with("hosts")),
@@ -231,7 +232,7 @@ fn only_the_loop_acts() {
     let is_judged = |path: &Path| path.starts_with("cli") && !path.ends_with("hosts/machines.rs");
     assert_none("changes of hosts outside the loop", &lines_with(&changes, is_judged));
     let processes =
-        ["clusters::start(", "clusters::stop(", "stop_cluster(", "purge(", "start_and_wait(", "applied::begin"];
+        ["clusters::start(", "clusters::stop(", "stop_cluster(", "purge(", "start_and_wait(", "applied::save"];
     let is_judged = |path: &Path| path.starts_with("cli/commands/cluster") && !path.ends_with("this_machine.rs");
     assert_none("changes of this machine outside the loop", &lines_with(&processes, is_judged));
 }

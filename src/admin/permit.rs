@@ -10,7 +10,6 @@ use std::time::Duration;
 use raftctl_client::view::{ClusterReport, MemberView};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::MemberChange;
 use raftctl_kv::api::judgement::MemberHealth;
 use raftctl_kv::state_machine::{Operation, Test};
 use raftctl_raft::Index;
@@ -23,9 +22,6 @@ pub const KEY: &str = "raftctl/stop-permit";
 
 /// Default lifetime of a permit, enough for a reboot.
 pub const TTL: Duration = Duration::from_secs(600);
-
-/// Lifetime of the permit of `take_vote`, whose holder may end at any time.
-const VOTE_TTL: Duration = Duration::from_secs(30);
 
 /// Pause between two attempts.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -205,22 +201,6 @@ impl<R: Requests> Admin<'_, R> {
         Ok(self.write_permit_if(Test::Revision(revision.0), vec![Operation::Delete]).await?.is_some())
     }
 
-    /// Removes or demotes `node` under the permit. It does not wait for the permit, because its callers are members
-    /// that try again by themselves. `what` names the change in errors.
-    pub async fn take_vote(
-        &mut self,
-        holder: &str,
-        node: &str,
-        what: &str,
-        change: MemberChange,
-    ) -> Result<(), Failure> {
-        let request = PermitRequest { node, holder, ttl: VOTE_TTL, purpose: Purpose::Leave, wait: Duration::ZERO };
-        self.take_permit(&request).await?;
-        self.change(what, change).await?;
-        self.return_permit(|_, other| other == holder).await?;
-        Ok(())
-    }
-
     /// The permit that is out, and the revision of its key.
     async fn read_permit(&mut self) -> Result<Option<(Permit, Index)>, Failure> {
         let timeout = self.timeout_or(REQUEST_TIMEOUT);
@@ -247,11 +227,6 @@ impl<R: Requests> Admin<'_, R> {
             }
         }
     }
-}
-
-/// The holder's name for a node on this machine that calls `take_vote`.
-pub fn this_node() -> String {
-    format!("the node on {}", rustix::system::uname().nodename().to_string_lossy())
 }
 
 /// Whether the voters that keep up are a majority without this node. Restarts and stop permits share this rule.
@@ -328,8 +303,6 @@ fn lacks_majority(report: &ClusterReport, node: &str) -> Option<Failure> {
 
 #[cfg(test)]
 mod tests {
-    use raftctl_raft::NodeId;
-
     use super::*;
     use crate::testing::{FakeCluster, finish};
 
@@ -412,16 +385,11 @@ mod tests {
     #[test]
     fn a_vote_is_taken_only_while_no_other_node_may_stop() {
         let cluster = &mut FakeCluster::of(3);
-        let demote = |cluster: &mut FakeCluster| {
-            finish(cluster.admin().take_vote("b", "n3", "the demotion", MemberChange::Demote(NodeId(3))))
-        };
+        let leave = PermitRequest { purpose: Purpose::Leave, ..stop("n3", "b") };
         assert_eq!(refusal(cluster, stop("n2", "a")), None);
-        assert_eq!(demote(cluster).unwrap_err().code, Code::StopRefused);
-        assert!(cluster.administered.is_empty());
+        assert_eq!(refusal(cluster, leave).unwrap(), "a has it for n2");
         assert_eq!(finish(cluster.admin().return_permit(|_, holder| holder == "b")), Ok(false));
         assert_eq!(finish(cluster.admin().return_permit(|node, _| node == "n2")), Ok(true));
-        assert_eq!(demote(cluster), Ok(()));
-        assert_eq!(cluster.administered.len(), 1);
-        assert_eq!(cluster.stored, None);
+        assert_eq!(refusal(cluster, leave), None);
     }
 }

@@ -32,7 +32,7 @@ pub trait Requests {
         timeout: Duration,
     ) -> Result<WriteOutcome, ClientError>;
 
-    /// Sends a request about the cluster itself. Of the permit's methods, only `take_vote` does so.
+    /// Sends a request about the cluster itself. The permit needs none.
     async fn administer(&mut self, request: Administration, aim: Aim, timeout: Duration)
     -> Result<Answer, ClientError>;
 }

@@ -11,6 +11,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::host_record::AppliedFiles;
 use super::make::{self, MakeError};
 use super::record::FlatSettings;
 
@@ -36,29 +37,22 @@ pub fn unfinished_files(directory: &Path) -> Result<Vec<FlatSettings>, MakeError
     })
 }
 
-/// Notes that the file with these facts is now being applied. Unfinished files stay in the note.
-///
-/// # Errors
-/// The note cannot be written; the caller should change nothing then.
-pub fn begin(directory: &Path, facts: &FlatSettings) -> Result<(), MakeError> {
-    let mut files = unfinished_files(directory)?;
-    if !files.contains(facts) {
-        files.push(facts.clone());
+/// Saves the note about applied files. If that fails, the caller must change nothing.
+pub fn save(directory: &Path, files: &AppliedFiles) -> Result<(), MakeError> {
+    let path = directory.join(APPLYING_FILE);
+    match &files.unfinished[..] {
+        [] => finish(directory, &files.applied),
+        // Older versions read only a single file.
+        [only] => make::write_yaml(&path, &Applying::One(only.clone())),
+        several => make::write_yaml(&path, &Applying::Several(several.to_vec())),
     }
-    // Older versions read only a single file.
-    let note = if files.len() == 1 { Applying::One(files.remove(0)) } else { Applying::Several(files) };
-    make::write_yaml(&directory.join(APPLYING_FILE), &note)
 }
 
-/// Notes that the file was applied completely.
-///
-/// # Errors
-/// The notes cannot be written; the same file is then compared once more.
-pub fn finish(directory: &Path, facts: FlatSettings) -> Result<(), MakeError> {
+fn finish(directory: &Path, facts: &FlatSettings) -> Result<(), MakeError> {
     if let Some(mut remembered) = make::read_record(directory)?
-        && remembered.facts != facts
+        && remembered.facts != *facts
     {
-        remembered.facts = facts;
+        remembered.facts.clone_from(facts);
         make::write_record(directory, &remembered)?;
     }
     let path = directory.join(APPLYING_FILE);
@@ -80,11 +74,11 @@ mod tests {
         let unfinished = || unfinished_files(directory).unwrap();
         make::write_yaml(&directory.join(APPLYING_FILE), &file("off")).unwrap();
         assert_eq!(unfinished(), [file("off")], "an older version has written this note");
-        begin(directory, &file("off")).unwrap();
-        assert_eq!(unfinished(), [file("off")]);
-        begin(directory, &file("127.0.0.1:0")).unwrap();
+        let files = AppliedFiles { unfinished: unfinished(), ..AppliedFiles::default() };
+        let files = files.begun(&file("127.0.0.1:0"));
+        save(directory, &files).unwrap();
         assert_eq!(unfinished(), [file("off"), file("127.0.0.1:0")]);
-        finish(directory, file("127.0.0.1:0")).unwrap();
+        save(directory, &files.finished(&file("127.0.0.1:0"))).unwrap();
         assert_eq!(unfinished(), []);
     }
 }

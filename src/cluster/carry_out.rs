@@ -1,121 +1,74 @@
-//! Carries out one of the `steps` on a running cluster. After an interruption, the same step may be carried out again.
+//! Carries out a change through the leader, and writes the settings of a stopped node. After an interruption, the same
+//! may be done again.
 
 use std::error::Error;
 use std::net::UdpSocket;
-use std::path::PathBuf;
 use std::time::Duration;
 
-use super::local::{self, LocalNode};
-use super::newcomers;
-use super::operator::{NewNode, Operator};
-use super::order::NodeUpdate;
-pub use super::plan::safety::needs_every_voter;
+use raftctl_client::view::ClusterReport;
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::{Config, Member};
 use raftctl_storage::layout::NodeFile;
 use raftctl_transport::free_port;
 
-use super::rolling::{self, RestartOptions};
-use super::spec::{MemberRole, NodeConfig, at_port};
-use super::steps::{JoiningNode, Step};
+use super::local::LocalNode;
+use super::operator::Operator;
+use super::plan::action::Change;
+use super::plan::pods::assignment;
+use super::plan::policy::Policy;
+pub use super::plan::safety::needs_every_voter;
+use super::spec::{NodeConfig, at_port};
 use super::work_error::WorkError;
 
-/// Time for a learner to catch up before it becomes a voter.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Time to wait for an answer of another voter, which can then become the leader.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Carries out one step. Returns the name of the node that has joined, if one has. `leaving`: all nodes that the whole
-/// change removes; none of them becomes the leader. `purge`: the data of removed nodes is deleted.
-///
-/// # Errors
-/// The step was not completed. It may be carried out again.
-pub fn carry_out<O: Operator>(
-    operator: &O,
-    step: &Step,
-    leaving: &[&str],
-    purge: bool,
-) -> Result<Option<String>, WorkError<O::Error>> {
-    match step {
-        Step::Add => {
-            let config = newcomers::default_config(operator.cluster())?;
-            return newcomers::add(operator, &NewNode::default(), |node| Ok(write(node, &config)?)).map(Some);
+/// `leaving`: all nodes that the whole plan removes; none of them becomes the leader.
+pub fn carry_out(
+    operator: &dyn Operator,
+    policy: Policy,
+    change: &Change,
+    leaving: &[String],
+) -> Result<(), WorkError> {
+    let (name, request): (_, fn(_) -> _) = match change {
+        Change::Promote(name) => (name, MemberChange::Promote),
+        Change::Demote(name) => (name, MemberChange::Demote),
+        Change::Remove(name) => (name, MemberChange::Remove),
+        Change::Settings(values) => {
+            let wanted: Vec<String> = values.iter().map(|(key, value)| assignment(key, value)).collect();
+            return Ok(operator.change_settings(&wanted)?);
         }
-        Step::Join(newcomer) => {
-            join(operator, newcomer, purge)?;
-            return Ok(Some(newcomer.name.clone()));
-        }
-        Step::Restart(updates) => restart(operator, updates)?,
-        Step::RestartUnchanged(names) => {
-            let restart_node = |node: &LocalNode| rolling::restart_here(operator, node, || Ok(()));
-            let options = RestartOptions { restart_node: &restart_node, may_block_writes: false };
-            rolling::restart(operator, nodes_named(operator, names)?, &options)?;
-        }
-        Step::Settings(values) => {
-            let wanted: Vec<String> = values.iter().map(|(key, value)| format!("{key}={value}")).collect();
-            operator.change_settings(&wanted).map_err(WorkError::RequestFailed)?;
-        }
-        Step::Remove(name) => newcomers::remove(operator, name, leaving, purge)?,
-        Step::Demote(name) => {
-            let config = operator.config().map_err(WorkError::RequestFailed)?;
-            newcomers::hand_over_leadership(operator, &config, name, leaving)?;
-            let change = MemberChange::Demote(member(&config, name)?.id);
-            operator.change(&step.text(), change).map_err(WorkError::RequestFailed)?;
-        }
-        Step::Promote(name) => {
-            // The node may run on another machine. So this function does not look for its directory.
-            let node = LocalNode { name: name.clone(), directory: PathBuf::new() };
-            rolling::wait_caught_up(operator, &node, operator.timeout_or(CATCH_UP_TIMEOUT))?;
-            let config = operator.config().map_err(WorkError::RequestFailed)?;
-            let change = MemberChange::Promote(member(&config, name)?.id);
-            operator.change(&step.text(), change).map_err(WorkError::RequestFailed)?;
-        }
+    };
+    let config = operator.config()?;
+    let member = match config.member_named(name) {
+        Some(member) => member,
+        None if matches!(change, Change::Remove(_)) => return Ok(()),
+        None => return Err(WorkError::UnknownNode(name.clone())),
+    };
+    if policy.hands_over_first && change.takes_vote_of().is_some() {
+        hand_over_leadership(operator, &config, name, leaving)?;
     }
-    Ok(None)
+    Ok(operator.change(&change.step().text(), request(member.id))?)
 }
 
-fn member<'a, E>(config: &'a Config, name: &str) -> Result<&'a Member, WorkError<E>> {
-    config.member_named(name).ok_or_else(|| WorkError::UnknownNode(name.to_owned()))
-}
-
-fn join<O: Operator>(operator: &O, newcomer: &JoiningNode, purge: bool) -> Result<(), WorkError<O::Error>> {
-    let JoiningNode { name, role, replaces, config } = newcomer;
-    newcomers::clear_directory(operator, name, purge)?;
-    let wanted = NewNode {
-        name: Some(name),
-        listen: config.listen,
-        advertise: config.advertise.as_deref(),
-        replaces: replaces.as_deref(),
-        is_learner: *role == MemberRole::Learner,
-    };
-    // Without a listen address, `write` keeps the addresses with which the node has joined.
-    let config = NodeConfig { listen: None, ..config.clone() };
-    newcomers::add(operator, &wanted, |node| Ok(write(node, &config)?))?;
-    match replaces {
-        Some(old) => newcomers::clean_up(operator, old, purge),
-        None => Ok(()),
+/// If this node leads, transfers its leadership to a node that is not in `leaving`.
+fn hand_over_leadership(
+    operator: &dyn Operator,
+    config: &Config,
+    name: &str,
+    leaving: &[String],
+) -> Result<(), WorkError> {
+    if operator.leader()?.is_none_or(|leader| leader != name) {
+        return Ok(());
     }
-}
-
-/// The nodes on this machine with these names, in the same order.
-fn nodes_named<'a, O: Operator>(
-    operator: &O,
-    names: impl IntoIterator<Item = &'a String>,
-) -> Result<Vec<LocalNode>, WorkError<O::Error>> {
-    let here = local::nodes(operator.cluster())?;
-    let node = |name: &String| {
-        let found = here.iter().find(|node| node.name == *name).cloned();
-        found.ok_or_else(|| WorkError::UnknownNode(name.clone()))
+    let stays = |member: &&Member| config.is_voter(member.id) && member.name != name && !leaving.contains(&member.name);
+    let successor = |report: &ClusterReport| {
+        let answers = |name: &str| report.members.iter().any(|member| member.name == name && member.reachable);
+        config.members.iter().filter(stays).find(|member| answers(&member.name)).map(|member| member.name.clone())
     };
-    names.into_iter().map(node).collect()
-}
-
-fn restart<O: Operator>(operator: &O, updates: &[NodeUpdate]) -> Result<(), WorkError<O::Error>> {
-    let nodes = nodes_named(operator, updates.iter().map(|one| &one.name))?;
-    let config = |node: &LocalNode| updates.iter().find(|one| one.name == node.name).map(|one| &one.config);
-    let restart_node = |node: &LocalNode| {
-        rolling::restart_here(operator, node, || Ok(config(node).map_or(Ok(()), |config| write(node, config))?))
-    };
-    let may_block_writes = needs_every_voter(&operator.config().map_err(WorkError::RequestFailed)?);
-    rolling::restart(operator, nodes, &RestartOptions { restart_node: &restart_node, may_block_writes })
+    let report = operator.watch(ANSWER_TIMEOUT, &|report| successor(report).is_some())?;
+    operator.transfer_leadership(successor(&report).as_deref())?;
+    Ok(())
 }
 
 /// The new configuration of a stopped node cannot be written.
@@ -125,8 +78,8 @@ pub struct NotWritten {
     pub source: Box<dyn Error>,
 }
 
-impl<E> From<NotWritten> for WorkError<E> {
-    fn from(NotWritten { node, source }: NotWritten) -> WorkError<E> {
+impl From<NotWritten> for WorkError {
+    fn from(NotWritten { node, source }: NotWritten) -> WorkError {
         WorkError::Settings { node, source }
     }
 }

@@ -25,6 +25,13 @@ pub fn unusable(path: &Path, error: &(dyn std::error::Error + 'static)) -> Failu
     Failure::new(Code::StateDirectory, format!("cannot use {}", path.display())).because(error)
 }
 
+/// The error for a thread that the system has refused.
+pub fn no_thread(error: &std::io::Error) -> Failure {
+    Failure::new(Code::ClientFailed, "cannot create a thread")
+        .because(error)
+        .fix("raise the limits for memory and processes: `ulimit -v` and `ulimit -u` show them")
+}
+
 impl From<StopError> for Failure {
     fn from(error: StopError) -> Failure {
         match error {

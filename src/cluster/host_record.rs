@@ -140,6 +140,11 @@ impl fmt::Display for Binary {
 }
 
 impl AppliedFiles {
+    /// The file that was applied last, then those whose application has begun since.
+    pub fn all(&self) -> impl Iterator<Item = &FlatSettings> {
+        [&self.applied].into_iter().chain(&self.unfinished)
+    }
+
     /// The directories in which any of the files keeps an archive.
     pub fn backup_directories(&self) -> impl Iterator<Item = &String> {
         let files = self.unfinished.iter().chain([&self.applied]);

@@ -110,3 +110,8 @@ fn is_dangling(link: &Path) -> bool {
     let is_gone = || fs::metadata(link).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
     link.is_symlink() && (is_gone() || layout::is_removed(link))
 }
+
+/// Whether a node's directory is complete, so that it needs no token.
+pub fn has_joined(directory: &Path) -> bool {
+    layout::node_file(directory).exists() && layout::data_dir(directory).exists()
+}

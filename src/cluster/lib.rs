@@ -1,11 +1,11 @@
 //! Creates and changes clusters, and runs the processes of local ones.
 //!
 //! `spec` reads a cluster file. `plan` compares a goal with what was observed, and `drive` is the loop that carries the
-//! plan out, on this machine or on hosts. `host_record` is what a host remembers. `inventory` says what
+//! plan out, on this machine, on hosts or in pods. `host_record` is what a host remembers. `inventory` says what
 //! becomes of each part of a cluster when it is recovered, restored or deleted. `node_log` reads what
 //! the directory of an old node can contribute then.
 //!
-//! On this machine, `present` describes a cluster, and `ports` checks that its ports are free. `make` creates it in an
+//! On this machine, `local_sites` observes a cluster, and `ports` checks that its ports are free. `make` creates it in an
 //! empty directory, its `place`, and writes its `record`. `applied` remembers which files were applied.
 //!
 //! Processes: `local` finds clusters and nodes, `check` finds out whether a node could start, `process` starts a node
@@ -34,6 +34,7 @@ pub mod joined;
 pub mod keep_running;
 pub mod leftover;
 pub mod local;
+pub mod local_sites;
 pub mod lock;
 pub mod logged;
 pub mod lost;

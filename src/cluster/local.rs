@@ -39,6 +39,13 @@ pub struct LocalNode {
     pub directory: PathBuf,
 }
 
+impl LocalCluster {
+    /// The node with this name, whether or not it has a directory.
+    pub fn node(&self, name: &str) -> LocalNode {
+        LocalNode { name: name.to_owned(), directory: self.directory.join("nodes").join(name) }
+    }
+}
+
 /// The cluster with this name, if there is one.
 pub fn find(home: &Path, name: &str) -> Option<LocalCluster> {
     let directory = home.join(name);

@@ -88,7 +88,7 @@ pub fn lock(home: &Path, cluster: &str, command: &str) -> Result<Lock, LockError
 ///
 /// # Errors
 /// The other command did not finish in time, or the user wants the work to end.
-pub fn lock_restarts(operator: &impl Operator) -> Result<(Lock, bool), LockError> {
+pub fn lock_restarts(operator: &dyn Operator) -> Result<(Lock, bool), LockError> {
     let cluster = operator.cluster();
     let unusable = |source: io::Error| LockError::Unusable { path: cluster.directory.clone(), source };
     let file = open(&cluster.directory.join(RESTART_FILE)).map_err(unusable)?;

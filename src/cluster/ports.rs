@@ -7,7 +7,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use raftctl_storage::layout::EtcdAddress;
 
 use super::order::NodeUpdate;
-use super::present::PresentState;
+use super::plan::Observed;
 use super::spec::{NodeConfig, is_same_port};
 use super::steps::{JoiningNode, Step, Steps};
 
@@ -26,15 +26,17 @@ pub enum PortError {
 ///
 /// # Errors
 /// The first port that is taken.
-pub fn check(present: &PresentState, steps: &Steps) -> Result<(), PortError> {
+pub fn check(observed: &Observed, steps: &Steps) -> Result<(), PortError> {
     if let Some((one, other, address)) = &steps.clash {
         return Err(PortError::Shared { one: one.clone(), other: other.clone(), address: *address });
     }
     for step in &steps.changes {
         match step {
-            Step::Join(JoiningNode { name, config, .. }) => check_node(present, name, config)?,
+            Step::Join(JoiningNode { name, config, .. }) => check_node(observed, steps, name, config)?,
             Step::Restart(updates) => {
-                updates.iter().try_for_each(|NodeUpdate { name, config, .. }| check_node(present, name, config))?;
+                updates
+                    .iter()
+                    .try_for_each(|NodeUpdate { name, config, .. }| check_node(observed, steps, name, config))?;
             }
             _ => {}
         }
@@ -42,7 +44,7 @@ pub fn check(present: &PresentState, steps: &Steps) -> Result<(), PortError> {
     Ok(())
 }
 
-fn check_node(present: &PresentState, node: &str, config: &NodeConfig) -> Result<(), PortError> {
+fn check_node(observed: &Observed, steps: &Steps, node: &str, config: &NodeConfig) -> Result<(), PortError> {
     let etcd = |config: &NodeConfig| config.etcd.map(EtcdAddress::socket);
     // Peers are reached over UDP, and services over TCP.
     let services = [
@@ -54,7 +56,7 @@ fn check_node(present: &PresentState, node: &str, config: &NodeConfig) -> Result
         // A port that a node of the cluster has now is free once that node has stopped.
         let held = |config: &NodeConfig| if is_udp { [config.listen, None] } else { [config.http, etcd(config)] };
         let is_new = |address: &SocketAddr| {
-            let present = present.members.iter().filter_map(|one| one.config.as_ref());
+            let present = observed.nodes().map(|(_, node)| &node.config);
             address.port() != 0 && !present.flat_map(held).flatten().any(|one| is_same_port(one, *address))
         };
         let Some(address) = wanted.filter(is_new) else { continue };
@@ -63,7 +65,7 @@ fn check_node(present: &PresentState, node: &str, config: &NodeConfig) -> Result
             Ok(()) => {}
             // This address is not one of this machine. The node may run on another machine, which the incomplete list
             // of members does not show.
-            Err(error) if !present.is_complete && error.kind() == io::ErrorKind::AddrNotAvailable => {}
+            Err(error) if !steps.is_complete && error.kind() == io::ErrorKind::AddrNotAvailable => {}
             Err(source) => return Err(PortError::Taken { node: node.to_owned(), key, address, source }),
         }
     }
@@ -73,10 +75,9 @@ fn check_node(present: &PresentState, node: &str, config: &NodeConfig) -> Result
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::present::CurrentMember;
-    use crate::record::ClusterRecord;
-    use crate::spec::{MemberRole, parse};
-    use crate::steps::{Description, DesiredState, steps};
+    use crate::inventory::Placement;
+    use crate::plan::site::{Node, Route, Site, SiteState};
+    use crate::spec::parse;
 
     #[test]
     fn a_node_may_use_its_present_ports_for_other_services() {
@@ -87,29 +88,14 @@ mod tests {
             parse("file", &format!("cluster: demo\nnodes: 1\nhttp: {http}\netcd: {etcd}"), None, &[]).unwrap()
         };
         let (http, etcd) = (format!("127.0.0.1:{}", port(&one)), format!("127.0.0.1:{}", port(&other)));
-        let before = spec(&http, &etcd);
-        let node = CurrentMember {
-            name: "n1".to_owned(),
-            role: Some(MemberRole::Voter),
-            is_running: true,
-            config: Some(NodeConfig { listen: "127.0.0.1:1".parse().ok(), ..before.nodes[0].own.clone() }),
-            ..CurrentMember::default()
-        };
-        let record = ClusterRecord {
-            cluster: "demo".to_owned(),
-            cluster_id: String::new(),
-            file: None,
-            facts: before.facts(),
-            restored_from: None,
-        };
-        let members = vec![node];
-        let present =
-            PresentState { exists: true, record: Some(record), members, is_complete: true, ..PresentState::default() };
+        let node = Node::without_service("n1", raftctl_raft::NodeId(1), spec(&http, &etcd).nodes[0].own.clone(), true);
+        let sites = vec![Site::without_service(Route::here("n1"), SiteState::Member(node))];
+        let observed = Observed { sites, ..Observed::new("demo", Placement::Local) };
         let checked = |http: &str, etcd: &str| {
-            let description = Description { spec: spec(http, etcd), file: None, is_fresh: false };
-            let steps = steps(&DesiredState::Described(Box::new(description)), &present);
-            assert_eq!(steps.changes.len(), 1, "{steps:?}");
-            check(&present, &steps)
+            let config = spec(http, etcd).nodes[0].own.clone();
+            let mut steps = Steps::default();
+            steps.changes = vec![Step::Restart(vec![NodeUpdate { name: "n1".to_owned(), config, is_running: true }])];
+            check(&observed, &steps)
         };
         checked(&http, &format!("0.0.0.0:{}", port(&other))).expect("the node opens its port to other machines");
         checked(&etcd, &http).expect("the node swaps its ports");

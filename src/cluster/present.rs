@@ -1,25 +1,18 @@
-//! The present state of a cluster, with which `steps` compares the desired one. The program that calls this library
-//! reads it, because it sends the requests to the leader.
+//! The members of a cluster and its applied files, in the terms in which `steps` compares them with a description.
 
-use raftctl_raft::{ClusterId, Config, Member};
+use raftctl_raft::{Config, Member};
 
 use super::local::{LocalCluster, LocalNode};
 use super::lost::{self, LostNode};
-use super::plan::remains::Remains;
 use super::process;
-use super::record::{ClusterRecord, FlatSettings};
-use super::spec::{MemberRole, NodeConfig, Spec};
+use super::record::FlatSettings;
+use super::spec::{MemberRole, NodeConfig};
 
-/// The present state of a cluster. The default is that of a cluster that does not exist.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct PresentState {
-    /// Whether there is a cluster.
-    pub exists: bool,
-    /// None if it was not read, because the cluster is deleted.
-    pub record: Option<ClusterRecord>,
-    /// Cluster files whose application has begun since the one in the record was applied.
-    pub unfinished: Vec<FlatSettings>,
-    pub here: NodesHere,
+    /// The file that was applied last, then those whose application was begun and not finished. A value that differs
+    /// from any of them was edited.
+    pub earlier_files: Vec<FlatSettings>,
     pub members: Vec<CurrentMember>,
     /// Whether these are certainly all members. A list that was read from a disk of this machine may be outdated.
     pub is_complete: bool,
@@ -30,9 +23,6 @@ pub struct PresentState {
     pub settings: FlatSettings,
     /// Whether each node has a machine of its own, so that nodes may have the same ports.
     pub has_hosts: bool,
-    /// The id of the cluster, and what a backup is compared with. They are read only before a backup replaces the cluster.
-    pub replaced_id: Option<ClusterId>,
-    pub remains: Remains,
 }
 
 /// The nodes on this machine that a command is about.
@@ -82,29 +72,7 @@ impl CurrentMember {
     }
 }
 
-impl PresentState {
-    /// The file that was applied last, then those whose application was begun and not finished. A value that differs
-    /// from any of them was edited.
-    pub fn earlier_files(&self) -> impl Iterator<Item = &FlatSettings> + Clone {
-        self.record.iter().map(|record| &record.facts).chain(&self.unfinished)
-    }
-
-    /// Whether a leader may report more of the differences from an edited description: the disks of a stopped cluster do
-    /// not show everything that an interrupted change has done, and perhaps not the roles.
-    pub fn may_hide_differences(&self, spec: &Spec) -> bool {
-        let is_edited = || self.earlier_files().any(|file| *file != spec.facts());
-        let has_roles = || self.members.iter().all(|member| member.role.is_some());
-        self.settings.is_empty() && (!self.unfinished.is_empty() || is_edited() && !has_roles())
-    }
-}
-
 impl NodesHere {
-    /// The nodes with these names that run or can start.
-    pub fn named(&self, names: &[String]) -> Vec<LocalNode> {
-        let nodes = self.running.iter().chain(&self.stopped);
-        nodes.filter(|node| names.contains(&node.name)).cloned().collect()
-    }
-
     pub fn of(cluster: &LocalCluster, nodes: Vec<LocalNode>) -> NodesHere {
         let (running, down) = nodes.into_iter().partition(|node| process::is_held(&node.directory));
         let (stopped, lost) = lost::separate(cluster, down);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_diagnostic::Failure;
 use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::Problem;
 
@@ -18,9 +19,9 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Why a cluster did not become ready. Its nodes keep running.
 #[derive(Debug)]
 #[non_exhaustive]
-pub enum NotReady<E> {
+pub enum NotReady {
     /// A request to the nodes has failed.
-    RequestFailed(E),
+    RequestFailed(Failure),
     Unreadable(Unreadable),
     /// The leader accepts no writes until its disk has room.
     DiskFull(Problem),
@@ -42,7 +43,7 @@ pub enum NotReady<E> {
 ///
 /// # Errors
 /// The cluster did not become ready in time, or cannot become ready.
-pub fn wait<O: Operator>(operator: &O, without: &[String]) -> Result<ClusterReport, NotReady<O::Error>> {
+pub fn wait(operator: &dyn Operator, without: &[String]) -> Result<ClusterReport, NotReady> {
     let cluster = operator.cluster();
     let is_in_touch = |view: &ClusterReport| {
         view.writable && view.members.iter().all(|one| one.reachable || without.contains(&one.name))
@@ -74,7 +75,7 @@ pub fn wait<O: Operator>(operator: &O, without: &[String]) -> Result<ClusterRepo
 
 /// The reason for which the cluster cannot become ready, if there is one. Lost nodes are reported once all other nodes
 /// have answered.
-fn obstacle<O: Operator>(operator: &O, view: &ClusterView, without: &[String]) -> Option<NotReady<O::Error>> {
+fn obstacle(operator: &dyn Operator, view: &ClusterView, without: &[String]) -> Option<NotReady> {
     let full = view
         .problems
         .iter()

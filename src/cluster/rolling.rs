@@ -11,15 +11,13 @@ use std::time::{Duration, Instant};
 use raftctl_client::view::ClusterReport;
 use raftctl_raft::Index;
 
-use super::local::LocalNode;
 use super::lock::lock_restarts;
 use super::operator::Operator;
 use super::plan::safety::{keeps_up, may_stop, member, restart_order};
 use super::progress::Progress;
-use super::start::{StartError, start};
-use super::stop::stop;
+use super::settle;
+use super::start::StartError;
 use super::work_error::WorkError;
-use super::{process, settle};
 
 /// Time for a restarted node to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -31,41 +29,37 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const PROGRAM_DOWN_MAX: Duration = Duration::from_secs(3);
 
 /// Options of a rolling restart.
-pub struct RestartOptions<'a, E> {
+pub struct RestartOptions<'a> {
     /// Stops a node if it runs, and starts it.
-    pub restart_node: &'a dyn Fn(&LocalNode) -> Result<(), WorkError<E>>,
+    pub restart_node: &'a dyn Fn(&str) -> Result<(), WorkError>,
     /// Restarts a node even if too few voters remain: the user has agreed that writes wait during the restart.
     pub may_block_writes: bool,
 }
 
-/// Restarts `nodes`. Those on other machines have an empty path as their directory.
+/// Restarts the nodes with these names.
 ///
 /// # Errors
 /// The cluster cannot spare a node, or a node does not start or catch up. The remaining nodes are not restarted.
-pub fn restart<O: Operator>(
-    operator: &O,
-    nodes: Vec<LocalNode>,
-    options: &RestartOptions<'_, O::Error>,
-) -> Result<(), WorkError<O::Error>> {
+pub fn restart(operator: &dyn Operator, nodes: Vec<String>, options: &RestartOptions<'_>) -> Result<(), WorkError> {
     let on_progress = |progress: Progress<'_>| operator.report_progress(progress);
     let mut remaining = nodes;
     let mut timeout = QUORUM_TIMEOUT;
     while !remaining.is_empty() {
         let may_begin = |report: &ClusterReport| {
             operator.is_interrupted()
-                || may_stop(report, &remaining[next_position(report, &remaining)].name)
+                || may_stop(report, &remaining[next_position(report, &remaining)])
                 || options.may_block_writes && report.writable
         };
-        let report = operator.watch(timeout, &may_begin).map_err(WorkError::RequestFailed)?;
+        let report = operator.watch(timeout, &may_begin)?;
         check_interrupt(operator)?;
         let place = next_position(&report, &remaining);
-        if !may_stop(&report, &remaining[place].name) && !options.may_block_writes {
-            return Err(WorkError::NodeNeeded { node: remaining[place].name.clone(), report: Box::new(report) });
+        if !may_stop(&report, &remaining[place]) && !options.may_block_writes {
+            return Err(WorkError::NodeNeeded { node: remaining[place].clone(), report: Box::new(report) });
         }
         let has_successor = report.judgement.voters.iter().filter(|voter| voter.standing.counts()).count() > 1;
-        if report.leader.as_deref() == Some(remaining[place].name.as_str()) && has_successor {
-            let leader = operator.transfer_leadership(None).map_err(WorkError::RequestFailed)?;
-            on_progress(Progress::LeaderChanged { from: &remaining[place].name, leader: &leader });
+        if report.leader.as_deref() == Some(remaining[place].as_str()) && has_successor {
+            let leader = operator.transfer_leadership(None)?;
+            on_progress(Progress::LeaderChanged { from: &remaining[place], leader: &leader });
             // A new leader needs a moment before it knows which voters keep up.
             timeout = operator.timeout_or(CATCH_UP_TIMEOUT);
             continue;
@@ -77,50 +71,31 @@ pub fn restart<O: Operator>(
             continue;
         }
         let node = remaining.remove(place);
-        let needs_permit = keeps_up(&report, &node.name) && may_stop(&report, &node.name);
+        let needs_permit = keeps_up(&report, &node) && may_stop(&report, &node);
         if needs_permit {
-            operator.take_stop_permit(&node.name).map_err(WorkError::RequestFailed)?;
+            operator.take_stop_permit(&node)?;
         }
         (options.restart_node)(&node)?;
         wait_caught_up(operator, &node, timeout)?;
         wait_for_program(operator, &node, timeout)?;
         if needs_permit {
-            operator.return_stop_permit().map_err(WorkError::RequestFailed)?;
+            operator.return_stop_permit()?;
         }
     }
     Ok(())
-}
-
-/// Restarts a node of this machine with the program of this process.
-///
-/// # Errors
-/// The node does not stop or start, or `while_down` fails.
-pub fn restart_here<O: Operator>(
-    operator: &O,
-    node: &LocalNode,
-    while_down: impl FnOnce() -> Result<(), WorkError<O::Error>>,
-) -> Result<(), WorkError<O::Error>> {
-    let on_progress = |progress: Progress<'_>| operator.report_progress(progress);
-    if process::is_held(&node.directory) {
-        stop(std::slice::from_ref(node), &on_progress)?;
-    }
-    while_down()?;
-    Ok(start(&operator.cluster().directory, std::slice::from_ref(node), &on_progress)?)
 }
 
 /// Call this between two steps.
 ///
 /// # Errors
 /// The user wants the work to end.
-pub fn check_interrupt<O: Operator>(operator: &O) -> Result<(), WorkError<O::Error>> {
+pub fn check_interrupt(operator: &dyn Operator) -> Result<(), WorkError> {
     if operator.is_interrupted() { Err(WorkError::Interrupted) } else { Ok(()) }
 }
 
 /// The position of the node to restart next.
-fn next_position(report: &ClusterReport, remaining: &[LocalNode]) -> usize {
-    (0..remaining.len())
-        .min_by_key(|place| restart_order(report, &remaining[*place].name))
-        .expect("there is a node left")
+fn next_position(report: &ClusterReport, remaining: &[String]) -> usize {
+    (0..remaining.len()).min_by_key(|place| restart_order(report, &remaining[*place])).expect("there is a node left")
 }
 
 /// Waits until the node has applied all entries that were committed when this function was called. A voter must also
@@ -128,34 +103,32 @@ fn next_position(report: &ClusterReport, remaining: &[LocalNode]) -> usize {
 ///
 /// # Errors
 /// The node has ended, or did not catch up in time.
-pub fn wait_caught_up<O: Operator>(
-    operator: &O,
-    node: &LocalNode,
-    timeout: Duration,
-) -> Result<(), WorkError<O::Error>> {
+pub fn wait_caught_up(operator: &dyn Operator, node: &str, timeout: Duration) -> Result<(), WorkError> {
     let target = Cell::new(None);
     let is_back = |view: &ClusterReport| {
         let leading = view.members.iter().find(|member| Some(&member.name) == view.leader.as_ref());
         if target.get().is_none() {
             target.set(leading.and_then(|member| member.commit));
         }
-        let own = member(view, &node.name).filter(|member| member.reachable);
-        let is_needed = view.judgement.voters.iter().any(|voter| voter.name == node.name);
+        let own = member(view, node).filter(|member| member.reachable);
+        let is_needed = view.judgement.voters.iter().any(|voter| voter.name == node);
         let has_applied = own.is_some_and(|member| member.applied >= target.get());
-        view.writable && target.get().is_some() && has_applied && (!is_needed || keeps_up(view, &node.name))
+        view.writable && target.get().is_some() && has_applied && (!is_needed || keeps_up(view, node))
     };
-    // The node may run on another machine, and then has no directory here.
-    let has_ended = || node.directory.is_dir() && settle::has_ended(&operator.cluster().directory, node);
+    // Only the end of a process on this machine can be seen.
+    let cluster = operator.cluster();
+    let local = cluster.node(node);
+    let has_ended = || local.directory.is_dir() && settle::has_ended(&cluster.directory, &local);
     let is_finished = |view: &ClusterReport| operator.is_interrupted() || is_back(view) || has_ended();
-    let report = operator.watch(timeout, &is_finished).map_err(WorkError::RequestFailed)?;
+    let report = operator.watch(timeout, &is_finished)?;
     check_interrupt(operator)?;
     if is_back(&report) {
         return Ok(());
     }
     if has_ended() {
-        return Err(StartError::NotStarted(node.clone()).into());
+        return Err(StartError::NotStarted(local).into());
     }
-    Err(WorkError::Behind { node: node.name.clone(), report: Box::new(report) })
+    Err(WorkError::Behind { node: node.to_owned(), report: Box::new(report) })
 }
 
 /// Waits until the user's program answers on this node, if the node runs one: until it has answered all calls that were
@@ -164,15 +137,11 @@ pub fn wait_caught_up<O: Operator>(
 ///
 /// # Errors
 /// The program does not start, or does not answer in time.
-pub fn wait_for_program<O: Operator>(
-    operator: &O,
-    node: &LocalNode,
-    timeout: Duration,
-) -> Result<(), WorkError<O::Error>> {
+pub fn wait_for_program(operator: &dyn Operator, node: &str, timeout: Duration) -> Result<(), WorkError> {
     let (target, down_since) = (Cell::new(None), Cell::new(None));
-    let program = |report: &ClusterReport| report.programs.get(&node.name).cloned();
+    let program = |report: &ClusterReport| report.programs.get(node).cloned();
     let answers = |report: &ClusterReport| {
-        let Some(own) = member(report, &node.name).filter(|own| own.reachable) else { return false };
+        let Some(own) = member(report, node).filter(|own| own.reachable) else { return false };
         target.set(target.get().or(own.commit));
         let is_answered = |call: Index| Some(call.0) > target.get();
         program(report).is_none_or(|one| !one.is_starting && one.open_call.is_none_or(is_answered))
@@ -184,22 +153,21 @@ pub fn wait_for_program<O: Operator>(
         down_since.get().is_some_and(|since| since.elapsed() >= PROGRAM_DOWN_MAX)
     };
     let is_finished = |report: &ClusterReport| operator.is_interrupted() || answers(report) || is_down(report);
-    let report = operator.watch(timeout, &is_finished).map_err(WorkError::RequestFailed)?;
+    let report = operator.watch(timeout, &is_finished)?;
     check_interrupt(operator)?;
     if answers(&report) {
         return Ok(());
     }
-    if member(&report, &node.name).is_none_or(|own| !own.reachable) {
-        return Err(WorkError::Behind { node: node.name.clone(), report: Box::new(report) });
+    if member(&report, &node).is_none_or(|own| !own.reachable) {
+        return Err(WorkError::Behind { node: node.to_owned(), report: Box::new(report) });
     }
     let because = program(&report).and_then(|program| program.down);
-    Err(WorkError::ProgramNotReady { node: node.name.clone(), because })
+    Err(WorkError::ProgramNotReady { node: node.to_owned(), because })
 }
 
 #[cfg(test)]
 mod tests {
     use std::cell::RefCell;
-    use std::path::PathBuf;
 
     use raftctl_client::view::Evidence;
     use raftctl_client::{Cause, ClientError, Endpoint};
@@ -239,11 +207,11 @@ mod tests {
 
     #[test]
     fn unhealthy_nodes_restart_first_the_leader_last_and_no_node_that_a_majority_needs() {
-        let nodes = ["n1", "n2", "n3"].map(|name| LocalNode { name: name.to_owned(), directory: PathBuf::new() });
-        let chosen = |reachable: &[u64], in_touch: &[u64], nodes: &[LocalNode]| {
+        let nodes = ["n1", "n2", "n3"].map(str::to_owned);
+        let chosen = |reachable: &[u64], in_touch: &[u64], nodes: &[String]| {
             let report = report(reachable, in_touch);
             let node = &nodes[next_position(&report, nodes)];
-            (node.name.clone(), may_stop(&report, &node.name))
+            (node.clone(), may_stop(&report, node))
         };
         let expected = |name: &str, may_stop| (name.to_owned(), may_stop);
         assert_eq!(chosen(&[1, 2, 3], &[1, 2, 3], &nodes), expected("n2", true));
@@ -258,7 +226,6 @@ mod tests {
     #[test]
     fn the_next_node_waits_until_the_program_has_answered_the_earlier_calls_again() {
         let home = tempfile::tempdir().unwrap();
-        let node = LocalNode { name: "n2".to_owned(), directory: home.path().join("nodes/n2") };
         let wait = |program: Option<ProgramFacts>, reachable: &[u64]| {
             let look = || {
                 let mut report = report(reachable, &[1, 2, 3]);
@@ -266,7 +233,7 @@ mod tests {
                 report.programs.extend(program.clone().map(|program| ("n2".to_owned(), program)));
                 report
             };
-            wait_for_program(&TestOperator::new(home.path(), &look), &node, Duration::ZERO)
+            wait_for_program(&TestOperator::new(home.path(), &look), "n2", Duration::ZERO)
         };
         let facts = |change: fn(&mut ProgramFacts)| {
             let mut facts = ProgramFacts::default();
@@ -304,9 +271,8 @@ mod tests {
         };
         let operator = TestOperator { on_progress: &end_restart, ..TestOperator::new(home.path(), &look) };
         lock_of_other.replace(Some(lock_restarts(&operator).unwrap()));
-        let node = LocalNode { name: "n2".to_owned(), directory: home.path().join("nodes/n2") };
         let options = RestartOptions { restart_node: &|_| Ok(()), may_block_writes: false };
-        let refused = restart(&operator, vec![node], &options).unwrap_err();
+        let refused = restart(&operator, vec!["n2".to_owned()], &options).unwrap_err();
         assert!(matches!(&refused, WorkError::NodeNeeded { node, .. } if node == "n2"), "{refused:?}");
     }
 }

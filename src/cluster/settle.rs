@@ -36,7 +36,7 @@ pub fn has_ended(cluster: &Path, node: &LocalNode) -> bool {
 ///
 /// # Errors
 /// A node has ended.
-pub fn wait(operator: &impl Operator, nodes: &[LocalNode]) -> Result<(), StartError> {
+pub fn wait(operator: &dyn Operator, nodes: &[LocalNode]) -> Result<(), StartError> {
     let cluster = &operator.cluster().directory;
     let ended = || nodes.iter().find(|node| has_ended(cluster, node));
     let run = |node: &LocalNode| Some((node.name.clone(), RunFile::read(&node.directory).ok()?));

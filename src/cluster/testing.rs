@@ -4,11 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftctl_client::view::ClusterReport;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::Config;
 
-use super::local::{LocalCluster, LocalNode};
-use super::operator::{NewNode, Operator};
+use super::local::LocalCluster;
+use super::operator::Operator;
 use super::progress::Progress;
 
 pub(crate) struct TestOperator<'a> {
@@ -27,9 +28,6 @@ impl<'a> TestOperator<'a> {
 }
 
 impl Operator for TestOperator<'_> {
-    /// Name of a request for which the test has no response.
-    type Error = String;
-
     fn cluster(&self) -> &LocalCluster {
         &self.cluster
     }
@@ -46,48 +44,40 @@ impl Operator for TestOperator<'_> {
         (self.on_progress)(progress);
     }
 
-    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, String> {
+    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, Failure> {
         Ok((self.report)())
     }
 
-    fn watch_newcomer(
-        &self,
-        _: &str,
-        timeout: Duration,
-        done: &dyn Fn(&ClusterReport) -> bool,
-    ) -> Result<ClusterReport, String> {
-        self.watch(timeout, done)
-    }
-
-    fn config(&self) -> Result<Config, String> {
+    fn config(&self) -> Result<Config, Failure> {
         Ok(self.config.clone())
     }
 
-    fn change(&self, what: &str, _: MemberChange) -> Result<(), String> {
-        Err(what.to_owned())
+    fn change(&self, what: &str, _: MemberChange) -> Result<(), Failure> {
+        Err(unanswered(what.to_owned()))
     }
 
-    fn change_settings(&self, wanted: &[String]) -> Result<(), String> {
-        Err(wanted.join(" "))
+    fn change_settings(&self, wanted: &[String]) -> Result<(), Failure> {
+        Err(unanswered(wanted.join(" ")))
     }
 
-    fn leader(&self) -> Result<Option<String>, String> {
+    fn leader(&self) -> Result<Option<String>, Failure> {
         Ok((self.report)().leader.clone())
     }
 
-    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, String> {
-        Err(format!("transfer leadership to {to:?}"))
+    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure> {
+        Err(unanswered(format!("transfer leadership to {to:?}")))
     }
 
-    fn take_stop_permit(&self, node: &str) -> Result<(), String> {
-        Err(format!("permit the stop of {node}"))
+    fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
+        Err(unanswered(format!("permit the stop of {node}")))
     }
 
-    fn return_stop_permit(&self) -> Result<(), String> {
-        Err("return the permit".to_owned())
+    fn return_stop_permit(&self) -> Result<(), Failure> {
+        Err(unanswered("return the permit".to_owned()))
     }
+}
 
-    fn admit(&self, name: &str, _: &NewNode<'_>, _: Duration) -> Result<LocalNode, String> {
-        Err(format!("admit {name}"))
-    }
+/// The failure of a request for which the test has no response.
+fn unanswered(what: String) -> Failure {
+    Failure::new(Code::NoEffect, what)
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 
 use raftctl_client::view::ClusterReport;
+use raftctl_diagnostic::Failure;
 
 use super::local::Unreadable;
 use super::lock::LockError;
@@ -14,15 +15,15 @@ use super::stop::StopError;
 /// Why work on a cluster has stopped before its end.
 #[derive(Debug)]
 #[non_exhaustive]
-pub enum WorkError<E> {
+pub enum WorkError {
     /// A request to the nodes has failed.
-    RequestFailed(E),
+    RequestFailed(Failure),
     Start(StartError),
     Stop(StopError),
     Lock(LockError),
     Interrupted,
     /// A node on a host did not start.
-    NodeFailed(E),
+    NodeFailed(Failure),
     /// The cluster had no leader in time, or accepted no writes.
     NotWritable(Box<ClusterReport>),
     Unhealthy(Box<ClusterReport>),
@@ -63,27 +64,33 @@ pub enum WorkError<E> {
     },
 }
 
-impl<E> WorkError<E> {
+impl WorkError {
     /// Whether a node did not come back. Otherwise the user, the network or the state of the others is the reason.
     pub fn has_node_failed(&self) -> bool {
         matches!(self, WorkError::NodeFailed(_) | WorkError::Behind { .. } | WorkError::ProgramNotReady { .. })
     }
 }
 
-impl<E> From<StartError> for WorkError<E> {
-    fn from(error: StartError) -> WorkError<E> {
+impl From<Failure> for WorkError {
+    fn from(failure: Failure) -> WorkError {
+        WorkError::RequestFailed(failure)
+    }
+}
+
+impl From<StartError> for WorkError {
+    fn from(error: StartError) -> WorkError {
         WorkError::Start(error)
     }
 }
 
-impl<E> From<StopError> for WorkError<E> {
-    fn from(error: StopError) -> WorkError<E> {
+impl From<StopError> for WorkError {
+    fn from(error: StopError) -> WorkError {
         WorkError::Stop(error)
     }
 }
 
-impl<E> From<LockError> for WorkError<E> {
-    fn from(error: LockError) -> WorkError<E> {
+impl From<LockError> for WorkError {
+    fn from(error: LockError) -> WorkError {
         match error {
             LockError::Interrupted => WorkError::Interrupted,
             error => WorkError::Lock(error),
@@ -91,8 +98,8 @@ impl<E> From<LockError> for WorkError<E> {
     }
 }
 
-impl<E> From<Unreadable> for WorkError<E> {
-    fn from(error: Unreadable) -> WorkError<E> {
+impl From<Unreadable> for WorkError {
+    fn from(error: Unreadable) -> WorkError {
         WorkError::Stop(error.into())
     }
 }

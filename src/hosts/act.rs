@@ -5,10 +5,11 @@ use std::io::Write as _;
 use std::path::Path;
 
 use raftctl_cluster::host_record::{Binary, HostRecord, Release};
-use raftctl_cluster::plan::action::{self, Action, Start};
+use raftctl_cluster::plan::action::{self, SiteAction, Start};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::private_file;
 use raftctl_diagnostic::Failure;
+use raftctl_storage::layout::BackupConfig;
 use serde::de::DeserializeOwned;
 
 use crate::error::unwritable;
@@ -25,57 +26,61 @@ pub struct Supplies<'a> {
     pub backup: Option<&'a Path>,
     /// The token with which a new node joins.
     pub token: &'a str,
+    /// The `backup:` section of the cluster file, which names the secrets to deliver.
+    pub archive: Option<&'a BackupConfig>,
 }
 
-/// Does an action on its hosts. Actions that concern no host are not for this function.
+/// Does an action on its hosts.
 ///
 /// # Errors
 /// It has failed on a host. The others may have done their part.
-pub fn act(fleet: &mut Fleet, action: &Action, supplies: Supplies<'_>, notify: Notify<'_>) -> Result<(), Failure> {
+pub fn act(fleet: &mut Fleet, action: &SiteAction, supplies: Supplies<'_>, notify: Notify<'_>) -> Result<(), Failure> {
     match action {
-        Action::Start(starts) | Action::TryStart(starts) => start(fleet, starts, false, notify),
-        Action::Restart(starts) => start(fleet, starts, true, notify),
-        Action::Stop(routes) => {
+        SiteAction::Start(starts) | SiteAction::TryStart(starts) => start(fleet, starts, false, notify),
+        SiteAction::Restart(starts) => start(fleet, starts, true, notify),
+        SiteAction::Stop(routes) | SiteAction::StopAll(routes) => {
             let stop = |route| ask_with_record::<Vec<String>>(fleet, route, Request::Stop);
             each(routes, at_once(routes, stop)?, |route, dependents| notify(Notice::Stopped(route, &dependents)))
         }
-        Action::Disable(routes) => {
+        SiteAction::Disable(routes) => {
             let disable = |route| ask_with_record::<()>(fleet, route, Request::Disable);
             each(routes, at_once(routes, disable)?, |route, ()| notify(Notice::Disabled(route)))
         }
-        Action::NoteSuccessor { routes, successor } => note_successor(fleet, routes, successor, notify),
-        Action::Stage(routes) => stage(fleet, routes, notify).inspect_err(|_| clean(fleet, routes, notify)),
-        Action::CopyRelease { from, to, release } => copy_release(fleet.at(from)?, fleet.at(to)?, release),
-        Action::Clean(routes) => {
+        SiteAction::NoteSuccessor { routes, successor } => note_successor(fleet, routes, successor, notify),
+        SiteAction::Stage(routes) => stage(fleet, routes, notify).inspect_err(|_| clean(fleet, routes, notify)),
+        SiteAction::CopyRelease { from, to, release } => copy_release(fleet.at(from)?, fleet.at(to)?, release),
+        SiteAction::Clean(routes) => {
             clean(fleet, routes, notify);
             Ok(())
         }
-        Action::TryPrograms(programs) => on_all(programs, |(route, program)| {
+        SiteAction::TryPrograms(programs) => on_all(programs, |(route, program)| {
             fleet.at(route)?.session.ask::<()>(&Request::TryProgram(program.clone()))
         })
         .map(drop),
-        Action::TryBackup { route, hash } => {
+        SiteAction::TryBackup { route, hash } => {
             send(fleet.at(route)?, &Request::ReadBackup { hash: hash.clone() }, supplies.backup)
         }
-        Action::Create(new) => create(fleet, new, supplies),
-        Action::SaveFiles { routes, files } => {
+        SiteAction::Create(new) => create(fleet, new, supplies),
+        SiteAction::SaveFiles { routes, files } => {
             routes.iter().for_each(|route| edit_record(fleet, route, |record| record.files = files.clone()));
             on_all(routes, |route| ask_with_record::<()>(fleet, route, Request::Save)).map(drop)
         }
-        Action::SaveReleases(releases) => {
+        SiteAction::SaveReleases(releases) => {
             releases
                 .iter()
                 .for_each(|(route, release)| edit_record(fleet, route, |record| record.release = release.clone()));
             on_all(releases, |(route, _)| ask_with_record::<()>(fleet, route, Request::Save)).map(drop)
         }
-        Action::Retire { routes, purge } => retire(fleet, routes, *purge, notify),
-        Action::SaveSurvivor { route, directory } | Action::SaveOldData { route, directory } => {
+        SiteAction::Retire { routes, purge } => retire(fleet, routes, *purge, notify),
+        SiteAction::SaveSurvivor { route, directory } | SiteAction::SaveOldData { route, directory } => {
             let path = supplies.backup.expect("the caller has chosen a file");
             // Its warnings say that other logs were not given, which the plan has told the user.
             receive::<Vec<String>>(fleet.at(route)?, &Request::SaveState { data_dir: directory.clone() }, path)
                 .map(drop)
         }
-        _ => unreachable!("{action:?} concerns no host"),
+        SiteAction::DeliverSecrets(routes) => {
+            supplies.archive.map_or(Ok(()), |archive| crate::backup::deliver(fleet, archive, routes))
+        }
     }
 }
 
@@ -132,7 +137,7 @@ fn start(fleet: &mut Fleet, starts: &[Start], restart: bool, notify: Notify<'_>)
 }
 
 fn create(fleet: &mut Fleet, new: &action::NewNode, supplies: Supplies<'_>) -> Result<(), Failure> {
-    let action::NewNode { route, data_dir, config, release, files, origin } = new.clone();
+    let action::NewNode { route, data_dir, config, release, files, origin, .. } = new.clone();
     let (origin, backup) = match origin {
         action::Origin::Empty => (Origin::Bootstrap, None),
         action::Origin::Backup => (Origin::Backup, supplies.backup),

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use raftctl_cluster::host_record::{Binary, HostRecord};
-use raftctl_cluster::plan::hosts::Hosts;
+use raftctl_cluster::inventory::Placement;
+use raftctl_cluster::plan::observed::Observed;
 use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::{Offer, Route, Site, SiteState};
 use raftctl_cluster::plan::survey::{Known, survey};
@@ -38,7 +39,7 @@ pub struct Machine {
 
 pub struct Fleet {
     /// The last observation.
-    pub hosts: Hosts,
+    pub hosts: Observed,
     pub binaries: Binaries,
     /// See `Known::seeks_survivors`.
     pub seeks_survivors: bool,
@@ -134,7 +135,7 @@ impl Machine {
 
 impl Fleet {
     pub fn new(cluster: &str, binaries: Binaries, agent: Agent, lock_timeout: Option<Duration>) -> Fleet {
-        let (hosts, lock_id) = (Hosts::new(cluster), rand::random());
+        let (hosts, lock_id) = (Observed::new(cluster, Placement::Hosts), rand::random());
         Fleet {
             hosts,
             binaries,

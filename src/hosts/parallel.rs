@@ -2,7 +2,8 @@
 
 use std::thread::JoinHandle;
 
-use raftctl_diagnostic::{Code, Failure};
+use raftctl_cluster::failures::no_thread;
+use raftctl_diagnostic::Failure;
 
 /// Does the work for all items at once.
 ///
@@ -30,11 +31,4 @@ pub fn on_all<I: Send, T: Send>(
 
 pub(crate) fn start<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<JoinHandle<T>, Failure> {
     std::thread::Builder::new().spawn(work).map_err(|error| no_thread(&error))
-}
-
-/// The error for a thread that the system has refused.
-pub fn no_thread(error: &std::io::Error) -> Failure {
-    Failure::new(Code::ClientFailed, "cannot create a thread")
-        .because(error)
-        .fix("raise the limits for memory and processes: `ulimit -v` and `ulimit -u` show them")
 }

@@ -57,6 +57,7 @@ fn node(report: &HostState, state: &NodeState, record: &HostRecord) -> Node {
         },
         is_elsewhere: state.is_elsewhere,
         ca_made_s: state.ca_made_s,
+        can_start: true,
     }
 }
 

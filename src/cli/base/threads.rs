@@ -14,5 +14,5 @@ pub fn start<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Re
 
 /// The failure of a command that needs a thread.
 pub fn unavailable(error: &std::io::Error) -> Failure {
-    raftctl_hosts::parallel::no_thread(error).into()
+    raftctl_cluster::failures::no_thread(error)
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use raftctl_admin::invitations::INVITATION;
 pub use raftctl_admin::invitations::InvitationRequest;
 use raftctl_admin::members::View;
-use raftctl_client::Client;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{Goal, Invitation};
@@ -25,17 +24,6 @@ pub fn invite(context: &Context, wanted: &InvitationRequest<'_>) -> Result<Token
         client.close().await;
         Ok(token)
     })
-}
-
-/// Opens an invitation with an existing client. `authority` is the hash of the CA that signs.
-pub async fn open(
-    context: &Context,
-    client: &mut Client,
-    (view, authority): (&View, [u8; 32]),
-    (name, goal): (Option<&str>, Goal),
-    ttl: Duration,
-) -> Result<Token, Failure> {
-    admin::of(context, client).open_invitation(view, authority, name, goal, ttl).await
 }
 
 /// `raftctl.token-list/v1`, one invitation.

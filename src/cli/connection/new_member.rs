@@ -69,11 +69,6 @@ pub struct Prepared {
 /// Time for the leader to send the CA key, or to refuse it.
 const KEY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether a node's directory is complete, so that it needs no token.
-pub fn has_joined(directory: &Path) -> bool {
-    layout::node_file(directory).exists() && layout::data_dir(directory).exists()
-}
-
 /// Checks whether the node in `directory`, which has joined before, can start again. It no longer needs the token.
 ///
 /// # Errors

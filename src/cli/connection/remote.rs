@@ -18,7 +18,7 @@ use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, RequestBody};
 use raftctl_kv::state_machine::{Command, Operation};
-use raftctl_peers::kubernetes::StatefulSet;
+use raftctl_pods::kubernetes::StatefulSet;
 use raftctl_raft::{Index, NodeId};
 use raftctl_system::sockets::is_udp_address_used;
 use raftctl_transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};

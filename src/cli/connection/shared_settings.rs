@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use raftctl_admin::settings::CHANGE;
 use raftctl_client::Client;
 use raftctl_cluster::shared_settings;
-pub use raftctl_cluster::shared_settings::{Difference, Shared, with_changes};
+pub use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_diagnostic::Failure;
 use raftctl_raft::LogId;
 

@@ -16,6 +16,7 @@ use raftctl_diagnostic::advice::{Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
 use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 
@@ -23,7 +24,6 @@ use crate::Context;
 use crate::connection::{admin, remote};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
-use crate::targets::waiting::{CONFLICT_FIX, Conflict};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
 use crate::text::words::quoted_path;

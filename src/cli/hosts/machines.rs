@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use raftctl_cluster::drive::{Driver, Event, Halt, Machines, Round, quorum};
+use raftctl_cluster::drive::{Backend, Driver, Event, Halt, Round, quorum};
+use raftctl_cluster::inventory::Placement;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::operator::Operator;
-use raftctl_cluster::plan::action::{Action, Check, NewNode, Origin};
+use raftctl_cluster::plan::action::{Action, Check, NewNode, Origin, SiteAction, WorkstationAction};
 use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
@@ -36,7 +37,7 @@ use crate::connection::invitations::{InvitationRequest, invite};
 use crate::connection::{backup, leadership, remote};
 use crate::local::clusters::findings::{Findings, difference};
 use crate::local::clusters::losses::ArchiveEnd;
-use crate::local::clusters::{ClusterOperator, TOKEN_TTL, is_refusal, refuse_source_inside};
+use crate::local::clusters::{ClusterOperator, TOKEN_TTL, refuse_source_inside};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::saved_contexts;
 use crate::terminal::confirm::confirm_all;
@@ -208,27 +209,27 @@ impl<'a> HostMachines<'a> {
         }
     }
 
-    fn on_hosts(&self, action: &Action, supplies: Supplies<'_>) -> Result<(), Failure> {
+    fn on_hosts(&self, action: &SiteAction, supplies: Supplies<'_>) -> Result<(), Failure> {
         let notify = |notice: raftctl_hosts::fleet::Notice<'_>| wording::notice_for(self.context, &self.goal, notice);
         with_spinner(self.context, &wording::activity(action), || {
             act(&mut self.fleet.borrow_mut(), action, supplies, &notify)
         })
     }
 
-    fn start(&self, action: &Action) -> Result<(), WorkError<Failure>> {
+    fn start(&self, action: &SiteAction) -> Result<(), WorkError> {
         match self.on_hosts(action, Supplies::default()) {
             Ok(()) => {}
-            Err(error) if matches!(action, Action::TryStart(_)) => _ = self.start_failure.replace(Some(error.into())),
-            Err(error) if error.code == Code::ServiceFailed => return Err(WorkError::NodeFailed(error.into())),
-            Err(error) => return Err(WorkError::RequestFailed(error.into())),
+            Err(error) if matches!(action, SiteAction::TryStart(_)) => _ = self.start_failure.replace(Some(error)),
+            Err(error) if error.code == Code::ServiceFailed => return Err(WorkError::NodeFailed(error)),
+            Err(error) => return Err(WorkError::RequestFailed(error)),
         }
         let mut configs = action.starts().iter().filter_map(|start| start.config.as_ref());
         configs.try_for_each(|config| self.access()?.follow(config)).map_err(WorkError::RequestFailed)
     }
 
-    fn create(&self, action: &Action, new: &NewNode) -> Result<(), Failure> {
+    fn create(&self, action: &SiteAction, new: &NewNode) -> Result<(), Failure> {
         let Origin::Join { node, replaces } = &new.origin else {
-            self.on_hosts(action, Supplies { backup: self.backup.borrow().as_deref(), token: "" })?;
+            self.on_hosts(action, Supplies { backup: self.backup.borrow().as_deref(), ..Supplies::default() })?;
             self.context.printer.note(format_args!("{}: created on {}", self.cluster.name, new.route));
             self.keeps_context.set(true);
             return visit::survey(self.context, &mut self.fleet.borrow_mut(), self.file.as_deref());
@@ -237,7 +238,8 @@ impl<'a> HostMachines<'a> {
         let (access, is_learner) = (self.access()?, node.role == MemberRole::Learner);
         let invitation =
             InvitationRequest { ttl: TOKEN_TTL, name: Some(&node.name), replaces: old.as_deref(), is_learner };
-        self.on_hosts(action, Supplies { backup: None, token: &invite(&access.context, &invitation)?.to_string() })?;
+        let token = invite(&access.context, &invitation)?.to_string();
+        self.on_hosts(action, Supplies { token: &token, ..Supplies::default() })?;
         // If it replaces the only member, no other node can tell its address afterwards.
         access.learn(new.config.advertised().into_iter().collect())
     }
@@ -263,11 +265,11 @@ impl<'a> HostMachines<'a> {
         Ok(())
     }
 
-    fn save_from_host(&self, action: &Action, path: &Path) -> Result<(), Failure> {
-        Ok(self.on_hosts(action, Supplies { backup: Some(path), token: "" })?)
+    fn save_from_host(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
+        Ok(self.on_hosts(action, Supplies { backup: Some(path), ..Supplies::default() })?)
     }
 
-    fn save_old_data(&self, action: &Action, route: &Route) {
+    fn save_old_data(&self, action: &SiteAction, route: &Route) {
         let path = self.new_backup_name(&format!("old-{}", route.node));
         let message = match write_new(&path, |temporary| self.save_from_host(action, temporary)) {
             Ok(()) => format!(
@@ -321,8 +323,10 @@ fn write_new(path: &Path, write: impl FnOnce(&Path) -> Result<(), Failure>) -> R
     publish_new(temporary.path(), path).map_err(|error| unwritable(path, &error))
 }
 
-impl Machines for HostMachines<'_> {
-    type Error = Failure;
+impl Backend for HostMachines<'_> {
+    fn placement(&self) -> Placement {
+        Placement::Hosts
+    }
 
     fn observe(&self, needs: Needs) -> Result<Observed, Failure> {
         if !self.is_current.take() {
@@ -347,12 +351,12 @@ impl Machines for HostMachines<'_> {
         } else if needs.old_logs {
             with_spinner(self.context, "reading the logs", || fleet.add_old_logs())?;
         }
-        Ok(Observed::Hosts(Box::new(fleet.hosts.clone())))
+        Ok(fleet.hosts.clone())
     }
 
     fn check(&self, check: &Check, _: &Round) -> Result<(), Failure> {
         match check {
-            Check::Hosts(wanted) => Ok(readiness::check(&self.fleet(), wanted)?),
+            Check::Sites(wanted) => Ok(readiness::check(&self.fleet(), wanted)?),
             Check::BackupFile { .. } if self.options.only_looks => Ok(()),
             Check::BackupFile { is_repeated } => self.choose_backup_file(*is_repeated),
             Check::Store { routes, continues } => {
@@ -365,40 +369,47 @@ impl Machines for HostMachines<'_> {
                 let mut deleted = fleet.machines().flat_map(wording::purged_directories).chain(&context);
                 deleted.try_for_each(|directory| refuse_source_inside(self.options.backup.as_slice(), None, directory))
             }
-            Check::ThisMachine | Check::Healthy { .. } => unreachable!("{check:?} is not for hosts"),
         }
     }
 
-    fn act(&self, action: &Action) -> Result<(), WorkError<Failure>> {
-        let result = match action {
-            Action::Start(_) | Action::TryStart(_) | Action::Restart(_) => return self.start(action),
-            Action::Create(new) => self.create(action, new),
-            Action::SaveBackup => self.save_backup(|path| {
+    fn begin(&self, action: &Action) -> Result<(), Failure> {
+        if let Some(step) = wording::step(action) {
+            self.context.printer.note(format_args!("{}: {step}", self.cluster.name));
+        }
+        Ok(())
+    }
+
+    fn act(&self, action: &SiteAction) -> Result<(), WorkError> {
+        match action {
+            SiteAction::Start(_) | SiteAction::TryStart(_) | SiteAction::Restart(_) => self.start(action)?,
+            SiteAction::Create(new) => self.create(action, new)?,
+            SiteAction::SaveSurvivor { .. } => self.save_backup(|path| self.save_from_host(action, path))?,
+            SiteAction::SaveOldData { route, .. } => self.save_old_data(action, route),
+            _ => {
+                let backup = self.backup.borrow();
+                let archive = self.options.file.map(Spec::backup);
+                self.on_hosts(action, Supplies { backup: backup.as_deref(), token: "", archive: archive.as_ref() })?;
+            }
+        }
+        Ok(())
+    }
+
+    fn act_on_workstation(&self, action: WorkstationAction) -> Result<(), Failure> {
+        match action {
+            WorkstationAction::SaveBackup => self.save_backup(|path| {
                 let fetched = remote::block_on_read("the backup", backup::fetch(&self.access()?.context, None, path));
                 fetched
                     .map(drop)
                     .map_err(|failure| failure.fix(("fix the cause, which this may show: ", raftctl("status"))))
             }),
-            Action::SaveSurvivor { .. } => self.save_backup(|path| self.save_from_host(action, path)),
-            Action::SaveOldData { route, .. } => {
-                self.save_old_data(action, route);
-                Ok(())
-            }
-            Action::DeliverSecrets(routes) => {
-                raftctl_hosts::backup::deliver(&self.fleet(), &self.backup_section(), routes).map_err(Failure::from)
-            }
-            Action::SaveContext => {
+            WorkstationAction::SaveContext => {
                 self.keeps_context.set(true);
-                self.access().and_then(|access| access.remember(self.fleet().hosts.listed()))
+                self.access()?.remember(self.fleet().hosts.listed())
             }
-            Action::DeleteContext => {
-                self.context_directory().and_then(|found| found.map_or(Ok(()), |found| saved_contexts::delete(&found)))
+            WorkstationAction::DeleteContext => {
+                self.context_directory()?.map_or(Ok(()), |directory| saved_contexts::delete(&directory))
             }
-            _ => self
-                .on_hosts(action, Supplies { backup: self.backup.borrow().as_deref(), token: "" })
-                .map_err(Failure::from),
-        };
-        result.map_err(WorkError::RequestFailed)
+        }
     }
 
     fn read_witness(&self, witness: &NamedWitness) -> Result<(Route, WitnessContents), String> {
@@ -411,16 +422,12 @@ impl Machines for HostMachines<'_> {
         Ok(())
     }
 
-    fn operator(&self) -> Result<impl Operator<Error = Failure>, Failure> {
-        Ok(ClusterOperator::new(&self.access()?.context, &self.cluster, &*self.is_interrupted).on_hosts())
+    fn operator(&self) -> Result<Box<dyn Operator + '_>, Failure> {
+        Ok(Box::new(ClusterOperator::new(&self.access()?.context, &self.cluster, &*self.is_interrupted).on_hosts()))
     }
 
     fn knows_leader(&self, timeout: Duration) -> Result<bool, Failure> {
         leadership::is_named(&self.access()?.context, timeout)
-    }
-
-    fn is_refusal(&self, error: &Failure) -> bool {
-        is_refusal(error)
     }
 
     fn is_interrupted(&self) -> bool {
@@ -456,11 +463,6 @@ impl Machines for HostMachines<'_> {
             }
             Event::Warning(warning) => {
                 self.say(|words| words.warning(warning)).into_iter().for_each(|found| findings.add(context, found))
-            }
-            Event::Begun(action) => {
-                if let Some(step) = wording::step(action) {
-                    context.printer.note(format_args!("{}: {step}", self.cluster.name));
-                }
             }
             Event::Status(report) => {
                 self.leader.replace(report.leader.clone());

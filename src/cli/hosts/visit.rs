@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftctl_cluster::plan::finding::Warning;
-use raftctl_cluster::plan::hosts::{Leader, NoLeader};
+use raftctl_cluster::plan::observed::{Leader, NoLeader};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::survey::Known;
 use raftctl_cluster::plan::{Patience, old_nodes, processes};

@@ -13,4 +13,3 @@ pub(crate) mod saved_hosts;
 pub mod selection;
 pub(crate) mod worlds;
 
-pub use raftctl_cluster::waiting;

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::failures::unreadable;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_cluster::waiting::Waiting;
 
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts::Place;
@@ -435,11 +436,11 @@ pub fn named(home: &Path, name: &str) -> Result<LocalCluster, Failure> {
     cluster_name(name).map_err(|error| {
         Failure::new(Code::InvalidName, format!("`{name}` is not a valid cluster name")).cause(error)
     })?;
-    super::waiting::Waiting::refuse_damaged(home, name)?;
+    Waiting::refuse_damaged(home, name)?;
     if let Some(cluster) = find(home, name) {
         return Ok(cluster);
     }
-    super::waiting::Waiting::refuse(home, name)?;
+    Waiting::refuse(home, name)?;
     let all = clusters(home)?;
     let failure = Failure::new(Code::UnknownCluster, format!("cluster `{name}` not found"));
     Err(match all.is_empty() {

@@ -1,16 +1,18 @@
 //! The loop of all commands that change a cluster: observe, plan, check, ask, act, and observe again.
 //!
-//! `plan` makes the choices. `quorum` has the actions that go through the cluster's leader, and `Machines` does the rest.
-//! The tests drive this loop with a seeded model of hosts that fail.
+//! `plan` makes the choices. `quorum` has the actions that go through the cluster's leader, and a `Backend` does the rest.
+//! The tests drive this loop with a seeded model of all placements, whose sites fail.
 
 pub mod quorum;
 
 use std::time::Duration;
 
 use raftctl_client::view::ClusterReport;
+use raftctl_diagnostic::Failure;
 
+use crate::inventory::Placement;
 use crate::operator::Operator;
-use crate::plan::action::{Action, Check};
+use crate::plan::action::{Action, Check, SiteAction, WorkstationAction};
 use crate::plan::finding::{Question, Refusal, Warning};
 use crate::plan::site::Route;
 use crate::plan::witness::{NamedWitness, ReadWitness, WitnessContents};
@@ -20,23 +22,22 @@ use crate::work_error::WorkError;
 /// Maximum number of plans for one goal. A recovery onto several platforms needs the most.
 const ROUNDS_MAX: usize = 16;
 
-/// The machines of a cluster, and the user who commands them.
-pub trait Machines {
-    type Error;
+/// The sites of a cluster, and the user who commands them. There is one for each placement.
+pub trait Backend {
+    fn placement(&self) -> Placement;
 
-    /// # Errors
-    /// Nothing can be observed. A host that does not answer is an observation, not an error.
-    fn observe(&self, needs: Needs) -> Result<Observed, Self::Error>;
+    /// A host that does not answer is an observation, not an error.
+    fn observe(&self, needs: Needs) -> Result<Observed, Failure>;
 
-    /// # Errors
-    /// The condition does not hold.
-    fn check(&self, check: &Check, round: &Round) -> Result<(), Self::Error>;
+    fn check(&self, check: &Check, round: &Round) -> Result<(), Failure>;
 
-    /// Does an action that needs no leader.
-    ///
-    /// # Errors
-    /// It has failed, or its outcome is unknown.
-    fn act(&self, action: &Action) -> Result<(), WorkError<Self::Error>>;
+    /// Called before each action, also before those that the loop does itself.
+    fn begin(&self, action: &Action) -> Result<(), Failure>;
+
+    /// After an error, the outcome may be unknown.
+    fn act(&self, action: &SiteAction) -> Result<(), WorkError>;
+
+    fn act_on_workstation(&self, action: WorkstationAction) -> Result<(), Failure>;
 
     /// Reads the witness of a cluster that is to be replaced. Also returns a machine that reaches it, or else the reason
     /// why none does.
@@ -45,24 +46,16 @@ pub trait Machines {
     /// Closes that witness from that machine, or returns the reason why it may still be open.
     fn close_witness(&self, route: &Route, witness: &NamedWitness) -> Result<(), String>;
 
-    /// # Errors
-    /// No request can be sent to the nodes.
-    fn operator(&self) -> Result<impl Operator<Error = Self::Error>, Self::Error>;
+    /// Sends requests to the nodes.
+    fn operator(&self) -> Result<Box<dyn Operator + '_>, Failure>;
 
     /// Whether a node names a leader within this time.
-    ///
-    /// # Errors
-    /// No request can be sent to the nodes.
-    fn knows_leader(&self, timeout: Duration) -> Result<bool, Self::Error>;
-
-    /// Whether a request that has failed with this error is certain to have no effect.
-    fn is_refusal(&self, error: &Self::Error) -> bool;
+    fn knows_leader(&self, timeout: Duration) -> Result<bool, Failure>;
 
     fn is_interrupted(&self) -> bool;
 
-    /// # Errors
-    /// The user does not agree.
-    fn confirm(&self, questions: &[Question]) -> Result<(), Self::Error>;
+    /// Fails if the user does not agree.
+    fn confirm(&self, questions: &[Question]) -> Result<(), Failure>;
 
     /// Whether `confirm` waits for a person, during which hosts may return.
     fn prompts(&self) -> bool {
@@ -76,7 +69,6 @@ pub enum Event<'a> {
     /// This plan is about to be checked and carried out.
     Planned(&'a Plan),
     Warning(&'a Warning),
-    Begun(&'a Action),
     /// The status at the end of a wait for health.
     Status(&'a ClusterReport),
     /// A node has failed with the new binary, so the goal is now a rollback.
@@ -92,28 +84,28 @@ pub struct Round {
 
 /// Why a command has stopped before its goal.
 #[derive(Debug)]
-pub enum Halt<E> {
+pub enum Halt {
     Refused(Box<Refusal>),
     /// An observation or a check has failed, or the user has not agreed.
-    Hindered(Box<E>),
+    Hindered(Box<Failure>),
     Failed {
         action: Box<Action>,
-        error: Box<WorkError<E>>,
+        error: Box<WorkError>,
     },
     /// An upgrade has failed for this `cause`. `rollback` has the reason if that has stopped, too.
     RolledBack {
-        cause: Box<Halt<E>>,
-        rollback: Option<Box<Halt<E>>>,
+        cause: Box<Halt>,
+        rollback: Option<Box<Halt>>,
     },
 }
 
-impl<E> From<Refusal> for Halt<E> {
-    fn from(refusal: Refusal) -> Halt<E> {
+impl From<Refusal> for Halt {
+    fn from(refusal: Refusal) -> Halt {
         Halt::Refused(Box::new(refusal))
     }
 }
 
-fn hindered<E>(error: E) -> Halt<E> {
+fn hindered(error: Failure) -> Halt {
     Halt::Hindered(Box::new(error))
 }
 
@@ -122,8 +114,6 @@ fn hindered<E>(error: E) -> Halt<E> {
 pub struct Driver {
     pub goal: Goal,
     pub done: Vec<Action>,
-    /// The nodes on this machine that have joined.
-    pub joined: Vec<String>,
     agreed: Vec<Question>,
     passed: Vec<Check>,
     warned: Vec<Warning>,
@@ -131,25 +121,19 @@ pub struct Driver {
 
 impl Driver {
     pub fn new(goal: Goal) -> Driver {
-        Driver {
-            goal,
-            done: Vec::new(),
-            joined: Vec::new(),
-            agreed: Vec::new(),
-            passed: Vec::new(),
-            warned: Vec::new(),
-        }
+        Driver { goal, done: Vec::new(), agreed: Vec::new(), passed: Vec::new(), warned: Vec::new() }
     }
 
     /// Observes and plans. This changes nothing.
     ///
     /// # Errors
     /// There is no plan.
-    pub fn look<M: Machines>(&self, machines: &M) -> Result<Round, Halt<M::Error>> {
-        let mut observed = machines.observe(plan::needs(&self.goal, &self.done)).map_err(hindered)?;
+    pub fn look(&self, backend: &dyn Backend) -> Result<Round, Halt> {
+        let mut observed =
+            backend.observe(plan::needs(&self.goal, backend.placement().policy(), &self.done)).map_err(hindered)?;
         for named in plan::witnesses_to_read(&self.goal, &observed, &self.done) {
-            let found = machines.read_witness(&named);
-            observed.remains_mut().witnesses.push(ReadWitness { named, found });
+            let found = backend.read_witness(&named);
+            observed.remains.witnesses.push(ReadWitness { named, found });
         }
         let plan = plan::plan(&self.goal, &observed, &self.done);
         #[cfg(test)]
@@ -161,17 +145,22 @@ impl Driver {
     ///
     /// # Errors
     /// It would be refused.
-    pub fn check<M: Machines>(&mut self, machines: &M, round: &Round) -> Result<(), Halt<M::Error>> {
+    pub fn check(&mut self, backend: &dyn Backend, round: &Round) -> Result<(), Halt> {
         round.plan.refusal.clone().map_or(Ok(()), Err)?;
+        if let Some(except) = &round.plan.needs_health_except {
+            quorum::check_health(backend, except)?;
+        }
         for check in &round.plan.checks {
-            match check {
-                Check::Healthy { except } => quorum::check_health(machines, except)?,
-                // Probes take time, and nothing that a plan does makes them fail.
-                Check::Hosts(_) | Check::Store { .. } | Check::ArchiveNotNewer { .. }
-                    if self.passed.contains(check) => {}
-                _ => machines.check(check, round).map_err(hindered)?,
+            // Probes take time, and nothing that a plan does makes them fail.
+            let is_lasting = match check {
+                Check::Sites(readiness) => !readiness.demands.is_empty(),
+                Check::Store { .. } | Check::ArchiveNotNewer { .. } => true,
+                Check::BackupSurvives | Check::BackupFile { .. } => false,
+            };
+            if !(is_lasting && self.passed.contains(check)) {
+                backend.check(check, round).map_err(hindered)?;
+                self.passed.push(check.clone());
             }
-            self.passed.push(check.clone());
         }
         Ok(())
     }
@@ -180,21 +169,21 @@ impl Driver {
     ///
     /// # Errors
     /// The goal was not reached. The same command continues from there, or refuses.
-    pub fn run<M: Machines>(&mut self, machines: &M, mut round: Round) -> Result<Round, Halt<M::Error>> {
+    pub fn run(&mut self, backend: &dyn Backend, mut round: Round) -> Result<Round, Halt> {
         for _ in 0..ROUNDS_MAX {
-            machines.report(Event::Planned(&round.plan));
-            self.warn(machines, &round.plan.warnings);
-            self.check(machines, &round)?;
-            let asked = self.ask(machines, &round.plan.questions)?;
-            if machines.prompts() && asked.iter().any(|question| matches!(question, Question::Recover { .. })) {
+            backend.report(Event::Planned(&round.plan));
+            self.warn(backend, &round.plan.warnings);
+            self.check(backend, &round)?;
+            let asked = self.ask(backend, &round.plan.questions)?;
+            if backend.prompts() && asked.iter().any(|question| matches!(question, Question::Recover { .. })) {
                 // The lost machines may have finished booting.
-                round = self.look(machines)?;
+                round = self.look(backend)?;
                 continue;
             }
-            match self.act(machines, &round.plan.actions) {
+            match self.act(backend, &round.plan.actions) {
                 Ok(Some(next)) => round = next,
                 Ok(None) => return Ok(round),
-                Err(halt) if self.is_binary_bad(&round, &halt) => return Err(self.roll_back(machines, halt)),
+                Err(halt) if self.is_binary_bad(&round, &halt) => return Err(self.roll_back(backend, halt)),
                 Err(halt) => return Err(halt),
             }
         }
@@ -202,87 +191,71 @@ impl Driver {
     }
 
     /// `look`, then `run`.
-    ///
-    /// # Errors
-    /// As `run`.
-    pub fn reach<M: Machines>(&mut self, machines: &M) -> Result<Round, Halt<M::Error>> {
-        let round = self.look(machines)?;
-        self.run(machines, round)
+    pub fn reach(&mut self, backend: &dyn Backend) -> Result<Round, Halt> {
+        let round = self.look(backend)?;
+        self.run(backend, round)
     }
 
-    /// Goes on with actions that the caller has taken from the end of a round, before it gave that to `run`. Returns the
-    /// last round, if there was another one.
-    ///
-    /// # Errors
-    /// As `run`.
-    pub fn resume<M: Machines>(&mut self, machines: &M, actions: &[Action]) -> Result<Option<Round>, Halt<M::Error>> {
-        self.act(machines, actions)?.map(|round| self.run(machines, round)).transpose()
-    }
-
-    fn warn(&mut self, machines: &impl Machines, warnings: &[Warning]) {
+    fn warn(&mut self, backend: &dyn Backend, warnings: &[Warning]) {
         for warning in warnings {
             if !self.warned.contains(warning) {
-                machines.report(Event::Warning(warning));
+                backend.report(Event::Warning(warning));
                 self.warned.push(warning.clone());
             }
         }
     }
 
     /// Returns the questions that were new.
-    fn ask<M: Machines>(&mut self, machines: &M, questions: &[Question]) -> Result<Vec<Question>, Halt<M::Error>> {
+    fn ask(&mut self, backend: &dyn Backend, questions: &[Question]) -> Result<Vec<Question>, Halt> {
         let new: Vec<Question> = questions.iter().filter(|question| !self.agreed.contains(question)).cloned().collect();
         if !new.is_empty() {
-            machines.confirm(&new).map_err(hindered)?;
+            backend.confirm(&new).map_err(hindered)?;
         }
         self.agreed.extend_from_slice(&new);
         Ok(new)
     }
 
     /// Does the actions up to the first `Observe`, and returns the round that begins there.
-    fn act<M: Machines>(&mut self, machines: &M, actions: &[Action]) -> Result<Option<Round>, Halt<M::Error>> {
+    fn act(&mut self, backend: &dyn Backend, actions: &[Action]) -> Result<Option<Round>, Halt> {
         for action in actions {
             let failed = |error| Halt::Failed { action: Box::new(action.clone()), error: Box::new(error) };
-            if machines.is_interrupted() {
+            if backend.is_interrupted() {
                 return Err(failed(WorkError::Interrupted));
             }
-            machines.report(Event::Begun(action));
+            backend.begin(action).map_err(|failure| failed(failure.into()))?;
             let result = match action {
                 Action::Observe => Ok(()),
-                Action::Await(condition) => quorum::wait(machines, condition),
-                Action::Permit(route) => quorum::permit(machines, &route.node),
-                Action::Roll { starts, outage } => quorum::roll(machines, starts, *outage),
-                Action::Change { step, leaving, purge } => {
-                    quorum::change(machines, step, leaving, *purge).map(|joined| self.joined.extend(joined))
-                }
+                Action::Await(condition) => quorum::wait(backend, condition),
+                Action::Permit(route) => quorum::permit(backend, &route.node),
+                Action::Roll { starts, outage } => quorum::roll(backend, starts, *outage),
+                Action::Change { change, leaving } => quorum::change(backend, change, leaving),
+                Action::HandOver => quorum::hand_over(backend),
                 Action::CloseWitness { route, witness } => {
-                    if let Err(cause) = machines.close_witness(route, witness) {
-                        self.ask(machines, &[Question::LeaveWitnessOpen { address: witness.address.clone(), cause }])?;
+                    if let Err(cause) = backend.close_witness(route, witness) {
+                        self.ask(backend, &[Question::LeaveWitnessOpen { address: witness.address.clone(), cause }])?;
                     }
                     Ok(())
                 }
-                _ => machines.act(action),
+                Action::Site(action) => backend.act(action),
+                Action::Workstation(action) => backend.act_on_workstation(*action).map_err(WorkError::from),
             };
             result.map_err(failed)?;
             self.done.push(action.clone());
             if *action == Action::Observe {
-                return self.look(machines).map(Some);
+                return self.look(backend).map(Some);
             }
         }
         Ok(None)
     }
 
-    fn is_binary_bad<E>(&self, round: &Round, halt: &Halt<E>) -> bool {
-        match (&self.goal, &round.observed, halt) {
-            (Goal::Upgraded, Observed::Hosts(hosts), Halt::Failed { action, error }) => {
-                error.has_node_failed() && releases::tries_binary(hosts, action)
-            }
-            _ => false,
-        }
+    fn is_binary_bad(&self, round: &Round, halt: &Halt) -> bool {
+        let (Goal::Upgraded, Halt::Failed { action, error }) = (&self.goal, halt) else { return false };
+        error.has_node_failed() && releases::tries_binary(&round.observed, action)
     }
 
-    fn roll_back<M: Machines>(&self, machines: &M, cause: Halt<M::Error>) -> Halt<M::Error> {
-        machines.report(Event::RollingBack);
-        let rollback = match Driver::new(Goal::RolledBack { is_automatic: true }).reach(machines) {
+    fn roll_back(&self, backend: &dyn Backend, cause: Halt) -> Halt {
+        backend.report(Event::RollingBack);
+        let rollback = match Driver::new(Goal::RolledBack { is_automatic: true }).reach(backend) {
             Ok(round) => round.plan.shortfall.map(Halt::from),
             Err(halt) => Some(halt),
         };

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use raftctl_raft::{ClusterId, NodeId};
 use raftctl_storage::layout::ProgramCommand;
 
-use super::order::NodeUpdate;
 use super::readiness::Readiness;
 use super::site::Route;
 use super::steps::{JoiningNode, Step};
@@ -14,6 +13,7 @@ use crate::host_record::{AppliedFiles, Release};
 use crate::record::FlatSettings;
 use crate::spec::NodeConfig;
 
+/// The loop does the actions that go through the cluster itself. Its backend does the last two kinds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Observes and plans again.
@@ -21,24 +21,47 @@ pub enum Action {
     Await(Condition),
     /// Waits until the cluster permits the stop of this node.
     Permit(Route),
-    /// A step of a running cluster. None of the nodes in `leaving` becomes the leader.
+    /// None of the nodes in `leaving` becomes the leader.
     Change {
-        step: Box<Step>,
+        change: Change,
         leaving: Vec<String>,
-        purge: bool,
     },
+    /// Lets any other voter lead.
+    HandOver,
     /// Restarts one node at a time, the leader last.
     Roll {
         starts: Vec<Start>,
         outage: Outage,
     },
+    /// Keeps the nodes of a replaced cluster from continuing alone. The machine at `route` reaches their witness.
+    CloseWitness {
+        route: Route,
+        witness: NamedWitness,
+    },
+    Site(SiteAction),
+    Workstation(WorkstationAction),
+}
 
+/// A change that the leader makes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Change {
+    Promote(String),
+    Demote(String),
+    Remove(String),
+    Settings(FlatSettings),
+}
+
+/// An action on the sites of nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SiteAction {
     /// Starts nodes at once, because none is healthy alone.
     Start(Vec<Start>),
     /// As `Start`, but a failure does not end the plan. The other nodes may be a majority.
     TryStart(Vec<Start>),
     Restart(Vec<Start>),
     Stop(Vec<Route>),
+    /// Stops the whole cluster, and also a supervisor that would start its nodes again.
+    StopAll(Vec<Route>),
 
     /// Copies the binary of this command to hosts. No node runs it before its record names it.
     Stage(Vec<Route>),
@@ -55,7 +78,7 @@ pub enum Action {
         route: Route,
         hash: String,
     },
-    /// Creates the directory and the service of a node, but does not start it.
+    /// Creates the directory and any service of a node, but does not start it.
     Create(Box<NewNode>),
     /// Copies the key and the credentials of the continuous backup into the directories of nodes.
     DeliverSecrets(Vec<Route>),
@@ -72,20 +95,13 @@ pub enum Action {
         routes: Vec<Route>,
         successor: Vec<Route>,
     },
-    /// Keeps the nodes of a replaced cluster from continuing alone. The machine at `route` reaches their witness.
-    CloseWitness {
-        route: Route,
-        witness: NamedWitness,
-    },
     /// Stops nodes for good. Their hosts keep the data and the records, which their successors need.
     Disable(Vec<Route>),
-    /// Removes services. Their nodes never start again. With `purge`, their data is deleted.
+    /// Takes former members out of service. They never start again. With `purge`, their data is deleted.
     Retire {
         routes: Vec<Route>,
         purge: bool,
     },
-    /// Saves a backup of the running cluster on this machine.
-    SaveBackup,
     /// Saves the data of a stopped node on this machine, as the backup for the new cluster.
     SaveSurvivor {
         route: Route,
@@ -96,21 +112,17 @@ pub enum Action {
         route: Route,
         directory: PathBuf,
     },
-    /// Saves the listed hosts in the context.
-    SaveContext,
-    DeleteContext,
+}
 
-    /// Creates all nodes of a cluster on this machine.
-    CreateHere,
-    /// Stops all nodes on this machine, and their supervisor.
-    StopHere,
-    DeleteHere,
-    /// Writes the settings of stopped nodes on this machine.
-    Configure(Vec<NodeUpdate>),
-    /// Notes on this machine that a file is being applied.
-    BeginFile(FlatSettings),
-    FinishFile(FlatSettings),
-    SavePath(PathBuf),
+/// An action on the machine on which the command runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkstationAction {
+    /// Saves a backup of the running cluster.
+    SaveBackup,
+    /// Saves how later commands find the cluster: its listed hosts, or the path of the file of a local cluster.
+    SaveContext,
+    /// Deletes all that this machine has of the cluster. For a local cluster, that includes its nodes.
+    DeleteContext,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -157,11 +169,13 @@ pub struct Start {
 pub struct NewNode {
     pub route: Route,
     pub data_dir: PathBuf,
-    /// It has a listen address.
+    /// On a host, it has a listen address.
     pub config: NodeConfig,
     pub release: Release,
     pub files: AppliedFiles,
     pub origin: Origin,
+    /// Further members of a new cluster, which are created with its first node if they share its machine.
+    pub cofounders: Vec<Route>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -179,32 +193,18 @@ pub enum Origin {
 /// A condition for a plan. Checks change nothing, so a preview makes them, too.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Check {
-    /// This machine has the ports and the rights for the steps.
-    ThisMachine,
-    Hosts(Readiness),
+    /// The sites have the ports, the disks and the rights for the steps.
+    Sites(Readiness),
     /// This machine has the key and the credentials of the continuous backup, and these machines reach one store with
     /// them. `continues`: the cluster stays, so the key must fit its archive.
-    Store {
-        routes: Vec<Route>,
-        continues: bool,
-    },
+    Store { routes: Vec<Route>, continues: bool },
     /// The archive of this cluster has no entry after `last`. Unless the check `refuses`, later entries are only
     /// reported, like an archive that cannot be read.
-    ArchiveNotNewer {
-        cluster_id: ClusterId,
-        last: u64,
-        refuses: bool,
-    },
+    ArchiveNotNewer { cluster_id: ClusterId, last: u64, refuses: bool },
     /// The backup is not among the files that are deleted.
     BackupSurvives,
     /// A backup can be written. `is_repeated`: an interrupted run may have left one, which stays.
-    BackupFile {
-        is_repeated: bool,
-    },
-    /// The cluster is writable, and all members answer, except perhaps these.
-    Healthy {
-        except: Vec<String>,
-    },
+    BackupFile { is_repeated: bool },
 }
 
 impl Start {
@@ -213,22 +213,55 @@ impl Start {
     }
 }
 
-impl Action {
-    pub(super) fn change(step: &Step, leaving: &[String], purge: bool) -> Action {
-        Action::Change { step: Box::new(step.clone()), leaving: leaving.to_vec(), purge }
+impl Change {
+    pub fn step(&self) -> Step {
+        match self.clone() {
+            Change::Promote(name) => Step::Promote(name),
+            Change::Demote(name) => Step::Demote(name),
+            Change::Remove(name) => Step::Remove(name),
+            Change::Settings(values) => Step::Settings(values),
+        }
     }
 
+    /// The node that loses its vote. That needs the stop permit, because the holder of the permit counts on all votes.
+    pub fn takes_vote_of(&self) -> Option<&str> {
+        if let Change::Remove(name) | Change::Demote(name) = self { Some(name) } else { None }
+    }
+}
+
+impl From<Change> for Action {
+    fn from(change: Change) -> Action {
+        Action::Change { change, leaving: Vec::new() }
+    }
+}
+
+impl From<SiteAction> for Action {
+    fn from(action: SiteAction) -> Action {
+        Action::Site(action)
+    }
+}
+
+impl From<WorkstationAction> for Action {
+    fn from(action: WorkstationAction) -> Action {
+        Action::Workstation(action)
+    }
+}
+
+impl Action {
     pub fn new_node(&self) -> Option<&NewNode> {
-        if let Action::Create(new) = self { Some(new) } else { None }
+        if let Action::Site(SiteAction::Create(new)) = self { Some(new) } else { None }
+    }
+
+    /// The node whose joining it completes.
+    pub fn joining_node(&self) -> Option<&JoiningNode> {
+        if let Action::Await(Condition::Joined { node, .. }) = self { Some(node) } else { None }
     }
 
     /// The nodes that it starts or restarts.
     pub fn starts(&self) -> &[Start] {
         match self {
-            Action::Start(starts)
-            | Action::TryStart(starts)
-            | Action::Restart(starts)
-            | Action::Roll { starts, .. } => starts,
+            Action::Site(action) => action.starts(),
+            Action::Roll { starts, .. } => starts,
             _ => &[],
         }
     }
@@ -236,19 +269,35 @@ impl Action {
     /// Whether it has a list of nodes, and that is empty.
     pub(super) fn is_empty(&self) -> bool {
         match self {
-            Action::Start(_) | Action::TryStart(_) | Action::Restart(_) | Action::Roll { .. } => {
-                self.starts().is_empty()
-            }
-            Action::Stop(routes)
-            | Action::Disable(routes)
-            | Action::Stage(routes)
-            | Action::DeliverSecrets(routes)
-            | Action::Clean(routes)
-            | Action::NoteSuccessor { routes, .. }
-            | Action::SaveFiles { routes, .. }
-            | Action::Retire { routes, .. } => routes.is_empty(),
-            Action::TryPrograms(programs) => programs.is_empty(),
-            Action::SaveReleases(releases) => releases.is_empty(),
+            Action::Site(action) => action.is_empty(),
+            Action::Roll { starts, .. } => starts.is_empty(),
+            _ => false,
+        }
+    }
+}
+
+impl SiteAction {
+    /// The nodes that it starts or restarts.
+    pub fn starts(&self) -> &[Start] {
+        match self {
+            SiteAction::Start(starts) | SiteAction::TryStart(starts) | SiteAction::Restart(starts) => starts,
+            _ => &[],
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        match self {
+            SiteAction::Start(starts) | SiteAction::TryStart(starts) | SiteAction::Restart(starts) => starts.is_empty(),
+            SiteAction::Stop(routes)
+            | SiteAction::Disable(routes)
+            | SiteAction::Stage(routes)
+            | SiteAction::DeliverSecrets(routes)
+            | SiteAction::Clean(routes)
+            | SiteAction::NoteSuccessor { routes, .. }
+            | SiteAction::SaveFiles { routes, .. }
+            | SiteAction::Retire { routes, .. } => routes.is_empty(),
+            SiteAction::TryPrograms(programs) => programs.is_empty(),
+            SiteAction::SaveReleases(releases) => releases.is_empty(),
             _ => false,
         }
     }

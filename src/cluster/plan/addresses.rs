@@ -9,7 +9,7 @@ use raftctl_storage::layout::EtcdAddress;
 
 use super::differences::{Cost, Difference};
 use super::finding::{Question, Refusal};
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::site::{Route, Site};
 use crate::host_record::AppliedFiles;
 use crate::record::FlatSettings;
@@ -80,7 +80,7 @@ fn key_of(node: &NodeSpec) -> String {
 }
 
 /// Gives a listen address to each node that has to move, although its file names none. That counts as an edit then.
-pub(super) fn follow_moves(hosts: &Hosts, files: &AppliedFiles, spec: &mut Spec) -> Result<(), Refusal> {
+pub(super) fn follow_moves(hosts: &Observed, files: &AppliedFiles, spec: &mut Spec) -> Result<(), Refusal> {
     let earlier = || files.unfinished.iter().chain([&files.applied]);
     for node in spec.nodes.iter_mut().filter(|node| node.own.listen.is_none()) {
         let (site, key) = (hosts.site(&node.name)?, key_of(node));
@@ -100,7 +100,7 @@ pub(super) fn follow_moves(hosts: &Hosts, files: &AppliedFiles, spec: &mut Spec)
 }
 
 /// Asks about each node whose address is gone. That may be the address of a VPN, and the new one a public address.
-pub(super) fn moves(hosts: &Hosts, spec: &Spec) -> Vec<Question> {
+pub(super) fn moves(hosts: &Observed, spec: &Spec) -> Vec<Question> {
     let question = |node: &NodeSpec| {
         let site = hosts.site(&node.name).ok().filter(|_| node.own.listen.is_none())?;
         let (from, to) = (site.node()?.config.listen?.ip(), reached_at(site)?);
@@ -116,7 +116,7 @@ fn is_gone(site: &Site, ip: IpAddr) -> bool {
 }
 
 /// Puts the real addresses into the differences, and adds the ports that no file has asked for.
-pub(super) fn complete(hosts: &Hosts, spec: &Spec, differences: &mut Vec<Difference>) {
+pub(super) fn complete(hosts: &Observed, spec: &Spec, differences: &mut Vec<Difference>) {
     for node in &spec.nodes {
         let Some(listen) = hosts.site(&node.name).ok().and_then(|site| site.node()?.config.listen) else { continue };
         let (key, was) = (key_of(node), Some(listen.to_string()));

@@ -1,24 +1,23 @@
 //! Adds to a plan what a `backup:` section needs: a check of the store, and the delivery of its secrets to hosts.
 
-use super::action::{Action, Check};
+use super::action::{Action, Check, SiteAction};
 use super::finding::Refusal;
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::site::{Route, routes};
-use super::steps::Steps;
 use super::{Plan, has_created};
 use crate::host_record::{Binary, Release};
 use crate::spec::{Spec, is_of_backup};
 
-/// Only new settings are checked, so that a local cluster starts while its store is down.
-pub(super) fn check_here(spec: &Spec, steps: &Steps) -> Option<Check> {
-    let is_edited = steps.differences.iter().any(|found| found.edited && is_of_backup(&found.key));
-    let is_new = spec.common.backup.to.is_some() && (steps.create || is_edited);
-    is_new.then(|| Check::Store { routes: Vec::new(), continues: !steps.create })
-}
-
-/// The files with the secrets may have changed without the cluster file, so each run checks and delivers them.
-pub(super) fn for_file(mut plan: Plan, spec: &Spec, hosts: &Hosts, done: &[Action]) -> Plan {
+/// The files with the secrets may have changed without the cluster file, so each run checks and delivers them. Local
+/// nodes read those files themselves. Only their new settings are checked, so that they start while the store is down.
+pub(super) fn for_file(mut plan: Plan, spec: &Spec, hosts: &Observed, done: &[Action]) -> Plan {
     if spec.common.backup.to.is_none() {
+        return plan;
+    }
+    if hosts.policy().shares_machine {
+        let is_edited = plan.steps.differences.iter().any(|found| found.edited && is_of_backup(&found.key));
+        let continues = !has_created(&plan.actions);
+        plan.checks.extend((is_edited || !continues).then_some(Check::Store { routes: Vec::new(), continues }));
         return plan;
     }
     plan.checks.push(Check::Store { routes: routes(hosts.listed()), continues: continues(&plan, done) });
@@ -26,7 +25,7 @@ pub(super) fn for_file(mut plan: Plan, spec: &Spec, hosts: &Hosts, done: &[Actio
 }
 
 /// The store may be lost with the machines, which must not prevent a recovery.
-pub(super) fn for_recovery(mut plan: Plan, hosts: &Hosts, done: &[Action]) -> Plan {
+pub(super) fn for_recovery(mut plan: Plan, hosts: &Observed, done: &[Action]) -> Plan {
     plan.checks.push(Check::Store { routes: Vec::new(), continues: false });
     deliver(plan, hosts, done)
 }
@@ -37,15 +36,17 @@ fn continues(plan: &Plan, done: &[Action]) -> bool {
 }
 
 /// Present members get the secrets, too, because an interrupted run may have created them without.
-fn deliver(mut plan: Plan, hosts: &Hosts, done: &[Action]) -> Plan {
-    if continues(&plan, done) && !done.iter().any(|action| matches!(action, Action::DeliverSecrets(_))) {
+fn deliver(mut plan: Plan, hosts: &Observed, done: &[Action]) -> Plan {
+    if continues(&plan, done)
+        && !done.iter().any(|action| matches!(action, Action::Site(SiteAction::DeliverSecrets(_))))
+    {
         let members = || hosts.nodes().filter(|(site, _)| site.route.is_listed && site.is_member(hosts.config()));
         plan.refuse(members().find_map(|(site, node)| refuse_old(&site.route, &node.release)));
-        plan.actions.insert(0, Action::DeliverSecrets(routes(members().map(|(site, _)| site))));
+        plan.actions.insert(0, Action::Site(SiteAction::DeliverSecrets(routes(members().map(|(site, _)| site)))));
     }
     for action in core::mem::take(&mut plan.actions) {
         plan.refuse(action.new_node().and_then(|new| refuse_old(&new.route, &new.release)));
-        let delivery = action.new_node().map(|new| Action::DeliverSecrets(vec![new.route.clone()]));
+        let delivery = action.new_node().map(|new| Action::Site(SiteAction::DeliverSecrets(vec![new.route.clone()])));
         plan.actions.extend([action].into_iter().chain(delivery));
     }
     plan

@@ -1,4 +1,4 @@
-//! Describes a cluster on hosts in the terms of `steps`, and compares it with its file.
+//! Describes an observed cluster in the terms of `steps`, and compares it with its file.
 
 use std::path::PathBuf;
 
@@ -6,8 +6,8 @@ use raftctl_raft::{Config, Member, name_of_predecessor};
 
 use super::addresses;
 use super::finding::Refusal;
-use super::hosts::Hosts;
-use super::site::{Node, Site};
+use super::observed::Observed;
+use super::site::{Node, Site, SiteState};
 use super::steps::{Steps, changes};
 use crate::host_record::AppliedFiles;
 use crate::present::{CurrentMember, PresentState};
@@ -17,9 +17,10 @@ use crate::spec::{NodeConfig, NodeSpec, OF_NODE, Spec};
 const ETCD_NAME: &str = "etcd_name";
 
 /// A host does not have the directory of this command. So a program runs where the nodes run it already, or else in `/`.
-pub(super) fn with_program_directories(spec: &Spec, hosts: &Hosts) -> Spec {
+pub(super) fn with_program_directories(spec: &Spec, hosts: &Observed) -> Spec {
     let mut spec = spec.clone();
-    for program in spec.nodes.iter_mut().filter_map(|node| node.own.program.as_mut()) {
+    let programs = spec.nodes.iter_mut().filter_map(|node| node.own.program.as_mut());
+    for program in programs.filter(|_| !hosts.policy().shares_machine) {
         let mut running = hosts.nodes().filter_map(|(_, node)| node.config.program.as_ref());
         let same = running.find(|other| other.command == program.command);
         program.directory = same.map_or_else(|| PathBuf::from("/"), |other| other.directory.clone());
@@ -27,41 +28,87 @@ pub(super) fn with_program_directories(spec: &Spec, hosts: &Hosts) -> Spec {
     spec
 }
 
-/// Returns the steps, and the members that are not on their hosts. Without a leader, the hosts show most of that.
-pub(super) fn compare(hosts: &Hosts, files: &AppliedFiles, spec: &Spec) -> Result<(Steps, Vec<String>), Refusal> {
-    let (mut spec, config) = (spec.clone(), hosts.config());
-    addresses::follow_moves(hosts, files, &mut spec)?;
-    let members: Vec<CurrentMember> = match config {
-        Some(config) => {
-            hosts.listed().filter(|site| site.is_member(Some(config))).try_for_each(refuse_misplaced)?;
-            config.members.iter().map(|member| current_member(hosts, files, &spec, config, member)).collect()
-        }
-        None => members_on_hosts(hosts, files, &spec),
-    };
-    let lost = members.iter().filter(|member| member.is_lost && !member.is_pending_voter);
+/// Returns the steps, and the members that are not on their hosts. Without a leader, the sites show most of that.
+pub(super) fn compare(observed: &Observed, files: &AppliedFiles, spec: &Spec) -> Result<(Steps, Vec<String>), Refusal> {
+    let has_services = observed.policy().has_services;
+    let config = observed.config();
+    let mut spec = spec.clone();
+    if has_services {
+        addresses::follow_moves(observed, files, &mut spec)?;
+        let mut members = observed.listed().filter(|site| config.is_some() && site.is_member(config));
+        members.try_for_each(refuse_misplaced)?;
+    }
+    let present = present_state(observed, files, Some(&spec));
+    let lost = present.members.iter().filter(|member| member.is_lost && !member.is_pending_voter);
     let lost = lost.map(|member| member.name.clone()).collect();
-    let settings = hosts.leader.as_ref().map(|leader| leader.settings.clone()).unwrap_or_default();
-    let mut earlier = earlier_files(files, &members);
-    if files.is_creating && files.restored.is_some() && config.is_some() {
+    let mut steps = changes(&spec, &present);
+    // A service starts only a member. A local node that was removed while it was down learns that from its peers.
+    let stopped = observed.listed().filter(|site| site.is_startable() && (site.is_member(config) || !has_services));
+    steps.start = stopped.map(|site| site.route.node.clone()).collect();
+    if has_services {
+        addresses::complete(observed, &spec, &mut steps.differences);
+    }
+    Ok((steps, lost))
+}
+
+/// `spec`: the description with which the cluster will be compared, if there is one.
+pub(super) fn present_state(observed: &Observed, files: &AppliedFiles, spec: Option<&Spec>) -> PresentState {
+    let policy = observed.policy();
+    let placed = spec.filter(|_| policy.file_places_members);
+    let members: Vec<CurrentMember> = match (observed.known_config(), placed) {
+        (Some(config), _) => {
+            // A description names such a node, so that it can join again. A number of voters includes it.
+            let counts = |member: &&Member| spec.is_none() || !observed.silent_newcomers.contains(&member.id);
+            let members = config.members.iter().filter(counts);
+            members.map(|member| current_member(observed, files, placed, config, member)).collect()
+        }
+        (None, Some(spec)) => members_on_hosts(observed, files, spec),
+        (None, None) => members_in_directories(observed),
+    };
+    let settings = observed.settings();
+    let mut earlier_files = match placed {
+        _ if policy.file_wins => vec![FlatSettings::new()],
+        Some(_) => earlier_files(files, &members),
+        None => files.all().cloned().collect(),
+    };
+    let is_restoring = files.is_creating && files.restored.is_some() && observed.config().is_some();
+    if let Some(spec) = spec.filter(|_| is_restoring) {
         // A restored node has the settings of the backup. They give way to the file, unless they are inherited.
         let first = crate::spec::shared_facts(spec.first_settings());
         let replaced = settings.clone().into_iter().filter(|(key, value)| first.get(key) != Some(value));
-        earlier.push(spec.facts().into_iter().chain(replaced).collect());
+        earlier_files.push(spec.facts().into_iter().chain(replaced).collect());
     }
-    let present = PresentState {
-        exists: true,
-        unfinished: earlier,
+    let are_all_here = observed.known_config().is_some() && members.iter().all(|member| member.config.is_some());
+    let former =
+        observed.sites.iter().filter(|site| policy.shares_machine && matches!(site.state, SiteState::Former(_)));
+    PresentState {
+        earlier_files,
         members,
-        is_complete: config.is_some(),
+        is_complete: observed.config().is_some() || are_all_here,
+        removed: former.map(|site| site.route.node.clone()).collect(),
         settings,
-        has_hosts: true,
-        ..PresentState::default()
-    };
-    let mut steps = changes(&spec, &present);
-    let stopped = hosts.listed().filter(|site| site.is_member(config) && !site.is_running());
-    steps.start = stopped.map(|site| site.route.node.clone()).collect();
-    addresses::complete(hosts, &spec, &mut steps.differences);
-    Ok((steps, lost))
+        has_hosts: !policy.shares_machine,
+    }
+}
+
+/// Whether the directories of a stopped cluster show too little for a comparison with this description, so that its
+/// logs must be read: the file was edited, or lists other nodes.
+pub fn needs_stored_config(spec: &Spec, observed: &Observed) -> bool {
+    let is_usable = |name: &str| observed.site(name).is_ok_and(|site| site.is_running() || site.is_startable());
+    is_edited(spec, &observed.files()) || spec.nodes.iter().any(|node| !is_usable(&node.name))
+}
+
+/// Whether a leader may report more differences from this description. The disks of a stopped cluster do not show
+/// everything that an interrupted change has done, and perhaps not the roles.
+pub(super) fn may_hide_differences(spec: &Spec, observed: &Observed) -> bool {
+    let files = observed.files();
+    let lacks_roles = observed.known_config().is_none();
+    observed.settings().is_empty() && (!files.unfinished.is_empty() || is_edited(spec, &files) && lacks_roles)
+}
+
+fn is_edited(spec: &Spec, files: &AppliedFiles) -> bool {
+    let facts = spec.facts();
+    files.all().any(|file| *file != facts)
 }
 
 /// The file that was applied last, and those that were begun. Before the first one, every value that a file sets counts
@@ -75,7 +122,7 @@ fn earlier_files(files: &AppliedFiles, members: &[CurrentMember]) -> Vec<FlatSet
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).filter(was_listed).collect();
     let mut only_members = files.applied.clone();
     only_members.insert("nodes".to_owned(), names.join(" "));
-    [&files.applied].into_iter().chain(&files.unfinished).cloned().chain([only_members]).collect()
+    files.all().cloned().chain([only_members]).collect()
 }
 
 fn applied_names(files: &AppliedFiles) -> impl Iterator<Item = &str> {
@@ -91,10 +138,17 @@ pub(super) fn refuse_misplaced(site: &Site) -> Result<(), Refusal> {
     }
 }
 
-fn current_member(hosts: &Hosts, files: &AppliedFiles, spec: &Spec, config: &Config, member: &Member) -> CurrentMember {
+/// `placed`: the description, if it says where each member is.
+fn current_member(
+    observed: &Observed,
+    files: &AppliedFiles,
+    placed: Option<&Spec>,
+    config: &Config,
+    member: &Member,
+) -> CurrentMember {
     let current = CurrentMember::of(config, member);
-    let found = hosts.nodes().find(|(site, node)| site.route.is_listed && node.id == member.id);
-    match (found, spec.nodes.iter().find(|node| node.name == member.name)) {
+    let found = observed.nodes().find(|(site, node)| site.route.is_listed && node.id == member.id);
+    match (found, placed.and_then(|spec| spec.nodes.iter().find(|node| node.name == member.name))) {
         (Some((site, node)), wanted) => {
             let config =
                 wanted.map_or_else(|| node.config.clone(), |wanted| compared_config(files, site, node, wanted));
@@ -108,8 +162,18 @@ fn current_member(hosts: &Hosts, files: &AppliedFiles, spec: &Spec, config: &Con
     }
 }
 
+fn members_in_directories(observed: &Observed) -> Vec<CurrentMember> {
+    let member = |(site, node): (&Site, &Node)| CurrentMember {
+        name: site.route.node.clone(),
+        is_running: node.process.is_some(),
+        config: Some(node.config.clone()),
+        ..CurrentMember::default()
+    };
+    observed.nodes().filter(|(_, node)| node.id != Node::UNKNOWN_ID).map(member).collect()
+}
+
 /// The members of the file that was applied last, and the nodes that hosts have besides.
-fn members_on_hosts(hosts: &Hosts, files: &AppliedFiles, spec: &Spec) -> Vec<CurrentMember> {
+fn members_on_hosts(hosts: &Observed, files: &AppliedFiles, spec: &Spec) -> Vec<CurrentMember> {
     let listed = spec.nodes.iter().filter_map(|wanted| {
         let site = hosts.site(&wanted.name).ok()?;
         let found = site.node().filter(|node| node.name == wanted.name);

@@ -1,26 +1,36 @@
-//! Creates a cluster on hosts, perhaps in place of an old one.
+//! Creates a cluster, perhaps in place of an old one.
 //!
-//! A new cluster begins with one node, and the others join it as in any later change. So there is never more than one
-//! cluster, and after an interruption the same steps are found again.
+//! On hosts, a new cluster begins with one node, and the others join it as in any later change. So there is never more
+//! than one cluster, and after an interruption the same steps are found again. Nodes that share a machine are created at
+//! once, which takes less time.
 
 use raftctl_kv::codec::settings::Settings;
 use raftctl_raft::{ClusterId, Config, Member, NodeId};
 
-use super::action::{Action, Check, Condition, NewNode, Origin, Start};
+use super::action::{Action, Change, Check, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
 use super::finding::{Question, Refusal, Warning};
-use super::hosts::{Hosts, Leader};
-use super::readiness::{self, PlannedNode};
+use super::observed::{Leader, Observed};
+use super::readiness::{self, PlannedNode, Readiness};
 use super::replacement::{Consequences, Replacement};
 use super::site::{Node, Process, Service, Site, SiteState, routes};
 use super::witness::NamedWitness;
-use super::{BackupFacts, FileGoal, Plan, addresses, file, old_nodes, processes, releases, replacement, survey};
+use super::{
+    BackupFacts, FileGoal, Plan, addresses, changes, file, old_nodes, processes, releases, replacement, survey,
+};
 use crate::host_record::{AppliedFiles, HostRecord, Release};
-use crate::inventory::Placement;
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS, shared_facts};
 
-pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
-    let (mut plan, is_fresh) = (Plan::default(), goal.description.is_fresh);
+pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
+    let shares_machine = hosts.policy().shares_machine;
+    // Hosts may have remains of a cluster that none of them reports.
+    let is_fresh = goal.description.is_fresh && (hosts.has_cluster() || !shares_machine);
+    let mut plan = Plan::default();
+    if shares_machine {
+        plan.checks.push(Check::Sites(Readiness::default()));
+        plan.steps.create = true;
+        plan.steps.delete = is_fresh;
+    }
     if !is_fresh {
         plan.refuse(sign_of_old_cluster(hosts));
     } else if goal.backup.is_some() {
@@ -30,23 +40,27 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Hosts, done: &[Action])
     let first = spec.nodes.iter().find(|node| node.role == MemberRole::Voter).expect("a cluster file has a voter");
     let site = hosts.site(&first.name)?;
     releases::stage(&mut plan, hosts.listed());
-    check_hosts(&mut plan, hosts, spec)?;
+    if !shares_machine {
+        check_hosts(&mut plan, hosts, spec)?;
+    }
 
+    let others = hosts.listed().filter(|other| shares_machine && other.route != site.route);
     let restored = goal.backup.as_ref().map(|backup| backup.digest.clone());
     let files = AppliedFiles { is_creating: true, restored, ..of_successor(hosts, goal.backup.as_ref()) };
     let new = NewNode {
         route: site.route.clone(),
         data_dir: site.data_dir(&spec.cluster),
-        config: addresses::resolve(site, &first.own)?,
+        config: if shares_machine { first.own.clone() } else { addresses::resolve(site, &first.own)? },
         release: Release::of(releases::offered(site)),
         files: files.begun(&spec.facts()),
         origin: if goal.backup.is_some() { Origin::Backup } else { Origin::Empty },
+        cofounders: routes(others),
     };
     plan.unknowns.extend(old_nodes::warn_if_unvisited(hosts));
     let replacement = Replacement {
         old_id: hosts.replaced_id(),
         remains: is_fresh.then_some(&hosts.remains),
-        ..Replacement::creation(Placement::Hosts, spec, goal.backup.as_ref())
+        ..Replacement::creation(hosts.placement, spec, goal.backup.as_ref())
     };
     let mut consequences = replacement.consequences();
     let mut emptied = hosts.clone();
@@ -56,6 +70,10 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Hosts, done: &[Action])
         emptied.sites.iter_mut().for_each(|site| (site.state, site.record) = (SiteState::Empty, None));
     }
     consequences.move_to(&mut plan);
+    if shares_machine {
+        create_at_once(&mut plan, hosts, spec, new);
+        return Ok(plan);
+    }
     let settings =
         goal.backup.as_ref().map_or_else(|| shared_facts(&Settings::default()), |backup| backup.settings.clone());
     create(&mut plan, emptied, spec, new, settings, done)?;
@@ -63,20 +81,20 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Hosts, done: &[Action])
 }
 
 /// An empty cluster must not take the place of one whose nodes are only missing.
-fn sign_of_old_cluster(hosts: &Hosts) -> Option<Refusal> {
+fn sign_of_old_cluster(hosts: &Observed) -> Option<Refusal> {
     let trace = hosts.answering().find(|site| !matches!(site.state, SiteState::Empty)).map(|site| site.route.clone());
     (trace.is_some() || hosts.context_id.is_some()).then_some(Refusal::ClusterLost(trace))
 }
 
 /// Refuses a directory that only the old cluster knows. It may be on a disk of its own, and after an interruption the
 /// node would be created on another.
-pub(super) fn unlisted_directories<'a>(hosts: &Hosts, sites: impl Iterator<Item = &'a Site>) -> Option<Refusal> {
+pub(super) fn unlisted_directories<'a>(hosts: &Observed, sites: impl Iterator<Item = &'a Site>) -> Option<Refusal> {
     let unlisted = sites.filter_map(|site| Some((site.route.node.clone(), site.inherited_directory(&hosts.cluster)?)));
     Some(unlisted.collect::<Vec<_>>()).filter(|unlisted| !unlisted.is_empty()).map(Refusal::UnlistedDirectories)
 }
 
 /// What a new cluster remembers of those that it replaces.
-fn of_successor(hosts: &Hosts, backup: Option<&BackupFacts>) -> AppliedFiles {
+fn of_successor(hosts: &Observed, backup: Option<&BackupFacts>) -> AppliedFiles {
     let files = hosts.files();
     let id = hosts.replaced_id();
     let old_nodes = id.map_or_else(|| files.old_nodes.clone(), |id| old_nodes::of_cluster(hosts, id, &files));
@@ -86,18 +104,22 @@ fn of_successor(hosts: &Hosts, backup: Option<&BackupFacts>) -> AppliedFiles {
 }
 
 /// The witnesses of the cluster that `--fresh` replaces.
-pub(super) fn witnesses(goal: &FileGoal, hosts: &Hosts) -> Vec<NamedWitness> {
+pub(super) fn witnesses(goal: &FileGoal, hosts: &Observed) -> Vec<NamedWitness> {
     let of_cluster = |id| replacement::witnesses(id, &hosts.remains, goal.backup.as_ref(), &hosts.files());
-    hosts.replaced_id().map(of_cluster).unwrap_or_default()
+    // Members on other machines continue without deleted local nodes. So only a backup of the same cluster replaces it.
+    let is_replaced = |id: &ClusterId| {
+        hosts.policy().file_places_members || goal.backup.as_ref().is_some_and(|backup| backup.cluster_id == *id)
+    };
+    hosts.replaced_id().filter(is_replaced).map(of_cluster).unwrap_or_default()
 }
 
 /// Checks all hosts of a new cluster, and warns of what its nodes do not get from the old ones.
-pub(super) fn check_hosts(plan: &mut Plan, hosts: &Hosts, spec: &Spec) -> Result<(), Refusal> {
+pub(super) fn check_hosts(plan: &mut Plan, hosts: &Observed, spec: &Spec) -> Result<(), Refusal> {
     let mut planned = Vec::new();
     for node in &spec.nodes {
         let site = hosts.site(&node.name)?;
         let config = addresses::resolve(site, &node.own)?;
-        plan.warnings.extend(file::lost_settings(&node.name, &config, site));
+        plan.warnings.extend(changes::lost_settings(&node.name, &config, site));
         let moved = site.node().and_then(|old| old.config.listen).zip(config.listen).filter(|(old, new)| old != new);
         plan.warnings.extend(moved.map(|(old, new)| Warning::AddressChanges { node: node.name.clone(), old, new }));
         planned.push(PlannedNode { site, config, is_new: true });
@@ -110,7 +132,7 @@ fn delete_old_cluster(
     plan: &mut Plan,
     goal: &FileGoal,
     spec: &Spec,
-    hosts: &Hosts,
+    hosts: &Observed,
     first: &NewNode,
     consequences: &mut Consequences,
 ) {
@@ -119,17 +141,21 @@ fn delete_old_cluster(
     plan.warnings.extend(releases::with_other_binary(hosts).map(Warning::BinaryChanges));
     if goal.backup.is_some() {
         // This command has read the backup, but the host may have no room for it, or get an older binary.
-        plan.push(Action::TryBackup { route: first.route.clone(), hash: first.release.binary.hash.clone() });
+        plan.push(SiteAction::TryBackup { route: first.route.clone(), hash: first.release.binary.hash.clone() });
     }
     if hosts.cluster_id().is_some() {
         let programs = spec.nodes.iter().zip(hosts.listed());
         let programs = programs.filter_map(|(node, site)| Some((site.route.clone(), *node.own.program.clone()?)));
-        plan.push(Action::TryPrograms(programs.collect()));
+        plan.push(SiteAction::TryPrograms(programs.collect()));
     }
     // After an interruption, the deleted logs could no longer name the witness. So it is closed first.
     plan.actions.append(&mut consequences.actions);
     processes::delete(plan, hosts);
-    plan.push(Action::Clean(routes(hosts.answering().filter(|site| !site.route.is_listed))));
+    plan.push(SiteAction::Clean(routes(hosts.answering().filter(|site| !site.route.is_listed))));
+    if hosts.policy().shares_machine {
+        // The question about the directory of the cluster names all that is lost.
+        return consequences.move_to(plan);
+    }
     if !plan.questions.is_empty() {
         plan.warnings.extend(consequences.lockout.take());
         plan.questions.extend(goal.backup.is_none().then_some(Question::CreateEmpty));
@@ -140,11 +166,23 @@ fn delete_old_cluster(
     }
 }
 
+/// Creates the first node with its cofounders, and starts all of them.
+fn create_at_once(plan: &mut Plan, observed: &Observed, spec: &Spec, first: NewNode) {
+    plan.push(SiteAction::Create(Box::new(first)));
+    plan.push(SiteAction::Start(observed.listed().map(|site| Start::of(&site.route)).collect()));
+    if let Some(address) = &spec.witness {
+        // The leader tests the witness, so the nodes must run.
+        let change = Change::Settings([(WITNESS.key.to_owned(), address.clone())].into());
+        plan.steps.changes.push(change.step());
+        plan.actions.extend([Action::Await(Condition::Writable), Action::Observe, change.into()]);
+    }
+}
+
 /// Creates and starts the first node, which has these `settings`. The forecast is the plan for the hosts as they will
 /// be then, so its questions are asked now.
 pub(super) fn create(
     plan: &mut Plan,
-    mut hosts: Hosts,
+    mut hosts: Observed,
     spec: &Spec,
     first: NewNode,
     mut settings: FlatSettings,
@@ -160,11 +198,14 @@ pub(super) fn create(
     }
     survey::mark_replaced(&mut hosts);
 
-    let start = Action::Start(vec![Start::of(&first.route)]);
+    let start = Action::Site(SiteAction::Start(vec![Start::of(&first.route)]));
     let leader = Action::Await(Condition::Leader { running: 1 });
     // Until the first node has its record, only the old context knows the lost machines.
-    let context: Vec<Action> = plan.actions.extract_if(.., |action| *action == Action::DeleteContext).collect();
-    plan.actions.extend([Action::Create(Box::new(first)), start].into_iter().chain(context));
+    let context: Vec<Action> = plan
+        .actions
+        .extract_if(.., |action| *action == Action::Workstation(WorkstationAction::DeleteContext))
+        .collect();
+    plan.actions.extend([Action::Site(SiteAction::Create(Box::new(first))), start].into_iter().chain(context));
     plan.actions.extend([leader, Action::Observe]);
     let mut forecast = file::apply(spec, false, &hosts, &[done, &plan.actions].concat())?;
     plan.actions.append(&mut forecast.actions);
@@ -188,6 +229,7 @@ fn imagined(cluster: &str, first: &NewNode) -> (Node, HostRecord) {
         service: Service::Installed,
         is_elsewhere: false,
         ca_made_s: None,
+        can_start: true,
     };
     let cluster_id = Some(node.cluster_id.to_string());
     (node, HostRecord { cluster_id, files, ..HostRecord::new(cluster, &route.node, data_dir, release) })

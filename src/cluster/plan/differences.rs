@@ -102,7 +102,7 @@ const FORMER_DEFAULTS: [(&str, &str); 2] = [("storage.snapshot_every", "100000")
 
 /// Compares the cluster with a description. Only a file that was edited since it was last applied leads to changes.
 pub(super) fn find(spec: &Spec, present: &PresentState) -> Found {
-    let comparison = Comparison { before: present.earlier_files().collect(), spec, now: spec.facts(), present };
+    let comparison = Comparison { before: present.earlier_files.iter().collect(), spec, now: spec.facts(), present };
     let mut found = Found::default();
     comparison.members(&mut found);
     comparison.roles(&mut found);

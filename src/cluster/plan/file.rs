@@ -1,94 +1,114 @@
-//! Makes a cluster on hosts match its file.
+//! Makes a cluster match its file.
+
+use std::path::PathBuf;
 
 use raftctl_raft::{NodeId, with_predecessor_name_restored};
 
-use super::action::{Action, Condition, NewNode, Origin, Outage, Start};
-use super::comparison::{compare, with_program_directories, written_config};
+use super::action::{Action, Change, Check, Condition, SiteAction, Start, WorkstationAction};
+use super::changes::{Changes, reorder, resolved};
+use super::comparison::{compare, may_hide_differences, with_program_directories};
 use super::finding::{Question, Refusal, Warning};
-use super::hosts::{Hosts, Leader, NoLeader};
-use super::order::{self, NodeUpdate};
-use super::readiness::{self, PlannedNode};
+use super::observed::{Leader, NoLeader, Observed};
+use super::order::NodeUpdate;
+use super::readiness::{self, PlannedNode, Readiness};
 use super::site::{Node, Service, Site, routes};
-use super::steps::{JoiningNode, Risk, Step, Steps};
-use super::{FileGoal, Plan, addresses, creation, has_created, old_nodes, releases};
-use crate::host_record::AppliedFiles;
-use crate::spec::{NodeConfig, OF_NODE, Spec};
+use super::steps::Risk;
+use super::{FileGoal, Plan, addresses, creation, has_created, has_waited, old_nodes, releases};
+use crate::spec::Spec;
 
-/// Needs an answer from every host that `Hosts::require_all` asks for.
-pub(super) fn plan(goal: &FileGoal, hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
-    let spec = with_program_directories(&goal.description.spec, hosts);
+/// Needs an answer from every host that `Observed::require_all` asks for.
+pub(super) fn plan(goal: &FileGoal, observed: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
+    let observed = &observed.with_room_for(goal.description.spec.nodes.iter().map(|node| &node.name));
+    let spec = with_program_directories(&goal.description.spec, observed);
     // A command decides once whether it creates a cluster, even if the hosts lose their nodes meanwhile.
-    let has_begun = done.iter().any(|action| !matches!(action, Action::Stage(_) | Action::Observe));
+    let has_begun = done.iter().any(|action| !matches!(action, Action::Site(SiteAction::Stage(_)) | Action::Observe));
     if has_begun {
-        return apply(&spec, goal.purge, hosts, done);
+        return apply(&spec, goal.purge, observed, done);
     }
     // Clients may have written to the new cluster since, so a repeated `--fresh` must not delete it.
-    let (files, exists) = (hosts.files(), hosts.cluster_id().is_some());
-    let is_resumed =
-        exists && files.is_creating && files.restored.as_ref() == goal.backup.as_ref().map(|backup| &backup.digest);
-    if !is_resumed && (goal.description.is_fresh || !exists) {
-        return creation::plan(goal, &spec, hosts, done);
+    let files = observed.files();
+    let has_same_backup = files.restored.as_ref() == goal.backup.as_ref().map(|backup| &backup.digest);
+    let is_resumed = observed.has_cluster() && files.is_creating && has_same_backup;
+    if !is_resumed && (goal.description.is_fresh || !observed.has_cluster()) {
+        return creation::plan(goal, &spec, observed, done);
     }
     if !is_resumed && goal.backup.is_some() {
         return Err(Refusal::BackupForExisting);
     }
-    let mut plan = apply(&spec, goal.purge, hosts, done)?;
+    let new_path = new_path(goal, observed)?;
+    let mut plan = apply(&spec, goal.purge, observed, done)?;
+    plan.steps.new_path = new_path;
     if goal.description.is_fresh || goal.backup.is_some() {
         plan.warnings.push(Warning::CreationResumed);
     }
     Ok(plan)
 }
 
-/// The comparison of an existing cluster with its file.
-struct Change<'a> {
-    hosts: &'a Hosts,
-    spec: &'a Spec,
-    steps: &'a Steps,
-    /// The note about applied files once this one has begun.
-    begun: AppliedFiles,
-    purge: bool,
-    done: &'a [Action],
+/// The path of the file, if a local cluster has recorded another one. A cluster without a file accepts its first one.
+fn new_path(goal: &FileGoal, observed: &Observed) -> Result<Option<PathBuf>, Refusal> {
+    let Some((directory, given)) = observed.directory.as_ref().zip(goal.description.file.as_ref()) else {
+        return Ok(None);
+    };
+    match &directory.file {
+        Some(known) if known == given => Ok(None),
+        Some(known) if !goal.adopts => Err(Refusal::OtherFile { known: known.clone(), given: given.clone() }),
+        _ => Ok(Some(given.clone())),
+    }
 }
 
 /// Plans the change of an existing cluster.
-pub(super) fn apply(spec: &Spec, purge: bool, hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
-    hosts.cluster_id().ok_or(Refusal::NoCluster)?;
-    if let Some((name, after)) = without_abandoned_newcomer(hosts) {
+pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
+    if !observed.has_cluster() {
+        return Err(Refusal::NoCluster);
+    }
+    if let Some((name, after)) = without_abandoned_newcomer(observed) {
         let mut plan = apply(spec, purge, &after, done)?;
-        if hosts.listed().all(|site| site.route.node != name) {
+        if observed.listed().all(|site| site.route.node != name) {
             plan.ask(Question::Change(Risk::Remove(name.clone())));
         }
-        plan.actions.splice(..0, [Action::change(&Step::Remove(name), &[], false), Action::Observe]);
+        plan.actions.splice(..0, [Change::Remove(name).into(), Action::Observe]);
         return Ok(plan);
     }
-    let files = hosts.files();
-    let (mut steps, lost) = compare(hosts, &files, spec)?;
-    reorder(&mut steps.changes, hosts, files.is_creating);
+    let policy = observed.policy();
+    let files = observed.files();
+    let (mut steps, lost) = compare(observed, &files, spec)?;
+    if !policy.has_services && has_waited(done) {
+        // A process that is still down has failed to start.
+        steps.start.clear();
+        steps.settings_before_start.clear();
+    }
+    reorder(&mut steps, observed, files.is_creating);
     if files.is_creating {
         // The differences of a cluster that is being created are all that its file says.
         steps.differences.retain(|difference| !difference.edited || !has_created(done));
     }
-    let begun = files.begun(&spec.facts());
-    let mut change = Change { hosts, spec, steps: &steps, begun, purge, done };
+    let mut changes = Changes { observed, steps: &steps, begun: files.begun(&spec.facts()), purge, done };
     let mut plan = Plan::default();
+    plan.checks.extend(policy.shares_machine.then(|| Check::Sites(Readiness::default())));
     for name in &lost {
-        plan.ask(Question::ReplaceLost(hosts.site(name)?.route.clone()));
+        plan.ask(Question::ReplaceLost(observed.site(name)?.route.clone()));
     }
-    plan.questions.extend(addresses::moves(hosts, spec));
+    plan.questions.extend(addresses::moves(observed, spec));
     plan.questions.extend(steps.risks().into_iter().map(Question::Change));
-    match &hosts.leader {
+    match &observed.leader {
+        _ if !policy.has_services && !has_waited(done) => changes.start_processes(&mut plan, spec)?,
         Ok(leader) => {
-            change.begun = change.begun.with_witness(&leader.settings);
-            change.with_leader(&mut plan, leader)?;
+            if policy.has_services {
+                changes.begun = changes.begun.with_witness(&leader.settings);
+                changes.prepare_services(&mut plan, spec, leader)?;
+            }
+            changes.with_leader(&mut plan, spec, leader)?;
         }
         Err(NoLeader::NoAccess) => return Err(Refusal::NoLeader(NoLeader::NoAccess)),
-        Err(_) => change.without_leader(&mut plan)?,
+        Err(_) => changes.start_services(&mut plan, spec)?,
     }
     let needs_service = |(site, node): &(&Site, &Node)| {
         node.service == Service::Unmanaged || node.service == Service::Changed && site.route.is_listed
     };
-    plan.services = routes(hosts.nodes().filter(needs_service).map(|(site, _)| site));
-    plan.remarks.extend(remarks(hosts, files.is_creating));
+    plan.services = routes(observed.nodes().filter(needs_service).map(|(site, _)| site));
+    if policy.has_services {
+        plan.remarks.extend(remarks(observed, files.is_creating));
+    }
     plan.steps = steps;
     plan.warn_of_drift();
     Ok(plan)
@@ -96,8 +116,8 @@ pub(super) fn apply(spec: &Spec, purge: bool, hosts: &Hosts, done: &[Action]) ->
 
 /// Finds a learner that was to replace a member, and is not on its host in the file. Returns its name, and the hosts
 /// after its removal. The old member then has its name again, so the file may keep it or replace it anew.
-fn without_abandoned_newcomer(hosts: &Hosts) -> Option<(String, Hosts)> {
-    let config = hosts.config()?;
+fn without_abandoned_newcomer(hosts: &Observed) -> Option<(String, Observed)> {
+    let config = hosts.config().filter(|_| hosts.policy().file_places_members)?;
     let is_abandoned = |id: &NodeId| {
         let name = config.name_of(*id);
         match hosts.listed().find(|site| site.route.node == name) {
@@ -115,27 +135,44 @@ fn without_abandoned_newcomer(hosts: &Hosts) -> Option<(String, Hosts)> {
     Some((name, after))
 }
 
-fn reorder(changes: &mut [Step], hosts: &Hosts, is_creating: bool) {
-    let Some(config) = hosts.config() else { return };
-    let is_up = |id| {
-        hosts.keeping_up.contains(&config.name_of(id))
-            || hosts.nodes().any(|(site, node)| node.id == id && (site.is_running() || site.route.is_listed))
-    };
-    let is_down = |name: &str| config.member_named(name).is_some_and(|member| !is_up(member.id));
-    order::for_majority(changes, is_down);
-    if is_creating && config.voters.iter().all(|id| is_up(*id)) {
-        // A corrected file may repair the program of the first node, without which no other one can join.
-        changes.sort_by_key(|step| !matches!(step, Step::Restart(_)));
+impl Changes<'_> {
+    /// Starts the stopped nodes of a cluster without services. The result of each start is known at once.
+    fn start_processes(&self, plan: &mut Plan, spec: &Spec) -> Result<(), Refusal> {
+        let observed = self.observed;
+        let writes_settings = !self.steps.settings_before_start.is_empty();
+        let needs_leader = !observed.policy().starts_without_leader
+            || self.steps.after_start().next().is_some()
+            || may_hide_differences(spec, observed);
+        if writes_settings {
+            plan.push(observed.save_files(self.begun.clone(), |_| true));
+        }
+        if !needs_leader {
+            plan.push(WorkstationAction::SaveContext);
+        }
+        // The cluster may need a leaving node for its majority, but that node may also leave because it no longer starts.
+        let leaving = self.steps.leaving();
+        let is_needed = |site: &&Site| site.is_startable() && !leaving.contains(&site.route.node);
+        let stopped = observed.nodes().map(|(site, _)| site).filter(|site| !site.is_running());
+        let (needed, others): (Vec<&Site>, Vec<&Site>) = stopped.partition(is_needed);
+        // A damaged node gets its new settings all the same, for the time when it is repaired.
+        let others = others.into_iter().filter(|site| site.is_startable() || self.start(site).config.is_some());
+        plan.push(SiteAction::Start(needed.into_iter().map(|site| self.start(site)).collect()));
+        plan.push(SiteAction::TryStart(others.map(|site| self.start(site)).collect()));
+        if !needs_leader {
+            plan.push(observed.save_files(self.begun.finished(&spec.facts()), |_| true));
+            return Ok(());
+        }
+        plan.actions.extend([Action::Await(Condition::Writable), Action::Observe]);
+        plan.unknowns.extend(observed.leader.is_err().then_some(Warning::NotCompared));
+        self.add_to(plan)
     }
-}
 
-impl Change<'_> {
-    /// Starts all nodes, also those that will leave. The cluster may need them for a majority.
-    fn without_leader(&self, plan: &mut Plan) -> Result<(), Refusal> {
-        let hosts = self.hosts;
+    /// Starts all services of a cluster without a leader, also those that will leave. It may need them for a majority.
+    fn start_services(&self, plan: &mut Plan, spec: &Spec) -> Result<(), Refusal> {
+        let hosts = self.observed;
         let writes_settings = !self.steps.settings_before_start.is_empty();
         if writes_settings {
-            self.check_hosts(plan, Vec::new())?;
+            self.check_hosts(plan, spec, Vec::new())?;
             plan.push(hosts.save_files(self.begun.clone(), |_| true));
         }
         let is_tried = |site: &Site| self.done.iter().flat_map(Action::starts).any(|start| start.route == site.route);
@@ -145,16 +182,15 @@ impl Change<'_> {
         if starts.is_empty() && running == 0 {
             return Err(Refusal::NoLeader(NoLeader::NoNodeRuns));
         }
-        plan.push(if starts.is_empty() {
-            Action::Await(Condition::Leader { running })
-        } else {
-            Action::TryStart(starts)
-        });
+        if starts.is_empty() {
+            plan.push(Action::Await(Condition::Leader { running }));
+        }
+        plan.push(SiteAction::TryStart(starts));
         plan.push(Action::Observe);
 
         // Nothing in the forecast keeps the nodes from starting.
         let mut forecast = Plan::default();
-        self.changes(&mut forecast)?;
+        self.add_to(&mut forecast)?;
         self.retire_unlisted(&mut forecast, |_| true);
         plan.actions.append(&mut forecast.actions);
         plan.questions.append(&mut forecast.questions);
@@ -167,47 +203,50 @@ impl Change<'_> {
         Ok(())
     }
 
-    fn with_leader(&self, plan: &mut Plan, leader: &Leader) -> Result<(), Refusal> {
-        let (hosts, steps) = (self.hosts, self.steps);
+    /// Checks the hosts, and puts all binaries in place before the first change.
+    fn prepare_services(&self, plan: &mut Plan, spec: &Spec, leader: &Leader) -> Result<(), Refusal> {
         self.refuse_overridden()?;
         let mut new_nodes = Vec::new();
-        for node in steps.joining() {
-            let site = hosts.site(&node.name)?;
+        for node in self.steps.joining() {
+            let site = self.observed.site(&node.name)?;
             if !site.is_member(Some(&leader.config)) {
-                // All binaries are in place before the first change.
-                releases::for_new_node(plan, hosts, site, self.done)?;
+                releases::for_new_node(plan, self.observed, site, self.done)?;
                 new_nodes.push(PlannedNode { site, config: resolved(plan, site, &node.config), is_new: true });
             }
         }
         // The creation has checked the same nodes.
-        if !has_created(self.done) {
-            self.check_hosts(plan, new_nodes)?;
-        }
-        old_nodes::disable(plan, hosts);
-        let starts = steps.start.iter().map(|name| Ok(self.start(hosts.site(name)?)));
+        if has_created(self.done) { Ok(()) } else { self.check_hosts(plan, spec, new_nodes) }
+    }
+
+    fn with_leader(&self, plan: &mut Plan, spec: &Spec, leader: &Leader) -> Result<(), Refusal> {
+        let observed = self.observed;
+        let steps = self.steps;
+        let has_services = observed.policy().has_services;
+        old_nodes::disable(plan, observed);
+        let starts = steps.start.iter().map(|name| Ok(self.start(observed.site(name)?)));
         let starts = starts.collect::<Result<Vec<_>, Refusal>>()?;
         if !starts.is_empty() || !steps.changes.is_empty() {
-            plan.push(hosts.save_files(self.begun.clone(), |_| true));
+            plan.push(observed.save_files(self.begun.clone(), |_| true));
             // Only outdated records may lead to these hosts, and the changes delete those records.
-            let own_id = hosts.cluster_id().map(|id| id.to_string());
+            let own_id = observed.cluster_id().map(|id| id.to_string());
             self.retire_unlisted(plan, |site| match site.any_node() {
                 Some(_) => !site.is_member(Some(&leader.config)),
                 None => site.record.as_ref().is_some_and(|record| record.cluster_id != own_id),
             });
-            plan.push(Action::Start(starts));
+            plan.push(SiteAction::Start(starts));
             if !steps.start.is_empty() && !steps.changes.is_empty() {
                 plan.push(Action::Await(Condition::Heard(steps.start.clone())));
             }
-            self.changes(plan)?;
+            self.add_to(plan)?;
             // A service is removed only once the leader has confirmed that its node has left.
-            plan.push(Action::Observe);
+            plan.actions.extend(has_services.then_some(Action::Observe));
         }
         self.retire_unlisted(plan, |_| true);
-        plan.push(Action::SaveContext);
+        plan.push(WorkstationAction::SaveContext);
         old_nodes::await_end_of_warning(plan, self.done);
-        let finished = old_nodes::without_disabled(hosts, self.begun.finished(&self.spec.facts()));
-        let finish = hosts.save_files(finished, |site| site.route.is_listed);
-        let mut last = [finish, Action::Await(Condition::Healthy)];
+        let finished = old_nodes::without_disabled(observed, self.begun.finished(&spec.facts()));
+        let mut last = vec![observed.save_files(finished, |site| site.route.is_listed)];
+        last.extend(has_services.then_some(Action::Await(Condition::Healthy)));
         if self.begun.is_creating && self.begun.is_recovered {
             // `recover` continues only a recovery that is not finished.
             last.reverse();
@@ -224,158 +263,61 @@ impl Change<'_> {
         self.steps.updates().find(is_overridden).map_or(Ok(()), |update| Err(Refusal::Overridden(update.name.clone())))
     }
 
-    fn check_hosts<'a>(&'a self, plan: &mut Plan, mut planned: Vec<PlannedNode<'a>>) -> Result<(), Refusal> {
+    fn check_hosts<'a>(
+        &'a self,
+        plan: &mut Plan,
+        spec: &Spec,
+        mut planned: Vec<PlannedNode<'a>>,
+    ) -> Result<(), Refusal> {
         for update in self.steps.updates() {
             planned.push(PlannedNode {
-                site: self.hosts.site(&update.name)?,
+                site: self.observed.site(&update.name)?,
                 config: update.config.clone(),
                 is_new: false,
             });
         }
-        let staying: Vec<&Site> = self.hosts.listed().filter(|site| site.is_member(self.hosts.config())).collect();
-        readiness::check(plan, self.hosts, self.spec, &planned, Some(&staying));
+        let staying: Vec<&Site> =
+            self.observed.listed().filter(|site| site.is_member(self.observed.config())).collect();
+        readiness::check(plan, self.observed, spec, &planned, Some(&staying));
         Ok(())
     }
 
     /// The start of a stopped node, with its new settings.
     fn start(&self, site: &Site) -> Start {
         let is_own = |update: &&NodeUpdate| site.route.is_listed && update.name == site.route.node;
-        let update = self.steps.settings_before_start.iter().find(is_own);
-        Start {
-            config: update.map(|update| written_config(&self.begun, site, &update.config)),
-            ..Start::of(&site.route)
-        }
-    }
-
-    fn changes(&self, plan: &mut Plan) -> Result<(), Refusal> {
-        let leaving = self.steps.leaving();
-        for step in &self.steps.changes {
-            match step {
-                Step::Join(node) => self.join(plan, node, &leaving)?,
-                Step::Restart(updates) => {
-                    let mut starts = Vec::new();
-                    for update in updates.iter().filter(|update| !self.steps.settings_before_start.contains(update)) {
-                        let site = self.hosts.site(&update.name)?;
-                        let config = Some(written_config(&self.begun, site, &update.config));
-                        starts.push(Start { config, ..Start::of(&site.route) });
-                    }
-                    let is_agreed =
-                        plan.questions.iter().any(|asked| matches!(asked, Question::Change(Risk::Outage(_))));
-                    plan.push(Action::Roll {
-                        starts,
-                        outage: if is_agreed { Outage::IfUnavoidable } else { Outage::Never },
-                    });
-                }
-                _ => plan.push(Action::change(step, &leaving, false)),
-            }
-        }
-        Ok(())
-    }
-
-    fn join(&self, plan: &mut Plan, node: &JoiningNode, leaving: &[String]) -> Result<(), Refusal> {
-        let (hosts, config) = (self.hosts, self.hosts.config());
-        let site = hosts.site(&node.name)?;
-        let id_of = |name: &String| Some(config?.member_named(name)?.id);
-        let (replaces, is_resumed) = (node.replaces.as_ref().and_then(id_of), site.is_member(config));
-        if !is_resumed {
-            // This member has no data: it is a learner on a wiped host, or its joining was interrupted.
-            if id_of(&node.name).is_some_and(|id| Some(id) != replaces) {
-                plan.push(Action::change(&Step::Remove(node.name.clone()), leaving, false));
-            }
-            // The cluster removes the old member as soon as the new one has caught up.
-            let predecessor =
-                hosts.nodes().map(|(site, _)| site).find(|site| site.node().map(|old| old.id) == replaces);
-            if let Some(program) = node.config.program.as_deref().filter(|_| predecessor.is_some_and(Site::is_running))
-            {
-                plan.push(Action::TryPrograms(vec![(site.route.clone(), program.clone())]));
-            }
-            let new = NewNode {
-                route: site.route.clone(),
-                data_dir: site.data_dir(&hosts.cluster),
-                config: resolved(plan, site, &node.config),
-                release: releases::for_new_node(plan, hosts, site, self.done)?,
-                files: self.begun.clone(),
-                origin: Origin::Join { node: Box::new(node.clone()), replaces },
-            };
-            let model = predecessor.or(hosts.nodes().map(|(site, _)| site).next()).filter(|_| !self.begun.is_creating);
-            plan.warnings.extend(model.and_then(|model| lost_settings(&node.name, &new.config, model)));
-            ask_about_host(plan, hosts, site);
-            self.retire(plan, site);
-            plan.push(Action::Create(Box::new(new)));
-            plan.push(Action::Start(vec![Start::of(&site.route)]));
-        }
-        plan.push(Action::Await(Condition::Joined { node: Box::new(node.clone()), replaces, is_resumed }));
-        Ok(())
-    }
-
-    /// `--purge` spares the nodes of a replaced cluster. They may have the only copy of writes that a recovery has lost.
-    fn retire(&self, plan: &mut Plan, site: &Site) {
-        let id = site.record.as_ref().and_then(|record| record.cluster_id.as_ref());
-        plan.retire([site], self.purge && id.is_none_or(|id| !self.begun.replaced.contains(id)));
+        let update = self.steps.settings_before_start.iter().rfind(is_own);
+        update.map_or_else(|| Start::of(&site.route), |update| self.start_with(site, &update.config))
     }
 
     /// Removes the services of former members from the hosts that the file no longer lists.
     fn retire_unlisted(&self, plan: &mut Plan, is_due: impl Fn(&Site) -> bool) {
         let leaving = self.steps.leaving();
         let stays = |site: &Site| {
-            let member = self.hosts.config().zip(site.node()).and_then(|(config, node)| config.member(node.id));
+            let member = self.observed.config().zip(site.node()).and_then(|(config, node)| config.member(node.id));
             let is_replaced = |name: &String| self.steps.joining().any(|node| node.name == *name);
             member.is_some_and(|member| !leaving.contains(&member.name) && !is_replaced(&member.name))
         };
         let former =
-            self.hosts.answering().filter(|site| !site.route.is_listed && site.record.is_some() && !stays(site));
+            self.observed.answering().filter(|site| !site.route.is_listed && site.record.is_some() && !stays(site));
         // A retired node keeps its directory, so it is found again.
         let is_retired = |site: &Site| {
             self.done
                 .iter()
                 .chain(&plan.actions)
-                .any(|action| matches!(action, Action::Retire { routes, .. } if routes.contains(&site.route)))
+                .any(|action| matches!(action, Action::Site(SiteAction::Retire { routes, .. }) if routes.contains(&site.route)))
         };
         // The order in which hosts are found changes during a run.
         let mut former: Vec<&Site> = former.filter(|site| is_due(site) && !is_retired(site)).collect();
         former.sort_by_key(|site| &site.route.destination);
         for site in former {
             self.retire(plan, site);
-            plan.push(Action::Clean(routes([site])));
+            plan.push(SiteAction::Clean(routes([site])));
         }
     }
 }
 
-/// The settings of a new node. Without an address, the plan is refused, but can still be shown.
-fn resolved(plan: &mut Plan, site: &Site, wanted: &NodeConfig) -> NodeConfig {
-    addresses::resolve(site, wanted).unwrap_or_else(|refusal| {
-        plan.refuse(Some(refusal));
-        wanted.clone()
-    })
-}
-
-/// Asks about what a host's past means for its new node.
-pub(super) fn ask_about_host(plan: &mut Plan, hosts: &Hosts, site: &Site) {
-    if let Some(directory) = site.inherited_directory(&hosts.cluster) {
-        plan.ask(Question::InheritedDirectory(site.route.clone(), directory));
-    }
-    let Some(former) = site.any_node().filter(|node| Some(node.cluster_id) == hosts.cluster_id()) else { return };
-    if former.ca_made_s.is_some() && hosts.nodes().any(|(_, node)| node.ca_made_s > former.ca_made_s) {
-        plan.ask(Question::Readmit(site.route.clone()));
-    }
-}
-
-/// The settings of a present node that a new one will lack, because the file does not have them.
-pub(super) fn lost_settings(name: &str, new: &NodeConfig, model: &Site) -> Option<Warning> {
-    let (old, usual) = (&model.node()?.config, NodeConfig::default());
-    let lost =
-        OF_NODE.iter().filter(|setting| !setting.matches(old, &usual) && setting.text(new) == setting.text(&usual));
-    let settings: crate::record::FlatSettings =
-        lost.map(|setting| (setting.key.to_owned(), setting.text(old))).collect();
-    (!settings.is_empty()).then(|| Warning::SettingsLost {
-        node: name.to_owned(),
-        model: model.route.clone(),
-        settings,
-    })
-}
-
 /// What stays as it is, although the user may expect otherwise.
-fn remarks(hosts: &Hosts, is_creating: bool) -> Vec<Warning> {
+fn remarks(hosts: &Observed, is_creating: bool) -> Vec<Warning> {
     let left = if is_creating { Warning::MayReturn } else { Warning::HostKept };
     let mut remarks: Vec<Warning> = hosts.silent().map(|site| left(site.route.clone())).collect();
     remarks.extend(old_nodes::warn_if_unwatched(hosts));

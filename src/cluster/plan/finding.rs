@@ -7,7 +7,7 @@ use raftctl_raft::ClusterId;
 use raftctl_storage::layout::OldNode;
 
 use super::differences::Difference;
-use super::hosts::NoLeader;
+use super::observed::NoLeader;
 use super::releases::WhyFinal;
 use super::site::Route;
 use super::steps::Risk;
@@ -33,8 +33,8 @@ pub enum Question {
     /// The node belongs to a replaced cluster. It is stopped for good, and keeps its data.
     SetAside(Route),
     Delete(Route),
+    /// For a local cluster, this includes its nodes.
     DeleteContext,
-    DeleteHere,
     /// A new cluster replaces one that may still run on this silent host.
     LeaveBehind(Route),
     CreateEmpty,
@@ -205,7 +205,7 @@ pub enum Refusal {
         found: ClusterId,
         known: String,
     },
-    /// The goal is only for local clusters, or only for those on hosts.
+    /// The goal is only for other placements.
     WrongPlacement,
     UnknownNode(String),
     NoNode(Route),
@@ -220,6 +220,13 @@ pub enum Refusal {
     /// The cluster has existed. None: only the context shows that.
     ClusterLost(Option<Route>),
     BackupForExisting,
+    /// The local cluster belongs to the file at `known`.
+    OtherFile {
+        known: PathBuf,
+        given: PathBuf,
+    },
+    /// Pods are to leave, and none of those that would stay is a running voter.
+    NoVoterStays,
     /// Only the old cluster knows these directories.
     UnlistedDirectories(Vec<(String, PathBuf)>),
     Renamed(Route),

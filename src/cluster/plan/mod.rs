@@ -3,23 +3,25 @@
 //! A plan depends on the goal, on what was observed, and on the actions that the command has done. A preview prints the
 //! plan, and `drive` carries it out. An interrupted command leaves no notes for its successor, which observes again.
 //!
-//! `steps` compares a cluster with its file, wherever the nodes run. `local`, `file` and `pods` turn those steps into
-//! actions. `creation`, `recovery` and `releases` plan the work that only hosts need. `replacement` has the safety
-//! rules of all plans that replace a cluster.
+//! There is one planner for all placements, and `policy` has every rule by which their plans differ. `comparison`
+//! compares what was `observed` with a cluster file, and finds `steps`. `changes` turns steps into actions, for a `file`,
+//! a number of voters, or `pods`. `creation`, `processes`, `recovery` and `releases` plan the other goals, and
+//! `replacement` has the safety rules of all plans that replace a cluster.
 
 pub mod action;
 pub mod addresses;
 mod backup;
-mod comparison;
+mod changes;
+pub mod comparison;
 mod creation;
 pub mod differences;
 mod file;
 pub mod finding;
-pub mod hosts;
-mod local;
+pub mod observed;
 pub mod old_nodes;
 pub mod order;
 pub mod pods;
+pub mod policy;
 pub mod processes;
 pub mod readiness;
 mod recovery;
@@ -35,14 +37,14 @@ pub mod witness;
 use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, NodeId};
 
-use self::action::{Action, Check, NewNode, Origin};
+use self::action::{Action, Check, Origin, SiteAction};
 use self::finding::{Question, Refusal, Warning};
-use self::hosts::Hosts;
-use self::remains::Remains;
+pub use self::observed::Observed;
+use self::pods::PodGoal;
+use self::policy::Policy;
 use self::site::{Route, Site, SiteState};
 use self::steps::{Description, Steps};
 use self::witness::NamedWitness;
-use crate::present::PresentState;
 use crate::record::FlatSettings;
 
 /// The state that a command wants. An empty list of names means all nodes.
@@ -67,6 +69,7 @@ pub enum Goal {
     },
     Finished,
     Recovered(Box<Description>),
+    Pods(PodGoal),
 }
 
 /// The cluster matches a description, and all its nodes run.
@@ -75,6 +78,8 @@ pub struct FileGoal {
     pub description: Description,
     /// Whether the data of removed nodes is deleted.
     pub purge: bool,
+    /// Whether a local cluster that belongs to another file takes this one.
+    pub adopts: bool,
     /// The backup with which a new cluster begins.
     pub backup: Option<BackupFacts>,
 }
@@ -87,12 +92,6 @@ pub struct BackupFacts {
     pub witness: Option<NamedWitness>,
     pub digest: String,
     pub settings: FlatSettings,
-}
-
-#[derive(Debug)]
-pub enum Observed {
-    ThisMachine(Box<PresentState>),
-    Hosts(Box<Hosts>),
 }
 
 /// The costly observations that the next plan needs.
@@ -124,6 +123,8 @@ pub struct Plan {
     pub actions: Vec<Action>,
     /// What must hold before the first action, and only the machines can tell.
     pub checks: Vec<Check>,
+    /// The cluster must be writable first, and all members must answer, except perhaps these.
+    pub needs_health_except: Option<Vec<String>>,
     /// Why the actions must not begin. A preview still shows them.
     pub refusal: Option<Refusal>,
     pub questions: Vec<Question>,
@@ -148,37 +149,40 @@ pub struct Plan {
 /// # Errors
 /// There is no way, or too little is known to find one.
 pub fn plan(goal: &Goal, observed: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
-    let hosts = match observed {
-        Observed::ThisMachine(present) => return local::plan(goal, present, done),
-        Observed::Hosts(hosts) => hosts,
-    };
-    hosts.refuse_conflict()?;
+    observed.refuse_conflict()?;
+    let Policy { shares_machine, has_services, file_wins, .. } = observed.policy();
     let mut plan = match goal {
-        Goal::File(goal) => match hosts.require_all() {
-            Ok(()) => {
-                file::plan(goal, hosts, done).map(|plan| backup::for_file(plan, &goal.description.spec, hosts, done))
-            }
-            Err(refusal) => old_nodes::disable_despite(refusal, hosts),
+        Goal::Pods(goal) if file_wins => pods::plan(goal, observed),
+        _ if file_wins => Err(Refusal::WrongPlacement),
+        Goal::File(goal) => match observed.require_all() {
+            Ok(()) => file::plan(goal, observed, done)
+                .map(|plan| backup::for_file(plan, &goal.description.spec, observed, done)),
+            Err(refusal) => old_nodes::disable_despite(refusal, observed),
         },
-        Goal::Voters { .. } => Err(Refusal::WrongPlacement),
-        Goal::Running(names) => processes::start(hosts, names, done),
-        Goal::Stopped(names) if names.is_empty() => processes::stop_all(hosts),
-        Goal::Stopped(names) => processes::stop(hosts, names),
-        Goal::Restarted { names, is_rolling } => processes::restart(hosts, names, *is_rolling, done),
-        Goal::Purged => processes::purge(hosts),
-        Goal::Upgraded => releases::upgrade(hosts, done),
-        Goal::RolledBack { is_automatic } => releases::roll_back(hosts, *is_automatic, done),
-        Goal::Finished => releases::finish(hosts, done),
-        Goal::Recovered(description) => recovery::plan(description, hosts, done),
+        Goal::Voters { count, purge } if shares_machine => changes::scale(*count, *purge, observed),
+        Goal::Running(names) => processes::start(observed, names, done),
+        Goal::Stopped(names) if names.is_empty() => processes::stop_all(observed),
+        Goal::Stopped(names) => processes::stop(observed, names),
+        Goal::Restarted { names, is_rolling } => processes::restart(observed, names, *is_rolling, done),
+        Goal::Purged => processes::purge(observed),
+        Goal::Upgraded if has_services => releases::upgrade(observed, done),
+        Goal::RolledBack { is_automatic } if has_services => releases::roll_back(observed, *is_automatic, done),
+        Goal::Finished if has_services => releases::finish(observed, done),
+        Goal::Recovered(description) if has_services => recovery::plan(description, observed, done),
+        Goal::Pods(_)
+        | Goal::Voters { .. }
+        | Goal::Upgraded
+        | Goal::RolledBack { .. }
+        | Goal::Finished
+        | Goal::Recovered(_) => Err(Refusal::WrongPlacement),
     }?;
-    plan.warnings.extend(old_nodes::warnings(hosts));
+    plan.warnings.extend(old_nodes::warnings(observed));
     Ok(plan)
 }
 
 /// What the next plan for this goal has to know.
-pub fn needs(goal: &Goal, done: &[Action]) -> Needs {
-    let has_waited = done.iter().any(|action| matches!(action, Action::Await(_)));
-    let leader = Some(if has_waited { Patience::Full } else { Patience::Brief });
+pub fn needs(goal: &Goal, policy: Policy, done: &[Action]) -> Needs {
+    let leader = Some(if has_waited(done) { Patience::Full } else { Patience::Brief });
     let is_old = !has_created(done);
     match goal {
         Goal::File(goal) => Needs {
@@ -189,15 +193,16 @@ pub fn needs(goal: &Goal, done: &[Action]) -> Needs {
             ..Needs::default()
         },
         Goal::Recovered(_) => {
-            let is_undecided = is_old && !has_waited;
+            let is_undecided = is_old && !has_waited(done);
             Needs { leader, offers: true, logs: is_undecided, old_logs: true, majority: is_undecided, moved: false }
         }
         Goal::Running(_) if done.is_empty() => Needs::default(),
+        Goal::Stopped(_) | Goal::Restarted { .. } | Goal::Purged if policy.may_break_majority => Needs::default(),
         Goal::Running(_) | Goal::Stopped(_) | Goal::Restarted { .. } | Goal::Purged => {
             Needs { leader: Some(Patience::Brief), moved: matches!(goal, Goal::Purged), ..Needs::default() }
         }
         Goal::Upgraded => Needs { leader: Some(Patience::Full), offers: true, ..Needs::default() },
-        Goal::Voters { .. } | Goal::RolledBack { .. } | Goal::Finished => {
+        Goal::Voters { .. } | Goal::RolledBack { .. } | Goal::Finished | Goal::Pods(_) => {
             Needs { leader: Some(Patience::Full), ..Needs::default() }
         }
     }
@@ -205,31 +210,43 @@ pub fn needs(goal: &Goal, done: &[Action]) -> Needs {
 
 /// The witnesses that must be read before the next plan, because that may replace their cluster.
 pub fn witnesses_to_read(goal: &Goal, observed: &Observed, done: &[Action]) -> Vec<NamedWitness> {
-    if !needs(goal, done).logs {
-        return Vec::new();
-    }
-    match (goal, observed) {
-        (Goal::File(goal), Observed::ThisMachine(present)) => local::witnesses(goal, present),
-        (Goal::File(goal), Observed::Hosts(hosts)) => creation::witnesses(goal, hosts),
-        (_, Observed::Hosts(hosts)) => recovery::witnesses(hosts),
-        (_, Observed::ThisMachine(_)) => Vec::new(),
+    match goal {
+        _ if !needs(goal, observed.policy(), done).logs => Vec::new(),
+        Goal::File(goal) => creation::witnesses(goal, observed),
+        _ => recovery::witnesses(observed),
     }
 }
 
 /// Whether these actions create a cluster.
 pub fn has_created(actions: &[Action]) -> bool {
-    let is_first = |node: &NewNode| !matches!(node.origin, Origin::Join { .. });
-    actions
-        .iter()
-        .any(|action| *action == Action::CreateHere || matches!(action, Action::Create(node) if is_first(node)))
+    actions.iter().filter_map(Action::new_node).any(|new| !matches!(new.origin, Origin::Join { .. }))
 }
 
-impl Observed {
-    pub fn remains_mut(&mut self) -> &mut Remains {
+fn has_waited(done: &[Action]) -> bool {
+    done.iter().any(|action| matches!(action, Action::Await(_)))
+}
+
+impl Goal {
+    /// Whether the data of removed nodes is deleted.
+    pub fn purges(&self) -> bool {
         match self {
-            Observed::ThisMachine(present) => &mut present.remains,
-            Observed::Hosts(hosts) => &mut hosts.remains,
+            Goal::File(goal) => goal.purge,
+            Goal::Voters { purge, .. } => *purge,
+            _ => false,
         }
+    }
+
+    /// The nodes that the goal is about; empty for all.
+    pub fn names(&self) -> &[String] {
+        match self {
+            Goal::Running(names) | Goal::Stopped(names) | Goal::Restarted { names, .. } => names,
+            _ => &[],
+        }
+    }
+
+    /// The description that the cluster has to match, if the goal is a cluster file.
+    pub fn description(&self) -> Option<&Description> {
+        if let Goal::File(goal) = self { Some(&goal.description) } else { None }
     }
 }
 
@@ -247,7 +264,8 @@ impl Plan {
     }
 
     /// Adds an action, unless it concerns no node.
-    fn push(&mut self, action: Action) {
+    fn push(&mut self, action: impl Into<Action>) {
+        let action = action.into();
         if !action.is_empty() {
             self.actions.push(action);
         }
@@ -287,7 +305,7 @@ impl Plan {
             }
             routes.push(route());
         }
-        self.push(Action::Retire { routes, purge });
+        self.push(Action::Site(SiteAction::Retire { routes, purge }));
     }
 
     /// Adds the differences that no action removes.

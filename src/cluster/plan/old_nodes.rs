@@ -12,9 +12,9 @@ use raftctl_raft::{ClusterId, name_of_predecessor};
 use raftctl_storage::layout::OldNode;
 
 use super::Plan;
-use super::action::{Action, Condition};
+use super::action::{Action, Condition, SiteAction};
 use super::finding::{MissingWrites, Question, Refusal, Warning};
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::remains::Log;
 use super::replacement::missing_writes;
 use super::site::{Site, SiteState, routes};
@@ -30,7 +30,7 @@ const LISTED_MAX: usize = 64;
 type KeptEntries = BTreeMap<String, Outline>;
 
 /// The list for the successor of the cluster with this id, whose last known files are `files`.
-pub(super) fn of_cluster(hosts: &Hosts, id: ClusterId, files: &AppliedFiles) -> Vec<OldNode> {
+pub(super) fn of_cluster(hosts: &Observed, id: ClusterId, files: &AppliedFiles) -> Vec<OldNode> {
     let until_s = hosts.now_s + SEARCH_DAYS * 24 * 60 * 60;
     let old = |name: &str, address: &str, host: Option<&str>| OldNode::new(id, name, address, host, until_s);
     let is_context_own = hosts.context_id == Some(id.to_string());
@@ -74,7 +74,7 @@ fn distinct(nodes: impl Iterator<Item = OldNode>) -> Vec<OldNode> {
 }
 
 /// The files once a plan has disabled the old nodes on all hosts that answer.
-pub(super) fn without_disabled(hosts: &Hosts, files: AppliedFiles) -> AppliedFiles {
+pub(super) fn without_disabled(hosts: &Observed, files: AppliedFiles) -> AppliedFiles {
     let is_found = |old: &OldNode| hosts.sites.iter().any(|site| own_address(site) == Some(&old.address));
     let left = files.old_nodes.iter().filter(|old| hosts.now_s < old.until_s && !is_found(old));
     let old_nodes = distinct(left.cloned().map(|mut old| {
@@ -86,30 +86,30 @@ pub(super) fn without_disabled(hosts: &Hosts, files: AppliedFiles) -> AppliedFil
 }
 
 /// The old nodes that any host finds running. Without a node of their successor, they would pass for the cluster itself.
-pub(super) fn returned(hosts: &Hosts) -> Vec<OldNode> {
+pub(super) fn returned(hosts: &Observed) -> Vec<OldNode> {
     let replaced = hosts.cluster_id().map(|_| hosts.files().replaced).unwrap_or_default();
     let found = hosts.sites.iter().flat_map(|site| site.host.returned.clone());
     distinct(found.filter(|old| replaced.contains(&old.cluster_id.to_string())))
 }
 
 /// Says so if hosts find old nodes that the plan can only visit once a new cluster exists.
-pub(super) fn warn_if_unvisited(hosts: &Hosts) -> Option<Warning> {
+pub(super) fn warn_if_unvisited(hosts: &Observed) -> Option<Warning> {
     let is_found = hosts.sites.iter().any(|site| !site.host.returned.is_empty());
     (is_found && hosts.cluster_id().is_none()).then_some(Warning::OldNodesUnvisited)
 }
 
 /// The running old nodes that the status of the cluster does not show.
-pub fn unreported(hosts: &Hosts) -> Vec<OldNode> {
+pub fn unreported(hosts: &Observed) -> Vec<OldNode> {
     if is_unwatched(hosts) { returned(hosts) } else { Vec::new() }
 }
 
 /// Whether no node has a binary that looks for old ones.
-fn is_unwatched(hosts: &Hosts) -> bool {
+fn is_unwatched(hosts: &Observed) -> bool {
     hosts.nodes().all(|(_, node)| node.release.binary.is_before_0_3())
 }
 
 /// What every command says if both a replaced cluster and its successor may be running.
-pub(super) fn warnings(hosts: &Hosts) -> impl Iterator<Item = Warning> {
+pub(super) fn warnings(hosts: &Observed) -> impl Iterator<Item = Warning> {
     // Only a recovery disables a node that its cluster has not removed.
     let is_disabled_member = |site: &&Site| match (&site.state, hosts.config()) {
         (SiteState::Former(node), Some(config)) => {
@@ -122,13 +122,13 @@ pub(super) fn warnings(hosts: &Hosts) -> impl Iterator<Item = Warning> {
 }
 
 /// Says so if there are old nodes to look for, and the binary of the new ones does not do that.
-pub(super) fn warn_if_unwatched(hosts: &Hosts) -> Option<Warning> {
+pub(super) fn warn_if_unwatched(hosts: &Observed) -> Option<Warning> {
     (is_unwatched(hosts) && !without_disabled(hosts, hosts.files()).old_nodes.is_empty())
         .then_some(Warning::OldNodesUnwatched)
 }
 
 /// The sites with a node of a replaced cluster.
-pub(super) fn replaced(hosts: &Hosts) -> Vec<&Site> {
+pub(super) fn replaced(hosts: &Observed) -> Vec<&Site> {
     let mut sites: Vec<&Site> =
         hosts.sites.iter().filter(|site| matches!(site.state, SiteState::Replaced(_))).collect();
     sites.sort_by_key(|site| &site.route.destination);
@@ -136,20 +136,20 @@ pub(super) fn replaced(hosts: &Hosts) -> Vec<&Site> {
 }
 
 /// Stops the old nodes for good. A node that is only stopped would start again at boot.
-pub(super) fn disable(plan: &mut Plan, hosts: &Hosts) {
+pub(super) fn disable(plan: &mut Plan, hosts: &Observed) {
     let sites = replaced(hosts);
     let running = routes(sites.iter().copied().filter(|site| site.has_process()));
     if !running.is_empty() {
         // The logs may grow until the stop, so they are compared again.
-        plan.actions.extend([Action::Stop(running), Action::Observe]);
+        plan.actions.extend([Action::Site(SiteAction::Stop(running)), Action::Observe]);
     }
     give_up(plan, hosts, &sites);
-    plan.push(Action::NoteSuccessor { routes: routes(sites.iter().copied()), successor: routes(hosts.listed()) });
-    plan.push(Action::Disable(routes(sites)));
+    plan.push(SiteAction::NoteSuccessor { routes: routes(sites.iter().copied()), successor: routes(hosts.listed()) });
+    plan.push(SiteAction::Disable(routes(sites)));
 }
 
 /// Asks before old nodes are stopped for good. Names the writes that only they have, and saves those on this machine.
-pub(super) fn give_up(plan: &mut Plan, hosts: &Hosts, sites: &[&Site]) {
+pub(super) fn give_up(plan: &mut Plan, hosts: &Observed, sites: &[&Site]) {
     let kept = hosts.files().kept;
     for site in sites {
         plan.ask(Question::SetAside(site.route.clone()));
@@ -168,19 +168,19 @@ pub(super) fn save_missing_writes<'a>(plan: &mut Plan, logs: impl Iterator<Item 
     for (position, log) in saved.iter().enumerate() {
         let has_it = |newer: &&Log| newer.cluster_id == log.cluster_id && !newer.outline.is_forked_from(&log.outline);
         if !saved[..position].iter().any(has_it) {
-            plan.push(Action::SaveOldData { route: log.route.clone(), directory: log.directory.clone() });
+            plan.push(SiteAction::SaveOldData { route: log.route.clone(), directory: log.directory.clone() });
         }
     }
 }
 
 /// The newest log of an old node with writes after those that the present cluster has begun with.
-pub(super) fn with_later_writes(hosts: &Hosts) -> Option<&Log> {
+pub(super) fn with_later_writes(hosts: &Observed) -> Option<&Log> {
     let logs = replaced(hosts).into_iter().filter_map(|site| log_of(hosts, site));
     let kept = hosts.files().kept;
     logs.filter(|log| missing(log, &kept) == Some(MissingWrites::Later)).max_by_key(|log| log.last())
 }
 
-fn log_of<'a>(hosts: &'a Hosts, site: &Site) -> Option<&'a Log> {
+fn log_of<'a>(hosts: &'a Observed, site: &Site) -> Option<&'a Log> {
     hosts.remains.log_in(&site.route, &site.directory())
 }
 
@@ -192,7 +192,7 @@ fn missing(log: &Log, kept: &KeptEntries) -> Option<MissingWrites> {
 }
 
 /// A host that is still lost must not keep the old nodes on the others running. This plan does nothing else.
-pub(super) fn disable_despite(refusal: Refusal, hosts: &Hosts) -> Result<Plan, Refusal> {
+pub(super) fn disable_despite(refusal: Refusal, hosts: &Observed) -> Result<Plan, Refusal> {
     let mut plan = Plan::default();
     disable(&mut plan, hosts);
     if plan.actions.is_empty() || hosts.leader.is_err() {
@@ -204,7 +204,7 @@ pub(super) fn disable_despite(refusal: Refusal, hosts: &Hosts) -> Result<Plan, R
 
 /// The nodes take some seconds to notice that an old one has stopped, and `status --check` fails until then.
 pub(super) fn await_end_of_warning(plan: &mut Plan, done: &[Action]) {
-    if done.iter().chain(&plan.actions).any(|action| matches!(action, Action::Disable(_))) {
+    if done.iter().chain(&plan.actions).any(|action| matches!(action, Action::Site(SiteAction::Disable(_)))) {
         plan.push(Action::Await(Condition::NoOldNodes));
     }
 }
@@ -219,7 +219,7 @@ mod tests {
         let old = |name, host, until_s| OldNode::new(ClusterId(1), name, name, host, until_s);
         let site = |host| Site::unreachable(Route::new("", host, true));
         let sites = vec![Site { state: SiteState::Empty, ..site("h1") }, site("h2")];
-        let hosts = Hosts { sites, now_s: 5, ..Hosts::new("prod") };
+        let hosts = Observed { sites, now_s: 5, ..Observed::new("prod", crate::inventory::Placement::Hosts) };
         let old_nodes = vec![old("n1", Some("h1"), 6), old("n2", Some("h2"), 6), old("n3", None, 5)];
         let files = without_disabled(&hosts, AppliedFiles { old_nodes, ..AppliedFiles::default() });
         assert_eq!((files.serial, &files.old_nodes[..]), (1, &[old("n1", None, 6), old("n2", Some("h2"), 6)][..]));

@@ -1,21 +1,74 @@
 //! Plans for nodes that form their cluster by themselves, as pods do.
 //!
-//! They compare roles and settings with their file, and order removals, as all other clusters do. But no earlier file
-//! is recorded, so each value that the file sets counts as edited, and wins.
+//! Their processes start and join without a plan. So only settings, roles and removals are left, and each is a goal of
+//! its own: if the cluster refuses one, the others still apply.
 
 use std::collections::BTreeMap;
 
 use raftctl_formation::ordinal;
-use raftctl_raft::{Config, Member, NodeId};
+use raftctl_raft::Member;
 
+use super::Plan;
+use super::action::{Action, Change};
+use super::changes::{Changes, reorder};
+use super::comparison::present_state;
 use super::differences::Difference;
-use super::order;
+use super::finding::{Refusal, Warning};
+use super::observed::{Leader, NoLeader, Observed};
+use super::site::Site;
 use super::steps::{Step, Steps, changes};
-use crate::present::{CurrentMember, PresentState};
+use crate::host_record::AppliedFiles;
+use crate::present::PresentState;
 use crate::record::FlatSettings;
 use crate::spec::{self, Spec, is_shared};
 
-/// The differences in one section of the settings. If the cluster refuses one section, the others still apply.
+#[derive(Clone, Debug)]
+pub enum PodGoal {
+    /// The cluster has the settings of the file in the section with this name.
+    Settings { file: Box<Spec>, section: String },
+    /// The members have their roles in the file.
+    Roles(Box<Spec>),
+    /// One more member leaves whose pod the StatefulSet no longer has. The number of replicas may change at any time, so
+    /// the caller reads it again before each.
+    Replicas(Replicas),
+}
+
+impl PodGoal {
+    /// The goals that make a cluster match this file.
+    pub fn of_file(file: &Spec) -> Vec<PodGoal> {
+        let facts = file.facts();
+        let mut sections: Vec<&str> = facts.keys().filter(|key| is_shared(key)).map(|key| section_of(key)).collect();
+        sections.dedup();
+        let settings = |section: &str| PodGoal::Settings { file: Box::new(file.clone()), section: section.to_owned() };
+        sections.into_iter().map(settings).chain([PodGoal::Roles(Box::new(file.clone()))]).collect()
+    }
+}
+
+pub(super) fn plan(goal: &PodGoal, observed: &Observed) -> Result<Plan, Refusal> {
+    let leader = observed.leader.as_ref().map_err(|reason| Refusal::NoLeader(*reason))?;
+    match goal {
+        // Unknown settings must not look like settings that match the file.
+        PodGoal::Settings { .. } if leader.settings.is_empty() => Err(Refusal::NoLeader(NoLeader::NoAnswer)),
+        PodGoal::Settings { file, section } => {
+            Ok(settings(file, &leader.settings).remove(section).map(Section::into_plan).unwrap_or_default())
+        }
+        PodGoal::Roles(file) => roles(file, observed),
+        PodGoal::Replicas(replicas) => replicas.next_removal(observed, leader),
+    }
+}
+
+/// Promotions come first.
+fn roles(file: &Spec, observed: &Observed) -> Result<Plan, Refusal> {
+    let files = AppliedFiles::default();
+    let mut steps = Steps::default();
+    steps.changes = changes(file, &present_state(observed, &files, Some(file))).changes;
+    steps.changes.retain(|step| matches!(step, Step::Promote(_) | Step::Demote(_)));
+    let mut plan = Plan::default();
+    Changes { observed, steps: &steps, begun: files, purge: false, done: &[] }.add_to(&mut plan)?;
+    Ok(Plan { steps, ..plan })
+}
+
+/// The differences in one section of the settings.
 #[derive(Debug, Default)]
 pub struct Section {
     pub changes: Vec<Difference>,
@@ -34,78 +87,80 @@ impl Section {
             .map(|new| assignment(&new.key, new.is.as_deref().unwrap_or_default()))
             .collect()
     }
-}
 
-fn compare(file: &Spec, members: Vec<CurrentMember>, settings: FlatSettings) -> Steps {
-    let unfinished = vec![FlatSettings::new()];
-    changes(
-        file,
-        &PresentState { exists: true, unfinished, members, settings, has_hosts: true, ..PresentState::default() },
-    )
-}
-
-/// The next promotion or demotion. Promotions come first.
-pub fn next_role(file: &Spec, config: &Config) -> Option<Step> {
-    let members = config.members.iter().map(|member| CurrentMember::of(config, member)).collect();
-    let steps = compare(file, members, FlatSettings::new()).changes;
-    steps.into_iter().find(|step| matches!(step, Step::Promote(_) | Step::Demote(_)))
+    fn into_plan(self) -> Plan {
+        let mut plan = Plan::default();
+        if !self.changes.is_empty() {
+            let value = |new: &Difference| (new.key.clone(), new.is.clone().unwrap_or_default());
+            plan.push(Change::Settings(self.changes.iter().chain(&self.resets).map(value).collect()));
+        }
+        plan.steps.differences = self.changes;
+        plan.warnings = self.kept.into_iter().map(Warning::NotInForce).collect();
+        for Difference { key, was, is, .. } in self.resets {
+            plan.remarks.push(Warning::SettingReset { key, was: was.unwrap_or_default(), is: is.unwrap_or_default() });
+        }
+        plan
+    }
 }
 
 /// The size of a StatefulSet. Zero replicas stop a cluster, and remove nobody.
-#[derive(Clone, Copy, Debug)]
-pub struct Replicas<'a> {
-    pub set: &'a str,
+#[derive(Clone, Debug)]
+pub struct Replicas {
+    pub set: String,
     pub count: usize,
 }
 
-/// What the leader does next, so that only the pods of the StatefulSet stay members.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Removal {
-    Done,
-    Remove(NodeId),
-    /// Only the leader is left to remove, which its successor does.
-    HandOver,
-    /// No running voter would stay.
-    Blocked,
-}
-
-impl Replicas<'_> {
+impl Replicas {
     /// The number of replicas that these members need, if the StatefulSet has fewer.
-    pub fn needed<'a>(self, members: impl IntoIterator<Item = &'a String>) -> Option<usize> {
-        let last = members.into_iter().filter_map(|name| ordinal(self.set, name)).max()?;
+    pub fn needed<'a>(&self, members: impl IntoIterator<Item = &'a String>) -> Option<usize> {
+        let last = members.into_iter().filter_map(|name| ordinal(&self.set, name)).max()?;
         (1..=last).contains(&self.count).then_some(last + 1)
     }
 
-    pub fn next_removal(self, config: &Config, leader: NodeId, is_running: impl Fn(NodeId) -> bool) -> Removal {
+    /// The leader leaves last, and its successor removes it.
+    fn next_removal(&self, observed: &Observed, leader: &Leader) -> Result<Plan, Refusal> {
+        let leads = |name: &String| leader.name.as_ref() == Some(name);
         let (mut leaving, staying): (Vec<&Member>, Vec<&Member>) =
-            config.members.iter().partition(|member| self.needed([&member.name]).is_some());
-        leaving.sort_by_key(|member| member.id == leader);
-        let mut steps: Vec<Step> = leaving.iter().map(|member| Step::Remove(member.name.clone())).collect();
-        order::for_majority(&mut steps, |name| config.member_named(name).is_some_and(|member| !is_running(member.id)));
-        match steps.first().and_then(|step| config.member_named(step.takes_vote_of()?)) {
-            None => Removal::Done,
-            Some(_) if !staying.iter().any(|member| config.is_voter(member.id) && is_running(member.id)) => {
-                Removal::Blocked
-            }
-            Some(member) if member.id == leader => Removal::HandOver,
-            Some(member) => Removal::Remove(member.id),
+            leader.config.members.iter().partition(|member| self.needed([&member.name]).is_some());
+        leaving.sort_by_key(|member| leads(&member.name));
+        let mut plan = Plan::default();
+        plan.steps.changes = leaving.iter().map(|member| Step::Remove(member.name.clone())).collect();
+        reorder(&mut plan.steps, observed, false);
+        let Some(next) = plan.steps.leaving().into_iter().next() else { return Ok(plan) };
+        let is_running_voter = |member: &&Member| {
+            leader.config.is_voter(member.id) && observed.site(&member.name).is_ok_and(Site::is_running)
+        };
+        if !staying.iter().any(is_running_voter) {
+            return Err(Refusal::NoVoterStays);
         }
+        plan.push(if leads(&next) { Action::HandOver } else { Change::Remove(next).into() });
+        Ok(plan)
     }
+}
+
+fn section_of(key: &str) -> &str {
+    key.split('.').next().unwrap_or_default()
 }
 
 /// The sections in which the settings in force differ from the file, by their names.
 pub fn settings(file: &Spec, in_force: &FlatSettings) -> BTreeMap<String, Section> {
     let mut sections: BTreeMap<String, Section> = BTreeMap::new();
-    let differences = compare(file, Vec::new(), in_force.clone()).differences;
+    let present = PresentState {
+        earlier_files: vec![FlatSettings::new()],
+        settings: in_force.clone(),
+        ..PresentState::default()
+    };
+    let differences = changes(file, &present).differences;
     for difference in differences.into_iter().filter(|difference| is_shared(&difference.key)) {
-        let section = sections.entry(difference.key.split('.').next().unwrap_or_default().to_owned()).or_default();
+        let section = sections.entry(section_of(&difference.key).to_owned()).or_default();
         if difference.edited { &mut section.changes } else { &mut section.kept }.push(difference);
     }
     sections.values_mut().for_each(|section| reset_conflicts(section, in_force));
     sections
 }
 
-fn assignment(key: &str, value: &str) -> String {
+/// `KEY=VALUE` as in `--set`, where `$` begins a variable.
+pub fn assignment(key: &str, value: &str) -> String {
     format!("{key}={}", value.replace('$', "$$"))
 }
 
@@ -135,22 +190,31 @@ fn reset_conflicts(section: &mut Section, in_force: &FlatSettings) {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_raft::{Config, NodeId};
+
     use super::*;
 
     #[test]
     fn silent_pods_leave_first_and_none_leaves_without_a_voter_that_stays() {
-        let member = |id: u64| Member {
-            id: NodeId(id),
-            name: format!("db-{}", id - 1),
-            address: format!("h{id}:1"),
+        let member = |number: u64| Member {
+            id: NodeId(number + 1),
+            name: format!("db-{number}"),
+            address: format!("h{number}:1"),
             storage: Default::default(),
         };
-        let config = Config::of((1..=5).map(member).collect(), Vec::new());
-        let next = |count, leader, silent| {
-            Replicas { set: "db", count }.next_removal(&config, NodeId(leader), |id| id != NodeId(silent))
+        let config = Config::of((0..5).map(member).collect(), Vec::new());
+        let next = |count, leader: &str, silent: &str| {
+            let leader = Leader { name: Some(leader.to_owned()), config: config.clone(), settings: [].into() };
+            let observed = Observed::of_pods("db", leader, |member| member.name != silent);
+            plan(&PodGoal::Replicas(Replicas { set: "db".to_owned(), count }), &observed).map(|plan| plan.actions)
         };
-        assert_eq!([next(3, 1, 0), next(3, 1, 5), next(3, 4, 0)], [4, 5, 5].map(|id| Removal::Remove(NodeId(id))));
-        assert_eq!([next(4, 5, 0), next(1, 2, 1)], [Removal::HandOver, Removal::Blocked]);
-        assert_eq!([next(5, 1, 0), next(0, 1, 0)], [Removal::Done; 2]);
+        let removal = |name: &str| Ok(vec![Action::from(Change::Remove(name.to_owned()))]);
+        assert_eq!(next(3, "db-0", ""), removal("db-3"));
+        assert_eq!(next(3, "db-0", "db-4"), removal("db-4"));
+        assert_eq!(next(3, "db-3", ""), removal("db-4"));
+        assert_eq!(next(4, "db-4", ""), Ok(vec![Action::HandOver]));
+        assert_eq!(next(1, "db-1", "db-0"), Err(Refusal::NoVoterStays));
+        assert_eq!(next(5, "db-0", ""), Ok(Vec::new()));
+        assert_eq!(next(0, "db-0", ""), Ok(Vec::new()));
     }
 }

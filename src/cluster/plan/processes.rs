@@ -1,19 +1,19 @@
-//! Starts, stops, restarts and deletes the nodes on hosts.
+//! Starts, stops, restarts and deletes nodes.
 
 use super::Plan;
-use super::action::{Action, Condition, Outage, Start};
+use super::action::{Action, Condition, Outage, SiteAction, Start, WorkstationAction};
 use super::finding::{Question, Refusal, Warning};
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::releases::is_being_replaced;
 use super::replacement::Replacement;
 use super::site::{Route, Service, Site, SiteState, routes};
-use crate::inventory::{LifeEvent, Placement};
+use crate::inventory::LifeEvent;
 
 /// The sites of these nodes, each once. Without names, all that have a node.
 ///
 /// # Errors
 /// A name is unknown, or its host does not answer or has no node.
-pub fn named<'a>(hosts: &'a Hosts, names: &[String]) -> Result<Vec<&'a Site>, Refusal> {
+pub fn named<'a>(hosts: &'a Observed, names: &[String]) -> Result<Vec<&'a Site>, Refusal> {
     if names.is_empty() {
         return Ok(hosts.nodes().map(|(site, _)| site).collect());
     }
@@ -28,7 +28,10 @@ pub fn named<'a>(hosts: &'a Hosts, names: &[String]) -> Result<Vec<&'a Site>, Re
     Ok(sites)
 }
 
-fn require_all_nodes(hosts: &Hosts) -> Result<(), Refusal> {
+fn require_all_nodes(hosts: &Observed) -> Result<(), Refusal> {
+    if !hosts.policy().file_places_members {
+        return Ok(());
+    }
     hosts.require_all()?;
     hosts
         .sites
@@ -38,15 +41,15 @@ fn require_all_nodes(hosts: &Hosts) -> Result<(), Refusal> {
 }
 
 /// A node that was removed while it was away does not know that. Its name may belong to a node on another machine now.
-fn require_members(hosts: &Hosts, sites: &[&Site]) -> Result<(), Refusal> {
+fn require_members(hosts: &Observed, sites: &[&Site]) -> Result<(), Refusal> {
     let former = sites.iter().find(|site| site.any_node().is_some() && !site.is_member(hosts.config()));
     former.map_or(Ok(()), |site| Err(Refusal::NoLongerMember(site.route.clone())))
 }
 
 /// The members that a command for all nodes leaves out, such as one that has joined by hand.
-pub fn other_members(hosts: &Hosts) -> Vec<Warning> {
+pub fn other_members(hosts: &Observed) -> Vec<Warning> {
     let config = match &hosts.leader {
-        _ if hosts.cluster_id().is_none() => return Vec::new(),
+        _ if hosts.cluster_id().is_none() || !hosts.policy().file_places_members => return Vec::new(),
         Ok(leader) => &leader.config,
         Err(reason) => return vec![Warning::MembersUnknown(*reason)],
     };
@@ -66,13 +69,16 @@ fn starts(sites: &[&Site]) -> Vec<Start> {
     sites.iter().map(|site| Start::of(&site.route)).collect()
 }
 
-/// A node with outdated data ends when it meets its peers, so each start is verified afterwards.
-fn verify_later(plan: &mut Plan, sites: &[&Site]) {
+/// A node with outdated data ends when it meets its peers, so each start of a service is verified afterwards.
+fn verify_later(plan: &mut Plan, observed: &Observed, sites: &[&Site]) {
+    if !observed.policy().has_services {
+        return;
+    }
     plan.push(Action::Await(Condition::Contact(sites.iter().map(|site| site.route.node.clone()).collect())));
     plan.push(Action::Observe);
 }
 
-fn verify(hosts: &Hosts, names: &[String], done: &[Action]) -> Result<Plan, Refusal> {
+fn verify(hosts: &Observed, names: &[String], done: &[Action]) -> Result<Plan, Refusal> {
     let started = done.iter().flat_map(Action::starts).filter_map(|start| hosts.at(&start.route));
     let sites: Vec<&Site> = started.chain(named(hosts, names).unwrap_or_default()).collect();
     require_members(hosts, &sites)?;
@@ -84,30 +90,36 @@ fn verify(hosts: &Hosts, names: &[String], done: &[Action]) -> Result<Plan, Refu
     }
 }
 
-pub(super) fn start(hosts: &Hosts, names: &[String], done: &[Action]) -> Result<Plan, Refusal> {
+pub(super) fn start(hosts: &Observed, names: &[String], done: &[Action]) -> Result<Plan, Refusal> {
     if !done.is_empty() {
         return verify(hosts, names, done);
     }
     let sites = named(hosts, names)?;
-    let stopped: Vec<&Site> = sites.iter().copied().filter(|site| !site.is_running()).collect();
+    let stopped: Vec<&Site> = sites.iter().copied().filter(|site| site.is_startable()).collect();
     let mut plan = Plan { services: unmanaged(stopped.iter().copied()), ..Plan::default() };
-    plan.push(Action::TryStart(starts(&stopped)));
-    verify_later(&mut plan, &sites);
+    let is_verified = hosts.policy().has_services;
+    let starts = starts(&stopped);
+    plan.push(if is_verified { SiteAction::TryStart(starts) } else { SiteAction::Start(starts) });
+    verify_later(&mut plan, hosts, &sites);
     Ok(plan)
 }
 
-pub(super) fn stop(hosts: &Hosts, names: &[String]) -> Result<Plan, Refusal> {
+pub(super) fn stop(hosts: &Observed, names: &[String]) -> Result<Plan, Refusal> {
     let (sites, mut plan) = (named(hosts, names)?, Plan::default());
     require_members(hosts, &sites)?;
     hosts.refuse_namesakes()?;
+    if hosts.policy().may_break_majority {
+        plan.push(SiteAction::Stop(routes(sites)));
+        return Ok(plan);
+    }
     for site in sites {
         plan.actions.extend(site.is_running().then(|| Action::Permit(site.route.clone())));
-        plan.push(Action::Stop(routes([site])));
+        plan.push(SiteAction::Stop(routes([site])));
     }
     Ok(plan)
 }
 
-pub(super) fn restart(hosts: &Hosts, names: &[String], is_rolling: bool, done: &[Action]) -> Result<Plan, Refusal> {
+pub(super) fn restart(hosts: &Observed, names: &[String], is_rolling: bool, done: &[Action]) -> Result<Plan, Refusal> {
     if !done.is_empty() {
         return verify(hosts, names, done);
     }
@@ -124,36 +136,38 @@ pub(super) fn restart(hosts: &Hosts, names: &[String], is_rolling: bool, done: &
     }
     if is_rolling {
         plan.push(Action::Roll { starts: starts(&sites), outage: Outage::Never });
-    } else if names.is_empty() {
-        plan.push(Action::Restart(starts(&sites)));
+    } else if names.is_empty() || hosts.policy().may_break_majority {
+        plan.push(SiteAction::Restart(starts(&sites)));
     } else {
         for site in &sites {
             plan.actions.extend(site.is_running().then(|| Action::Permit(site.route.clone())));
-            plan.push(Action::Restart(starts(&[site])));
+            plan.push(SiteAction::Restart(starts(&[site])));
         }
     }
-    verify_later(&mut plan, &sites);
+    verify_later(&mut plan, hosts, &sites);
     Ok(plan)
 }
 
 /// Whether another user may have moved the cluster away from all hosts that the context knows.
-fn may_have_moved(hosts: &Hosts) -> bool {
-    hosts.sites.iter().all(|site| site.node().is_none() && site.missing().is_none())
+fn may_have_moved(hosts: &Observed) -> bool {
+    let is_vacant = |site: &Site| site.node().is_none() && site.missing().is_none();
+    hosts.policy().has_services && hosts.sites.iter().all(is_vacant)
 }
 
-pub(super) fn stop_all(hosts: &Hosts) -> Result<Plan, Refusal> {
+pub(super) fn stop_all(hosts: &Observed) -> Result<Plan, Refusal> {
     hosts.require_all()?;
     if may_have_moved(hosts) {
         return Err(Refusal::Moved);
     }
     // A node whose files cannot be read may still run.
-    let has_service = |site: &&Site| site.record.is_some() && !matches!(site.state, SiteState::Former(_));
+    let may_run =
+        |site: &&Site| (site.record.is_some() || site.node().is_some()) && !matches!(site.state, SiteState::Former(_));
     let mut plan = Plan { warnings: other_members(hosts), ..Plan::default() };
-    plan.push(Action::Stop(routes(hosts.sites.iter().filter(has_service))));
+    plan.push(SiteAction::StopAll(routes(hosts.sites.iter().filter(may_run))));
     Ok(plan)
 }
 
-pub(super) fn purge(hosts: &Hosts) -> Result<Plan, Refusal> {
+pub(super) fn purge(hosts: &Observed) -> Result<Plan, Refusal> {
     hosts.require_all()?;
     let mut plan = Plan { warnings: other_members(hosts), ..Plan::default() };
     // A repeated purge finds no node either, so only a cluster that answers is refused.
@@ -163,26 +177,26 @@ pub(super) fn purge(hosts: &Hosts) -> Result<Plan, Refusal> {
         (false, _) => {}
     }
     let deletion =
-        Replacement { remains: Some(&hosts.remains), ..Replacement::new(LifeEvent::Delete, Placement::Hosts) };
+        Replacement { remains: Some(&hosts.remains), ..Replacement::new(LifeEvent::Delete, hosts.placement) };
     let mut consequences = deletion.consequences();
     consequences.move_to(&mut plan);
     plan.warnings.extend(consequences.lockout);
     delete(&mut plan, hosts);
-    plan.push(Action::Clean(routes(hosts.answering())));
+    plan.push(SiteAction::Clean(routes(hosts.answering())));
     Ok(plan)
 }
 
-/// Deletes the cluster on all hosts that answer, and then its context.
-pub(super) fn delete(plan: &mut Plan, hosts: &Hosts) {
+/// Deletes the cluster on all hosts that answer, and then all that this machine has of it.
+pub(super) fn delete(plan: &mut Plan, hosts: &Observed) {
     // No node may accept a write once another one is gone.
-    plan.push(Action::Stop(routes(hosts.answering().filter(|site| site.record.is_some()))));
+    plan.push(SiteAction::Stop(routes(hosts.answering().filter(|site| site.record.is_some()))));
     plan.retire(hosts.answering(), true);
     for site in hosts.silent() {
         plan.ask(Question::LeaveBehind(site.route.clone()));
         plan.warnings.push(Warning::MayReturn(site.route.clone()));
     }
-    if hosts.context_id.is_some() {
+    if hosts.context_id.is_some() || hosts.directory.is_some() {
         plan.ask(Question::DeleteContext);
-        plan.push(Action::DeleteContext);
+        plan.push(WorkstationAction::DeleteContext);
     }
 }

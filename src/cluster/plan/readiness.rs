@@ -11,7 +11,7 @@ use super::Plan;
 use super::action::Check;
 use super::addresses::{is_etcd_unreachable, mixed_families};
 use super::finding::Refusal;
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::site::{Node, Route, Site, SiteState};
 use crate::host_record::unit_name;
 use crate::spec::{NodeConfig, Spec, is_same_port};
@@ -19,7 +19,8 @@ use crate::spec::{NodeConfig, Spec, is_same_port};
 /// The lowest port that an unprivileged user may use.
 pub const PORT_MIN: u16 = 1_024;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Empty for nodes that share a machine: their backend checks the steps of the plan.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Readiness {
     pub demands: Vec<(Route, Demand)>,
     /// If several fail, the first one has the likeliest cause.
@@ -70,7 +71,7 @@ pub(super) struct PlannedNode<'a> {
 /// Adds the check of these nodes to a plan. `staying`: the members that remain; none for a new cluster.
 pub(super) fn check(
     plan: &mut Plan,
-    hosts: &Hosts,
+    hosts: &Observed,
     spec: &Spec,
     planned: &[PlannedNode<'_>],
     staying: Option<&[&Site]>,
@@ -104,11 +105,11 @@ pub(super) fn check(
     }
     peers.extend(unchanged.iter().map(|(route, node)| present_peer(route, node)));
     let probes = probes(plan, &peers);
-    plan.checks.push(Check::Hosts(Readiness { demands, probes }));
+    plan.checks.push(Check::Sites(Readiness { demands, probes }));
 }
 
 /// Certificates are valid only from a few minutes before the time of their signer.
-fn skewed_clocks(hosts: &Hosts) -> Option<Refusal> {
+fn skewed_clocks(hosts: &Observed) -> Option<Refusal> {
     let clocks = hosts.listed().map(|site| (site.host.clock_ahead_s, Some(&site.route))).chain([(0, None)]);
     let (least, behind) = clocks.clone().min_by_key(|(ahead_s, _)| *ahead_s)?;
     let (most, ahead) = clocks.max_by_key(|(ahead_s, _)| *ahead_s)?;

@@ -6,22 +6,22 @@
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, NodeId};
 
-use super::action::{Action, Check, NewNode, Origin};
+use super::action::{Action, Check, NewNode, Origin, SiteAction};
 use super::comparison::with_program_directories;
 use super::finding::{MissingWrites, Question, Refusal, Warning};
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::remains::Log;
 use super::replacement::{Consequences, NewData, Replacement};
 use super::site::{Site, SiteState, routes};
 use super::steps::Description;
 use super::witness::NamedWitness;
-use super::{Plan, addresses, backup, creation, file, old_nodes, releases, replacement};
+use super::{Plan, addresses, backup, changes, creation, file, old_nodes, releases, replacement};
 use crate::host_record::AppliedFiles;
 use crate::inventory::{LifeEvent, Placement};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS};
 
-pub(super) fn plan(description: &Description, observed: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
+pub(super) fn plan(description: &Description, observed: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
     // The file may still list the lost machines. A later `cluster up` adds them.
     let (mut spec, mut hosts) = (with_program_directories(&description.spec, observed), observed.clone());
     hosts.sites.iter_mut().for_each(Site::give_up_if_read_only);
@@ -58,7 +58,7 @@ pub(super) fn plan(description: &Description, observed: &Hosts, done: &[Action])
 }
 
 /// `source`: none once the first node of the new cluster exists.
-fn consequences(spec: &Spec, hosts: &Hosts, source: Option<&Log>) -> Consequences {
+fn consequences(spec: &Spec, hosts: &Observed, source: Option<&Log>) -> Consequences {
     let old_witness = source.and_then(|source| last_files(hosts, source).witness);
     let recovery = Replacement {
         old_id: source.map(|source| source.cluster_id),
@@ -72,13 +72,13 @@ fn consequences(spec: &Spec, hosts: &Hosts, source: Option<&Log>) -> Consequence
 }
 
 /// The witnesses of the cluster that is recovered.
-pub(super) fn witnesses(hosts: &Hosts) -> Vec<NamedWitness> {
+pub(super) fn witnesses(hosts: &Observed) -> Vec<NamedWitness> {
     let of_cluster = |log: &Log| replacement::witnesses(log.cluster_id, &hosts.remains, None, &hosts.files());
     source(hosts).map(of_cluster).unwrap_or_default()
 }
 
 /// The newest log of the cluster, if that needs a recovery.
-fn source(hosts: &Hosts) -> Result<&Log, Refusal> {
+fn source(hosts: &Observed) -> Result<&Log, Refusal> {
     if hosts.has_majority == Some(true) {
         return Err(Refusal::HasMajority);
     }
@@ -105,7 +105,7 @@ fn source(hosts: &Hosts) -> Result<&Log, Refusal> {
 }
 
 /// The newest cluster that has replaced the one with this id, and has left a log. A colleague's context may be older.
-fn successor(hosts: &Hosts, id: ClusterId) -> Option<ClusterId> {
+fn successor(hosts: &Observed, id: ClusterId) -> Option<ClusterId> {
     let generations = |log: &Log| {
         let record = log.record.as_ref().filter(|record| record.cluster_id == Some(log.cluster_id.to_string()))?;
         record.files.replaced.iter().rev().position(|replaced| *replaced == id.to_string())
@@ -121,7 +121,7 @@ fn successor(hosts: &Hosts, id: ClusterId) -> Option<ClusterId> {
 
 fn recover(
     spec: &Spec,
-    hosts: &Hosts,
+    hosts: &Observed,
     source: &Log,
     consequences: &mut Consequences,
     done: &[Action],
@@ -149,17 +149,17 @@ fn recover(
     let running = routes(hosts.sites.iter().filter(|site| is_stopped_first(site)));
     if !running.is_empty() {
         // The logs may have grown until the stop, so the source is chosen again.
-        plan.actions.extend([Action::Stop(running), Action::Observe]);
+        plan.actions.extend([Action::Site(SiteAction::Stop(running)), Action::Observe]);
         for site in &mut stopped.sites {
             if let SiteState::Member(node) = &mut site.state {
                 node.process = None;
             }
         }
     }
-    plan.push(Action::SaveSurvivor { route: source.route.clone(), directory: source.directory.clone() });
+    plan.push(SiteAction::SaveSurvivor { route: source.route.clone(), directory: source.directory.clone() });
     if site.record.is_some() {
         let hash = release.former.as_ref().unwrap_or(&release.binary).hash.clone();
-        plan.push(Action::TryBackup { route: site.route.clone(), hash });
+        plan.push(SiteAction::TryBackup { route: site.route.clone(), hash });
     }
     // As late as possible, because the old cluster needs its witness if the recovery fails before this.
     plan.actions.append(&mut consequences.actions);
@@ -175,6 +175,7 @@ fn recover(
         release,
         files: inherited_files(hosts, spec, source),
         origin: Origin::Backup,
+        cofounders: Vec::new(),
     };
     let AppliedFiles { applied, unfinished, .. } = hosts.files();
     plan.warnings.extend((hosts.cluster_id().is_none() && applied.is_empty()).then_some(Warning::MayHaveMoved));
@@ -185,7 +186,7 @@ fn recover(
 }
 
 /// Stops the old node on the host of the first new one for good.
-fn make_room(plan: &mut Plan, hosts: &Hosts, site: &Site, source: &Log) {
+fn make_room(plan: &mut Plan, hosts: &Observed, site: &Site, source: &Log) {
     if matches!(site.state, SiteState::Replaced(_)) {
         old_nodes::give_up(plan, hosts, &[site]);
     }
@@ -194,10 +195,10 @@ fn make_room(plan: &mut Plan, hosts: &Hosts, site: &Site, source: &Log) {
     let kept = [(source.cluster_id.to_string(), source.outline.clone())].into();
     old_nodes::save_missing_writes(plan, on_this_host, &kept);
     plan.warnings.push(Warning::UnitRemoved(site.route.clone()));
-    plan.push(Action::Disable(routes([site])));
+    plan.push(SiteAction::Disable(routes([site])));
 }
 
-fn ask(plan: &mut Plan, hosts: &Hosts, source: &Log) {
+fn ask(plan: &mut Plan, hosts: &Observed, source: &Log) {
     let lost = hosts.remains.unseen(source.cluster_id, &source.voter_sets);
     plan.ask(Question::Recover { source: source.route.clone(), directory: source.directory.clone(), lost });
     if source.is_retired {
@@ -209,7 +210,7 @@ fn ask(plan: &mut Plan, hosts: &Hosts, source: &Log) {
     }
     hosts.silent().for_each(|site| plan.ask(Question::LeaveBehind(site.route.clone())));
     hosts.nodes().for_each(|(site, _)| plan.ask(Question::SetAside(site.route.clone())));
-    hosts.listed().for_each(|site| file::ask_about_host(plan, hosts, site));
+    hosts.listed().for_each(|site| changes::ask_about_host(plan, hosts, site));
     let damaged =
         hosts.remains.logs_of(source.cluster_id).filter_map(|log| Some((log.route.clone(), log.damage.clone()?)));
     let unreadable = hosts.remains.unreadable.iter().cloned().chain(damaged);
@@ -217,12 +218,12 @@ fn ask(plan: &mut Plan, hosts: &Hosts, source: &Log) {
 }
 
 /// The logs of the same cluster that have another history than the source.
-fn forked<'a>(hosts: &'a Hosts, source: &'a Log) -> impl Iterator<Item = &'a Log> {
+fn forked<'a>(hosts: &'a Observed, source: &'a Log) -> impl Iterator<Item = &'a Log> {
     hosts.remains.logs_of(source.cluster_id).filter(|log| log.outline.is_forked_from(&source.outline))
 }
 
 /// The newest note about the files that were applied to the old cluster.
-fn last_files(hosts: &Hosts, source: &Log) -> AppliedFiles {
+fn last_files(hosts: &Observed, source: &Log) -> AppliedFiles {
     let of_source = source
         .record
         .as_ref()
@@ -231,7 +232,7 @@ fn last_files(hosts: &Hosts, source: &Log) -> AppliedFiles {
 }
 
 /// The new cluster inherits the applied files. So only edits change its settings, and values from `config set` stay.
-fn inherited_files(hosts: &Hosts, spec: &Spec, source: &Log) -> AppliedFiles {
+fn inherited_files(hosts: &Observed, spec: &Spec, source: &Log) -> AppliedFiles {
     // A witness belongs to one cluster.
     let mut files = AppliedFiles { witness: None, ..last_files(hosts, source) };
     files.applied.insert(WITNESS.key.to_owned(), WITNESS.text(&None));
@@ -260,7 +261,8 @@ mod tests {
             can_vote: false,
             ..Log::example(&route, cluster_id, NodeId(1), LogId::new(1, 1))
         };
-        let mut hosts = Hosts { context_id: Some(old.to_string()), ..Hosts::new("prod") };
+        let mut hosts =
+            Observed { context_id: Some(old.to_string()), ..Observed::new("prod", crate::inventory::Placement::Hosts) };
         hosts.remains.logs = vec![log(old), log(new)];
         assert_eq!(source(&hosts).unwrap().cluster_id, new);
     }
@@ -273,7 +275,7 @@ mod tests {
             log.outline.commit = last.index.0;
             log
         };
-        let mut hosts = Hosts::new("prod");
+        let mut hosts = Observed::new("prod", crate::inventory::Placement::Hosts);
         hosts.remains.logs = vec![log(1, LogId::new(9, 3)), log(2, LogId::new(20, 2)), log(3, LogId::new(4, 1))];
         let mut plan = Plan::default();
         ask(&mut plan, &hosts, source(&hosts).unwrap());

@@ -7,10 +7,10 @@
 use raftctl_raft::Config;
 
 use super::Plan;
-use super::action::{Action, Check, Condition, Outage, Start};
+use super::action::{Action, Check, Condition, Outage, SiteAction, Start, WorkstationAction};
 use super::comparison::refuse_misplaced;
 use super::finding::{Question, Refusal, Warning};
-use super::hosts::{Hosts, NoLeader};
+use super::observed::{NoLeader, Observed};
 use super::processes::unmanaged;
 use super::safety::needs_every_voter;
 use super::site::{Node, Offer, Route, Service, Site, routes};
@@ -39,7 +39,7 @@ pub enum WhyFinal {
 }
 
 /// Without a leader, the entry version is not checked.
-pub fn phase(hosts: &Hosts) -> Phase {
+pub fn phase(hosts: &Observed) -> Phase {
     let releases = || hosts.nodes().map(|(_, node)| &node.release);
     let is_new = |binary: &Binary| releases().any(|release| release.former.is_some() && release.binary == *binary);
     if let Some((site, _)) =
@@ -66,12 +66,12 @@ fn is_held_without_former(node: &Node) -> bool {
 }
 
 /// A binary from before the open upgrade; none if no upgrade is open.
-pub fn former_binary(hosts: &Hosts) -> Option<&Binary> {
+pub fn former_binary(hosts: &Observed) -> Option<&Binary> {
     hosts.nodes().find_map(|(_, node)| node.release.former.as_ref())
 }
 
 /// Says that an upgrade has not ended, which a comparison with the file does not show.
-pub(super) fn remark(hosts: &Hosts) -> Option<Warning> {
+pub(super) fn remark(hosts: &Observed) -> Option<Warning> {
     match phase(hosts) {
         Phase::Closed => None,
         Phase::Reversible => {
@@ -88,7 +88,7 @@ pub(super) fn remark(hosts: &Hosts) -> Option<Warning> {
 }
 
 /// A node whose binary is not the one that this command would install.
-pub(super) fn with_other_binary(hosts: &Hosts) -> Option<Route> {
+pub(super) fn with_other_binary(hosts: &Observed) -> Option<Route> {
     hosts.nodes().find(|(site, node)| is_offer_new(site, node)).map(|(site, _)| site.route.clone())
 }
 
@@ -105,7 +105,7 @@ pub(super) fn offered(site: &Site) -> Binary {
 pub(super) fn stage<'a>(plan: &mut Plan, sites: impl Iterator<Item = &'a Site> + Clone) -> bool {
     plan.refuse(sites.clone().find(|site| site.host.offer.is_none()).map(|site| Refusal::NoBinary(site.route.clone())));
     let lacking = routes(sites.filter(|site| site.host.offer.as_ref().is_none_or(|offer| offer.staged.is_none())));
-    let (is_staged, action) = (lacking.is_empty(), Action::Stage(lacking));
+    let (is_staged, action) = (lacking.is_empty(), Action::Site(SiteAction::Stage(lacking)));
     if !is_staged && !plan.actions.contains(&action) {
         plan.actions.extend([action, Action::Observe]);
     }
@@ -113,14 +113,22 @@ pub(super) fn stage<'a>(plan: &mut Plan, sites: impl Iterator<Item = &'a Site> +
 }
 
 /// Gives the site of a new node the binaries that the members run. Only an upgrade changes those.
-pub(super) fn for_new_node(plan: &mut Plan, hosts: &Hosts, site: &Site, done: &[Action]) -> Result<Release, Refusal> {
+pub(super) fn for_new_node(
+    plan: &mut Plan,
+    hosts: &Observed,
+    site: &Site,
+    done: &[Action],
+) -> Result<Release, Refusal> {
     let mut members = hosts.nodes().filter(|(site, _)| site.is_member(hosts.config()));
     if let Some((model, node)) = members.clone().find(|(model, _)| model.host.platform == site.host.platform) {
         let is_staged = site.host.offer.as_ref().and_then(|offer| offer.staged.clone()).map(Release::of).as_ref()
             == Some(&node.release);
         if !is_staged {
             let (from, to) = (model.route.clone(), site.route.clone());
-            plan.push_once(Action::CopyRelease { from, to, release: Box::new(node.release.clone()) }, done);
+            plan.push_once(
+                Action::Site(SiteAction::CopyRelease { from, to, release: Box::new(node.release.clone()) }),
+                done,
+            );
         }
         return Ok(node.release.clone());
     }
@@ -134,7 +142,7 @@ pub(super) fn for_new_node(plan: &mut Plan, hosts: &Hosts, site: &Site, done: &[
 }
 
 /// Refuses hosts that do not answer, or that contradict the file.
-fn require_hosts(hosts: &Hosts) -> Result<(), Refusal> {
+fn require_hosts(hosts: &Observed) -> Result<(), Refusal> {
     hosts.require_all()?;
     if hosts.is_from_file {
         hosts.listed().try_for_each(refuse_misplaced)?;
@@ -144,7 +152,7 @@ fn require_hosts(hosts: &Hosts) -> Result<(), Refusal> {
 }
 
 /// The configuration in force. Each member must be on one of the hosts, and each of their nodes be a member.
-fn whole_config(hosts: &Hosts) -> Result<&Config, Refusal> {
+fn whole_config(hosts: &Observed) -> Result<&Config, Refusal> {
     require_hosts(hosts)?;
     let config = &hosts.leader.as_ref().map_err(|reason| Refusal::NoLeader(*reason))?.config;
     if let Some(member) = config.members.iter().find(|member| !hosts.has_member(member.id)) {
@@ -156,7 +164,7 @@ fn whole_config(hosts: &Hosts) -> Result<&Config, Refusal> {
 }
 
 /// The starts that give each node its next release, in the order of a rolling restart.
-fn starts(hosts: &Hosts, next: impl Fn(&Site, &Node) -> Release) -> Vec<Start> {
+fn starts(hosts: &Observed, next: impl Fn(&Site, &Node) -> Release) -> Vec<Start> {
     let mut nodes: Vec<(&Site, &Node)> = hosts.nodes().filter(|(site, node)| !node.runs(&next(site, node))).collect();
     let is_leader = |node: &Node| hosts.leader.as_ref().is_ok_and(|leader| leader.name.as_ref() == Some(&node.name));
     nodes.sort_by_key(|(site, node)| (is_leader(node), site.is_running()));
@@ -164,24 +172,24 @@ fn starts(hosts: &Hosts, next: impl Fn(&Site, &Node) -> Release) -> Vec<Start> {
 }
 
 /// Saves the next release of the nodes for which `next` has one that their service lacks.
-fn save(hosts: &Hosts, next: impl Fn(&Site, &Node) -> Option<Release>) -> Action {
+fn save(hosts: &Observed, next: impl Fn(&Site, &Node) -> Option<Release>) -> Action {
     let changed = |(site, node): (&Site, &Node)| {
         Some((site.route.clone(), next(site, node).filter(|next| *next != node.release)?))
     };
-    Action::SaveReleases(hosts.nodes().filter_map(changed).collect())
+    Action::Site(SiteAction::SaveReleases(hosts.nodes().filter_map(changed).collect()))
 }
 
 /// Whether this command has changed a release, so that the next plan only verifies the result.
 pub fn has_changed(done: &[Action]) -> bool {
-    done.iter().any(|action| matches!(action, Action::SaveReleases(_)) || !action.starts().is_empty())
+    done.iter().any(|action| matches!(action, Action::Site(SiteAction::SaveReleases(_))) || !action.starts().is_empty())
 }
 
-fn verify(hosts: &Hosts) -> Result<(), Refusal> {
+fn verify(hosts: &Observed) -> Result<(), Refusal> {
     let other = hosts.nodes().find(|(_, node)| !node.runs(&node.release));
     other.map_or(Ok(()), |(site, _)| Err(Refusal::WrongBinary(site.route.clone())))
 }
 
-pub(super) fn upgrade(hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
+pub(super) fn upgrade(hosts: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
     let config = whole_config(hosts)?;
     for (site, node) in hosts.nodes() {
         site.host.offer.as_ref().ok_or_else(|| Refusal::NoBinary(site.route.clone()))?;
@@ -215,27 +223,27 @@ pub(super) fn upgrade(hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
     Ok(plan)
 }
 
-fn listed_hosts(hosts: &Hosts) -> FlatSettings {
+fn listed_hosts(hosts: &Observed) -> FlatSettings {
     let names = hosts.listed().map(|site| site.route.node.as_str()).collect::<Vec<_>>().join(" ");
     let destinations =
         hosts.listed().map(|site| (format!("nodes.{}.host", site.route.node), site.route.destination.clone()));
     destinations.chain([("nodes".to_owned(), names)]).collect()
 }
 
-fn restart_with_offer(hosts: &Hosts, config: &Config) -> Plan {
+fn restart_with_offer(hosts: &Observed, config: &Config) -> Plan {
     let (sites, in_force) = (hosts.nodes().map(|(site, _)| site), config.entry_version);
     let mut plan = Plan { services: unmanaged(&hosts.sites), ..Plan::default() };
     let ahead = hosts.nodes().find(|(site, node)| !is_offer_new(site, node) && node.release.former.is_none());
     plan.warnings
         .extend(with_other_binary(hosts).and(ahead).map(|(site, _)| Warning::AlreadyUpgraded(site.route.clone())));
     let begun = hosts.nodes().filter(|(_, node)| node.release.former.is_some());
-    plan.checks.push(Check::Healthy { except: begun.map(|(_, node)| node.name.clone()).collect() });
+    plan.needs_health_except = Some(begun.map(|(_, node)| node.name.clone()).collect());
     plan.checks.push(Check::BackupFile { is_repeated: former_binary(hosts).is_some() });
     plan.questions.extend(needs_every_voter(config).then_some(Question::Outage));
     if !stage(&mut plan, sites.clone()) {
         plan.unknowns.push(Warning::BinaryNotTried);
     } else if let Some(binary) = sites.clone().map(offered).find(|binary| binary.understands() < in_force) {
-        plan.push(Action::Clean(routes(sites)));
+        plan.push(SiteAction::Clean(routes(sites)));
         return Plan { shortfall: Some(Refusal::TooOld { binary: Box::new(binary), in_force }), ..plan };
     }
     let next = |site: &Site, Node { release, .. }: &Node| match offered(site) {
@@ -247,7 +255,7 @@ fn restart_with_offer(hosts: &Hosts, config: &Config) -> Plan {
             Release { binary, former: Some(release.binary.clone()), hold }
         }
     };
-    plan.push(Action::SaveBackup);
+    plan.push(WorkstationAction::SaveBackup);
     // A node that a user has started with the new binary needs no restart, but its service needs that binary.
     plan.push(save(hosts, |site, node| Some(next(site, node)).filter(|next| node.runs(next))));
     plan.push(Action::Roll { starts: starts(hosts, next), outage: Outage::IfUnavoidable });
@@ -257,7 +265,7 @@ fn restart_with_offer(hosts: &Hosts, config: &Config) -> Plan {
 
 /// Whether a node that fails in this action of an upgrade shows that the binary is bad. If all nodes have had the binary
 /// for a while, a stopped one may fail for any reason.
-pub fn tries_binary(hosts: &Hosts, action: &Action) -> bool {
+pub fn tries_binary(hosts: &Observed, action: &Action) -> bool {
     let is_new = |start: &Start| {
         let node = hosts.at(&start.route).and_then(Site::node);
         node.is_some_and(|node| node.process.is_some() || Some(&node.release) != start.release.as_ref())
@@ -270,7 +278,7 @@ fn before_upgrade(_: &Site, node: &Node) -> Release {
 }
 
 /// The members on none of the hosts that answer. Without a leader, each silent host may have one.
-pub fn left_out(hosts: &Hosts) -> Option<Refusal> {
+pub fn left_out(hosts: &Observed) -> Option<Refusal> {
     let names: Vec<String> = match hosts.config() {
         Some(config) => config
             .members
@@ -284,20 +292,20 @@ pub fn left_out(hosts: &Hosts) -> Option<Refusal> {
 }
 
 /// Whether the node at this route leaves as soon as its successor has caught up.
-pub(super) fn is_being_replaced(hosts: &Hosts, route: &Route) -> bool {
+pub(super) fn is_being_replaced(hosts: &Observed, route: &Route) -> bool {
     hosts.config().zip(hosts.at(route).and_then(Site::node)).is_some_and(|(config, node)| {
         config.rising.iter().any(|next| next.replaces == Some(node.id) && hosts.has_member(next.id))
     })
 }
 
 /// A rollback needs no leader: the new binary may have failed everywhere.
-pub(super) fn roll_back(hosts: &Hosts, is_automatic: bool, done: &[Action]) -> Result<Plan, Refusal> {
+pub(super) fn roll_back(hosts: &Observed, is_automatic: bool, done: &[Action]) -> Result<Plan, Refusal> {
     let mut plan = Plan { shortfall: left_out(hosts), ..Plan::default() };
     let empty = || hosts.listed().filter(|site| site.node().is_none());
     let has_only_started = matches!(done, [.., Action::Await(Condition::Contact(_)), Action::Observe]);
     if !done.is_empty() && !has_only_started {
         verify(hosts)?;
-        plan.push(Action::Clean(routes(hosts.answering())));
+        plan.push(SiteAction::Clean(routes(hosts.answering())));
         plan.remarks.extend(remark(hosts));
         plan.remarks.extend(empty().map(|site| Warning::NoNode(site.route.clone())));
         return Ok(plan);
@@ -325,7 +333,7 @@ pub(super) fn roll_back(hosts: &Hosts, is_automatic: bool, done: &[Action]) -> R
     if done.is_empty() && !stopped.is_empty() {
         // With these nodes the cluster may complete a change of its members, so the rest is planned again.
         let contact = Condition::Contact(stopped.iter().map(|start| start.route.node.clone()).collect());
-        plan.actions.extend([Action::Restart(stopped), Action::Await(contact), Action::Observe]);
+        plan.actions.extend([Action::Site(SiteAction::Restart(stopped)), Action::Await(contact), Action::Observe]);
         plan.unknowns.extend(hosts.leader.is_err().then_some(Warning::NotCompared));
     }
     plan.push(Action::Roll { starts: running, outage: Outage::AtOnceIfDown });
@@ -336,7 +344,7 @@ pub(super) fn roll_back(hosts: &Hosts, is_automatic: bool, done: &[Action]) -> R
 }
 
 /// Whether an open upgrade has yet to give this node its binary. Across platforms, only versions can be compared.
-fn lacks_new_binary(hosts: &Hosts, site: &Site, node: &Node) -> bool {
+fn lacks_new_binary(hosts: &Observed, site: &Site, node: &Node) -> bool {
     hosts.nodes().filter(|(_, other)| other.release.former.is_some()).any(|(upgraded, other)| {
         let (own, new) = (&node.release.binary, &other.release.binary);
         let is_other =
@@ -345,7 +353,7 @@ fn lacks_new_binary(hosts: &Hosts, site: &Site, node: &Node) -> bool {
     })
 }
 
-pub(super) fn finish(hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
+pub(super) fn finish(hosts: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
     let (config, mut plan) = (whole_config(hosts)?, Plan::default());
     if !done.is_empty() {
         verify(hosts)?;
@@ -357,7 +365,7 @@ pub(super) fn finish(hosts: &Hosts, done: &[Action]) -> Result<Plan, Refusal> {
     }
     if !done.is_empty() || phase(hosts) == Phase::Closed {
         // An interrupted run may have left the former binary.
-        plan.push(Action::Clean(routes(hosts.answering())));
+        plan.push(SiteAction::Clean(routes(hosts.answering())));
         let stopped = routes(hosts.nodes().map(|(site, _)| site).filter(|site| !site.is_running()));
         plan.remarks.extend((!stopped.is_empty()).then_some(Warning::NotRunning(stopped)));
         return Ok(plan);

@@ -1,4 +1,5 @@
-//! What one machine has of a cluster. It is classified once, when its report arrives.
+//! A site is the place of one node: a host, a directory on this machine, or a pod. It is classified once, when it is
+//! observed.
 
 use core::net::IpAddr;
 use std::fmt;
@@ -10,12 +11,12 @@ use raftctl_storage::layout::OldNode;
 use crate::host_record::{Binary, DATA_HOME, HostRecord, Release};
 use crate::spec::{NodeConfig, NodeSpec, Spec};
 
-/// The way to a machine. It says nothing about the node there: only a cluster id and a node id identify a member.
+/// The way to a site. It says nothing about the node there: only a cluster id and a node id identify a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Route {
     /// The name of the node that belongs there.
     pub node: String,
-    /// The argument for `ssh`; empty for this machine.
+    /// The argument for `ssh`; empty for a site that is not a host.
     pub destination: String,
     pub data_dir: Option<PathBuf>,
     /// False for a host that only earlier files have.
@@ -69,6 +70,8 @@ pub struct Node {
     pub is_elsewhere: bool,
     /// The time at which its CA was created, if it has the key.
     pub ca_made_s: Option<i64>,
+    /// False if it is stopped, and its directory is known to be damaged.
+    pub can_start: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -128,9 +131,14 @@ impl Route {
         Route { node: node.to_owned(), destination: destination.to_owned(), data_dir: None, is_listed }
     }
 
-    /// A node on this machine.
+    /// A node that is not on a host.
     pub fn here(node: &str) -> Route {
         Route::new(node, "", true)
+    }
+
+    /// A host has one site. Elsewhere each node has its own.
+    pub fn leads_to_same_site(&self, other: &Route) -> bool {
+        self.destination == other.destination && (!self.destination.is_empty() || self.node == other.node)
     }
 
     /// The hosts of a cluster file.
@@ -156,6 +164,12 @@ impl fmt::Display for Route {
 impl Site {
     pub fn unreachable(route: Route) -> Site {
         Site { route, state: SiteState::Unreachable, record: None, host: Host::default() }
+    }
+
+    /// A directory on this machine, or a pod. No binary has to be copied there.
+    pub fn without_service(route: Route, state: SiteState) -> Site {
+        let offer = Offer { hash: String::new(), shown: String::new(), staged: Some(Binary::default()) };
+        Site { route, state, record: None, host: Host { offer: Some(offer), ..Host::default() } }
     }
 
     /// Nothing can be changed on a read-only host, so it leaves like one that is gone.
@@ -189,6 +203,11 @@ impl Site {
 
     pub fn is_running(&self) -> bool {
         self.node().is_some_and(|node| node.process.is_some())
+    }
+
+    /// Whether its node is down, and nothing is known to keep it from starting.
+    pub fn is_startable(&self) -> bool {
+        self.node().is_some_and(|node| node.process.is_none() && node.can_start)
     }
 
     /// Whether its node runs, even if that is a former or a replaced one.
@@ -240,6 +259,26 @@ impl Site {
 }
 
 impl Node {
+    /// The id of a node whose file cannot be read. It may still have a process, and its start reports the cause.
+    pub const UNKNOWN_ID: NodeId = NodeId(0);
+
+    /// A node in a directory on this machine, or in a pod.
+    pub fn without_service(name: &str, id: NodeId, config: NodeConfig, is_running: bool) -> Node {
+        Node {
+            cluster_id: ClusterId::default(),
+            id,
+            name: name.to_owned(),
+            address: config.advertised().unwrap_or_default(),
+            config,
+            release: Release::of(Binary::default()),
+            process: is_running.then(Process::default),
+            service: Service::Installed,
+            is_elsewhere: false,
+            ca_made_s: None,
+            can_start: true,
+        }
+    }
+
     /// Whether its process is of this release.
     pub fn runs(&self, release: &Release) -> bool {
         self.process.as_ref().is_some_and(|process| process.hash == release.binary.hash && process.hold == release.hold)

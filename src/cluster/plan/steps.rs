@@ -9,33 +9,9 @@ use raftctl_raft::quorum::majority;
 
 use super::differences::{self, Difference, Found};
 use super::order::{self, NodeUpdate};
-use crate::local::LocalNode;
 use crate::present::{CurrentMember, PresentState};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, NodeConfig, Spec, WITNESS};
-
-/// The state that a command wants. What it does not name stays as it is.
-#[derive(Clone, Debug)]
-pub enum DesiredState {
-    /// The cluster matches this description, and all its nodes run.
-    Described(Box<Description>),
-    /// The nodes run.
-    Running,
-    /// The nodes run in new processes, which start one after another if `is_rolling`.
-    Restarted { is_rolling: bool },
-    /// The cluster has this number of voters.
-    Voters(usize),
-}
-
-impl DesiredState {
-    /// The description that the cluster has to match, if there is one.
-    pub fn description(&self) -> Option<&Description> {
-        match self {
-            DesiredState::Described(description) => Some(description),
-            _ => None,
-        }
-    }
-}
 
 /// The description of a cluster, from a cluster file or from options.
 #[derive(Clone, Debug)]
@@ -58,8 +34,6 @@ pub struct Steps {
     pub new_path: Option<PathBuf>,
     /// New settings of stopped nodes. They are written before the nodes start, so that these need no restart.
     pub settings_before_start: Vec<NodeUpdate>,
-    /// Names of the nodes to stop.
-    pub stop: Vec<String>,
     /// Names of the nodes to start.
     pub start: Vec<String>,
     /// Steps once the nodes run. Those for nodes in `settings_before_start` are complete then.
@@ -69,8 +43,8 @@ pub struct Steps {
     pub clash: Option<(String, String, SocketAddr)>,
     /// Number of further voters that would have to leave. They run on other machines.
     pub out_of_reach: usize,
-    /// Further actions that the user must confirm, which only the caller knows.
-    pub more_questions: Vec<String>,
+    /// Whether the comparison has certainly seen all members.
+    pub is_complete: bool,
     /// The present voters.
     voters: Vec<String>,
     /// Whether the cluster has a witness, with which one of two voters can go on without the other.
@@ -97,8 +71,6 @@ pub enum Step {
     Join(JoiningNode),
     /// Restarts these nodes one after another, with new settings.
     Restart(Vec<NodeUpdate>),
-    /// Restarts these nodes one after another, with the same settings.
-    RestartUnchanged(Vec<String>),
     /// Changes these settings of the whole cluster, through the replicated log.
     Settings(FlatSettings),
     Demote(String),
@@ -145,37 +117,9 @@ pub struct Stage {
     pub tolerates: Option<usize>,
 }
 
-/// Compares the two states.
-pub fn steps(desired: &DesiredState, present: &PresentState) -> Steps {
-    let names = |nodes: &[LocalNode]| nodes.iter().map(|node| node.name.clone()).collect::<Vec<_>>();
-    let (running, stopped) = (names(&present.here.running), names(&present.here.stopped));
-    match desired {
-        DesiredState::Running => Steps { start: stopped, ..Steps::default() },
-        DesiredState::Restarted { is_rolling } => {
-            let all = [&running[..], &stopped[..]].concat();
-            match is_rolling {
-                true => Steps { changes: vec![Step::RestartUnchanged(all)], ..Steps::default() },
-                false => Steps { stop: running, start: all, ..Steps::default() },
-            }
-        }
-        DesiredState::Voters(count) => scale(*count, present),
-        DesiredState::Described(description) if description.is_fresh || !present.exists => Steps {
-            delete: present.exists,
-            create: true,
-            start: description.spec.nodes.iter().map(|node| node.name.clone()).collect(),
-            ..Steps::default()
-        },
-        DesiredState::Described(description) => {
-            let known = present.record.as_ref().and_then(|record| record.file.as_ref());
-            let new_path = description.file.clone().filter(|file| Some(file) != known);
-            Steps { new_path, start: stopped, ..changes(&description.spec, present) }
-        }
-    }
-}
-
 /// The steps to this number of voters. New nodes run on this machine. Of the present ones, those that joined last leave
 /// first.
-fn scale(wanted: usize, present: &PresentState) -> Steps {
+pub(super) fn scale(wanted: usize, present: &PresentState) -> Steps {
     let is_voter = |one: &&CurrentMember| one.role == Some(MemberRole::Voter) && !one.is_leaving;
     let voters = || present.members.iter().filter(is_voter);
     let count = voters().filter(|one| one.replaces.is_none()).count();
@@ -210,7 +154,16 @@ pub(super) fn changes(spec: &Spec, present: &PresentState) -> Steps {
     let changes = changes.chain(demoted.into_iter().map(Step::Demote)).chain(removed.into_iter().map(Step::Remove));
     let changes = changes.chain(ordered.last.into_iter().map(Step::Restart)).collect();
     let has_witness = present.settings.get(WITNESS.key).is_some_and(|address| address != "off");
-    Steps { settings_before_start, changes, differences, clash: ordered.clash, voters, has_witness, ..Steps::default() }
+    Steps {
+        settings_before_start,
+        changes,
+        differences,
+        clash: ordered.clash,
+        is_complete: present.is_complete,
+        voters,
+        has_witness,
+        ..Steps::default()
+    }
 }
 
 impl Steps {
@@ -223,12 +176,12 @@ impl Steps {
         self.changes.iter().filter_map(leaves).collect()
     }
 
-    /// Whether steps are left once the nodes run with the settings that are written before.
-    pub fn need_running_nodes(&self) -> bool {
-        self.changes.iter().any(|step| !self.is_done_before_start(step))
+    /// The steps that are left once the nodes run with the settings that are written before.
+    pub fn after_start(&self) -> impl Iterator<Item = &Step> {
+        self.changes.iter().filter(|step| !self.is_done_before_start(step))
     }
 
-    pub(super) fn is_done_before_start(&self, step: &Step) -> bool {
+    fn is_done_before_start(&self, step: &Step) -> bool {
         matches!(step, Step::Restart(updates) if updates.iter().all(|update| self.settings_before_start.contains(update)))
     }
 
@@ -237,14 +190,8 @@ impl Steps {
     }
 
     /// The new settings of present nodes.
-    pub(super) fn updates(&self) -> impl Iterator<Item = &NodeUpdate> {
+    pub fn updates(&self) -> impl Iterator<Item = &NodeUpdate> {
         self.changes.iter().flat_map(|step| if let Step::Restart(updates) = step { &updates[..] } else { &[] })
-    }
-
-    /// Actions that the user must confirm first, each in a few words. With `purge`, the data of leaving nodes is
-    /// deleted, too.
-    pub fn questions(&self, purge: bool) -> Vec<String> {
-        self.more_questions.iter().cloned().chain(self.risks().iter().map(|risk| risk.text(purge))).collect()
     }
 
     pub(super) fn risks(&self) -> Vec<Risk> {
@@ -266,7 +213,7 @@ impl Steps {
                         risks.push(Risk::Outage(running));
                     }
                 }
-                Step::Add | Step::Promote(_) | Step::Join(_) | Step::RestartUnchanged(_) | Step::Settings(_) => {}
+                Step::Add | Step::Promote(_) | Step::Join(_) | Step::Settings(_) => {}
             }
             step.apply_to(&mut voters);
         }
@@ -311,11 +258,6 @@ impl Steps {
 }
 
 impl Step {
-    /// The node that loses its vote. The step needs the stop permit, because the holder of that counts on all votes.
-    pub fn takes_vote_of(&self) -> Option<&str> {
-        if let Step::Remove(name) | Step::Demote(name) = self { Some(name) } else { None }
-    }
-
     /// Describes the step in a few words.
     pub fn text(&self) -> String {
         match self {
@@ -342,7 +284,6 @@ impl Step {
                     (up, down) => format!("start {down} with new settings, and restart {up}, one at a time"),
                 }
             }
-            Step::RestartUnchanged(names) => format!("restart {}, one at a time", names.join(" ")),
             Step::Settings(values) => {
                 let keys: Vec<&str> = values.keys().map(String::as_str).collect();
                 format!("change {}, without a restart", keys.join(" "))
@@ -359,7 +300,6 @@ impl Step {
             Step::Add
             | Step::Join(JoiningNode { role: MemberRole::Learner, .. })
             | Step::Restart(_)
-            | Step::RestartUnchanged(_)
             | Step::Settings(_) => {}
             Step::Promote(name) => voters.push(name.clone()),
             Step::Join(JoiningNode { name, replaces, .. }) => {
@@ -375,8 +315,6 @@ impl Step {
 mod tests {
     use super::*;
     use crate::differences::Difference;
-    use crate::present::NodesHere;
-    use crate::record::ClusterRecord;
     use crate::spec::{NodeSpec, parse};
 
     const THREE: &str = "[{name: n1, listen: '127.0.0.1:1'}, {name: n2, listen: '127.0.0.1:2'}, {name: n3}]";
@@ -413,28 +351,11 @@ mod tests {
 
     /// Compares a description with an existing cluster. `before`: the files that were applied earlier.
     fn compare(before: &[FlatSettings], spec: &Spec, present: &PresentState) -> Steps {
-        let record = |facts: &FlatSettings| ClusterRecord {
-            cluster: "demo".to_owned(),
-            cluster_id: String::new(),
-            file: None,
-            facts: facts.clone(),
-            restored_from: None,
-        };
-        let present = PresentState {
-            has_hosts: false,
-            replaced_id: None,
-            remains: Default::default(),
-            exists: true,
-            record: before.first().map(record),
-            unfinished: before[1..].to_vec(),
-            here: NodesHere::default(),
-            members: present.members.clone(),
-            is_complete: present.is_complete,
-            removed: present.removed.clone(),
-            settings: present.settings.clone(),
-        };
-        let description = Description { spec: spec.clone(), file: None, is_fresh: false };
-        steps(&DesiredState::Described(Box::new(description)), &present)
+        changes(spec, &PresentState { earlier_files: before.to_vec(), ..present.clone() })
+    }
+
+    fn questions(steps: &Steps, purge: bool) -> Vec<String> {
+        steps.risks().iter().map(|risk| risk.text(purge)).collect()
     }
 
     fn texts(before: &[&Spec], now: &Spec, cluster: &PresentState) -> Vec<String> {
@@ -498,18 +419,10 @@ mod tests {
     }
 
     /// Does to values what commands do to directories and processes.
-    fn carry_out(steps: &Steps, description: &Description, present: &mut PresentState) {
-        let Description { spec, file, .. } = description;
-        let facts = spec.facts();
-        if steps.create {
-            *present = PresentState { exists: true, ..cluster(spec) };
-        }
+    fn carry_out(steps: &Steps, present: &mut PresentState) {
         for NodeUpdate { name, config, .. } in &steps.settings_before_start {
             node(present, name).config = Some(config.clone());
         }
-        let is_started = |node: &LocalNode| steps.start.contains(&node.name);
-        let (started, stopped) = std::mem::take(&mut present.here.stopped).into_iter().partition(is_started);
-        (present.here.running, present.here.stopped) = (started, stopped);
         present.members.iter_mut().for_each(|member| member.is_running = true);
         for step in &steps.changes {
             match step {
@@ -517,9 +430,9 @@ mod tests {
                 Step::Demote(name) => node(present, name).role = Some(MemberRole::Learner),
                 Step::Remove(name) => present.members.retain(|member| member.name != *name),
                 Step::Settings(values) => present.settings.extend(values.clone()),
-                Step::Add | Step::RestartUnchanged(_) => unreachable!("no description leads to this step"),
+                Step::Add => panic!("no description leads to this step"),
                 Step::Restart(updates) => {
-                    updates.iter().for_each(|one| node(present, &one.name).config = Some(one.config.clone()));
+                    updates.iter().for_each(|update| node(present, &update.name).config = Some(update.config.clone()));
                 }
                 Step::Join(JoiningNode { name, role, replaces, config }) => {
                     present.members.retain(|member| member.name != *name && Some(&member.name) != replaces.as_ref());
@@ -535,9 +448,6 @@ mod tests {
                 }
             }
         }
-        let (cluster, cluster_id) = (spec.cluster.clone(), String::new());
-        present.record = Some(ClusterRecord { cluster, cluster_id, file: file.clone(), facts, restored_from: None });
-        present.unfinished.clear();
     }
 
     #[test]
@@ -552,47 +462,18 @@ mod tests {
             spec(&swapped, "limits: {max_value_size: 2MiB}"),
             spec(&learner, "storage: {sync: none}\netcd: 127.0.0.1:0"),
         ];
-        let local = |name: &String| LocalNode { name: name.clone(), directory: PathBuf::new() };
         for (from, to) in (0..wanted.len()).flat_map(|from| (0..wanted.len()).map(move |to| (from, to))) {
             for is_stopped in [false, true] {
-                let described = |spec: &Spec, file: &str| {
-                    Box::new(Description { spec: spec.clone(), file: Some(file.into()), is_fresh: false })
-                };
-                let (old, new) = (described(&wanted[from], "/old.yaml"), described(&wanted[to], "/new.yaml"));
-                let mut present = PresentState::default();
-                let first = steps(&DesiredState::Described(old.clone()), &present);
-                assert!(first.create && first.start.len() == wanted[from].nodes.len(), "{first:?}");
-                carry_out(&first, &old, &mut present);
-                if is_stopped {
-                    present.here.stopped = first.start.iter().map(local).collect();
-                    present.members.iter_mut().for_each(|member| member.is_running = false);
-                }
-                let desired = DesiredState::Described(new.clone());
-                let second = steps(&desired, &present);
-                assert_eq!((second.new_path.is_some(), second.start.is_empty()), (true, !is_stopped));
-                assert_eq!((from == to, second.clash.as_ref()), (second.changes.is_empty(), None), "{second:?}");
-                carry_out(&second, &new, &mut present);
-                let third = steps(&desired, &present);
-                let none = Steps { voters: third.voters.clone(), ..Steps::default() };
-                assert_eq!(third, none, "{from} → {to}, stopped: {is_stopped}: {second:?}");
+                let mut present = cluster(&wanted[from]);
+                present.members.iter_mut().for_each(|member| member.is_running = !is_stopped);
+                let first = compare(&[wanted[from].facts()], &wanted[to], &present);
+                assert_eq!((from == to, first.clash.as_ref()), (first.changes.is_empty(), None), "{first:?}");
+                carry_out(&first, &mut present);
+                let second = compare(&[wanted[to].facts()], &wanted[to], &present);
+                let none = Steps { voters: second.voters.clone(), is_complete: true, ..Steps::default() };
+                assert_eq!(second, none, "{from} → {to}, stopped: {is_stopped}: {first:?}");
             }
         }
-    }
-
-    #[test]
-    fn nodes_are_started_if_they_are_down_and_restarted_in_any_case() {
-        let nodes = |names: &[&str]| -> Vec<LocalNode> {
-            names.iter().map(|name| LocalNode { name: (*name).to_owned(), directory: PathBuf::new() }).collect()
-        };
-        let here = NodesHere { running: nodes(&["n1"]), stopped: nodes(&["n2"]), lost: Vec::new() };
-        let present = PresentState { exists: true, here, ..PresentState::default() };
-        let found = |desired: DesiredState| steps(&desired, &present);
-        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
-        assert_eq!(found(DesiredState::Running), Steps { start: names(&["n2"]), ..Steps::default() });
-        let restarted = Steps { stop: names(&["n1"]), start: names(&["n1", "n2"]), ..Steps::default() };
-        assert_eq!(found(DesiredState::Restarted { is_rolling: false }), restarted);
-        let changes = vec![Step::RestartUnchanged(names(&["n1", "n2"]))];
-        assert_eq!(found(DesiredState::Restarted { is_rolling: true }), Steps { changes, ..Steps::default() });
     }
 
     #[test]
@@ -601,7 +482,7 @@ mod tests {
         let row = |wanted: usize, change: fn(&mut PresentState)| {
             let mut present = cluster(&four);
             change(&mut present);
-            let found = steps(&DesiredState::Voters(wanted), &present);
+            let found = scale(wanted, &present);
             (found.changes.iter().map(Step::text).collect::<Vec<_>>(), found.out_of_reach)
         };
         let expected =
@@ -626,15 +507,6 @@ mod tests {
         };
         assert_eq!(row(3, is_replacing), expected(&[], 0));
         assert_eq!(row(3, |present| node(present, "n3").is_leaving = true), expected(&[], 0));
-    }
-
-    #[test]
-    fn a_fresh_cluster_replaces_the_one_with_its_name() {
-        let description = Description { spec: spec(THREE, ""), file: None, is_fresh: true };
-        let present = PresentState { exists: true, ..PresentState::default() };
-        let found = steps(&DesiredState::Described(Box::new(description)), &present);
-        let start = ["n1", "n2", "n3"].map(str::to_owned).to_vec();
-        assert_eq!(found, Steps { delete: true, create: true, start, ..Steps::default() });
     }
 
     #[test]
@@ -683,7 +555,11 @@ mod tests {
         assert_eq!(keys(&three, &three, &opened), ["(etcd)"], "by `node --etcd`");
         assert_eq!(keys(&three, &spec("3", "etcd: 127.0.0.1:0"), &opened), ["etcd"]);
         let unknown = compare(&[FlatSettings::new()], &three, &moved);
-        assert_eq!(unknown, Steps { voters: unknown.voters.clone(), ..Steps::default() }, "it has joined elsewhere");
+        assert_eq!(
+            unknown,
+            Steps { voters: unknown.voters.clone(), is_complete: true, ..Steps::default() },
+            "it has joined elsewhere"
+        );
     }
 
     #[test]
@@ -742,14 +618,14 @@ mod tests {
         partly.members.iter_mut().for_each(|one| one.is_running = false);
         let found = compare(&[three.facts()], &silent, &partly);
         assert_eq!(found.settings_before_start.len(), 3);
-        assert_eq!(found.questions(false), [""; 0]);
+        assert_eq!(questions(&found, false), [""; 0]);
     }
 
     #[test]
     fn the_user_confirms_removals_and_pauses_of_writes_and_sees_the_failure_tolerance_of_each_step() {
         let (five, three) = (spec("5", ""), spec("3", "http: off"));
         let found = compare(&[five.facts()], &three, &cluster(&five));
-        assert_eq!(found.questions(true), ["remove n4 and all its data", "remove n5 and all its data"]);
+        assert_eq!(questions(&found, true), ["remove n4 and all its data", "remove n5 and all its data"]);
         let left: Vec<_> = found.stages(&[]).iter().map(|one| (one.voters.len(), one.quorum, one.tolerates)).collect();
         assert_eq!(left, [(5, 3, Some(2)), (5, 3, Some(1)), (4, 3, Some(1)), (3, 2, Some(1))]);
         let with_silent =
@@ -762,7 +638,7 @@ mod tests {
         let (one, other) = (spec("1", ""), spec("1", "storage: {sync: none}"));
         let found = compare(&[one.facts()], &other, &cluster(&one));
         assert_eq!(
-            found.questions(false).len(),
+            questions(&found, false).len(),
             2,
             "one question is about the pause of writes, the other one about lost writes"
         );

@@ -1,9 +1,10 @@
 //! Finds all hosts of a cluster. It begins with those of a file or a context, whose records lead to the others.
 
 use super::finding::Refusal;
-use super::hosts::Hosts;
+use super::observed::Observed;
 use super::old_nodes;
 use super::site::{Route, Site, SiteState};
+use crate::inventory::Placement;
 
 /// What this machine knows before it visits a host.
 #[derive(Clone, Debug, Default)]
@@ -22,8 +23,8 @@ pub struct Known {
 /// Returns what the hosts at these routes have, in the same order.
 pub type Visit<'a> = &'a mut dyn FnMut(&[Route]) -> Vec<Site>;
 
-pub fn survey(known: &Known, visit: Visit<'_>) -> Hosts {
-    let mut hosts = Hosts::new(&known.cluster);
+pub fn survey(known: &Known, visit: Visit<'_>) -> Observed {
+    let mut hosts = Observed::new(&known.cluster, Placement::Hosts);
     hosts.is_from_file = known.file.is_some();
     hosts.context_id.clone_from(&known.context_id);
     hosts.context_addresses =
@@ -39,7 +40,7 @@ pub fn survey(known: &Known, visit: Visit<'_>) -> Hosts {
     hosts
 }
 
-fn from_file(hosts: &mut Hosts, listed: &[Route], known: &Known, visit: Visit<'_>) {
+fn from_file(hosts: &mut Observed, listed: &[Route], known: &Known, visit: Visit<'_>) {
     add(hosts, listed.to_vec(), visit);
     let mut earlier = recorded_hosts(hosts);
     if hosts.cluster_id().is_none() || known.seeks_survivors {
@@ -68,7 +69,7 @@ fn from_file(hosts: &mut Hosts, listed: &[Route], known: &Known, visit: Visit<'_
 }
 
 /// Another user may have added or replaced hosts since the context was saved.
-fn from_context(hosts: &mut Hosts, known: &Known, visit: Visit<'_>) {
+fn from_context(hosts: &mut Observed, known: &Known, visit: Visit<'_>) {
     add(hosts, known.context_hosts.iter().map(|(route, _)| route.clone()).collect(), visit);
     let recorded = recorded_hosts(hosts);
     if recorded.is_empty() {
@@ -94,12 +95,12 @@ fn from_context(hosts: &mut Hosts, known: &Known, visit: Visit<'_>) {
     }
 }
 
-fn recorded_hosts(hosts: &Hosts) -> Vec<Route> {
+fn recorded_hosts(hosts: &Observed) -> Vec<Route> {
     hosts.files().hosts().map(|(node, destination)| Route::new(node, destination, false)).collect()
 }
 
 /// The hosts on which a node of a replaced cluster runs again.
-fn returned_hosts(hosts: &Hosts) -> Vec<Route> {
+fn returned_hosts(hosts: &Observed) -> Vec<Route> {
     old_nodes::returned(hosts).iter().filter_map(|old| Some(Route::new(&old.name, old.host.as_ref()?, false))).collect()
 }
 
@@ -113,7 +114,7 @@ fn is_only_known_as(site: &Site, route: &Route) -> bool {
     site.route.node == route.node && known_hosts(site).all(|host| host == route.destination)
 }
 
-fn add(hosts: &mut Hosts, routes: Vec<Route>, visit: Visit<'_>) {
+fn add(hosts: &mut Observed, routes: Vec<Route>, visit: Visit<'_>) {
     let mut new: Vec<Route> = Vec::new();
     for route in routes {
         if hosts.at(&route).is_none() && new.iter().all(|other| other.destination != route.destination) {
@@ -142,7 +143,7 @@ fn add(hosts: &mut Hosts, routes: Vec<Route>, visit: Visit<'_>) {
 }
 
 /// The record of a recovered cluster names its predecessors, whose nodes may return.
-pub(super) fn mark_replaced(hosts: &mut Hosts) {
+pub(super) fn mark_replaced(hosts: &mut Observed) {
     let records = hosts.nodes().filter_map(|(site, _)| site.record.as_ref());
     let replaced: Vec<String> = records.flat_map(|record| record.files.replaced.clone()).collect();
     for site in &mut hosts.sites {

@@ -11,7 +11,7 @@ use raftctl_cluster::rotation::{StolenSecret, Survey, TheftEvent, lock_out, surv
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::clients::KnownClient;
-use raftctl_peers::channel;
+use raftctl_pods::channel;
 use serde::Serialize;
 
 use super::access::CommandAccess;

@@ -3,50 +3,58 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
+use raftctl_cluster::drive::Round;
 use raftctl_cluster::local::free_name;
+use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::make;
+use raftctl_cluster::plan::Observed;
+use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::ports::{self, PortError};
-use raftctl_cluster::present::PresentState;
-use raftctl_cluster::steps::{Description, DesiredState, Step, Steps};
+use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{EtcdAddress, NodeFile};
 
-use super::desired_state::Request;
+use super::request::Request;
 use crate::Context;
-use crate::connection::earlier_state::LogsArgs;
 use crate::connection::shared_settings::refuse_taken_witness;
 use crate::local::clusters::{
     check_restart, file_of, lost_failure, no_nodes, refuse_copy, refuse_source_inside, refuse_unreadable,
 };
 use crate::targets::new_cluster::{creation_failure, exists, shared_port_advice};
-use crate::targets::selection::{self, LocalCluster, LocalNode};
+use crate::targets::selection::{self, LocalCluster};
 use crate::text::typed_line::TypedLine;
 
-/// Refuses an existing cluster that the arguments do not fit, or of which no node can run here.
+/// The error for a backup or a file that an existing cluster does not take; none for other refusals.
+pub(super) fn not_for_this_cluster(Request { cluster, backup, .. }: &Request, refusal: &Refusal) -> Option<Failure> {
+    let name = &cluster.name;
+    if let (Refusal::BackupForExisting, Some(backup)) = (refusal, backup) {
+        let fix = format!("{}\nwith --fresh instead, the backup replaces all data of {name}", as_second(cluster));
+        return Some(exists(name, &cluster.directory, backup).fix(fix));
+    }
+    let Refusal::OtherFile { known, given } = refusal else { return None };
+    let adopt = format!("to apply this file to {name}: {}", TypedLine::of_this_process().with(&["--adopt"]));
+    let second = match made_from(cluster, given) {
+        Some(name) => format!("{name} was started from this file: {}", with_name(&name)),
+        None => as_second(cluster),
+    };
+    // A file that is gone has probably been moved.
+    let [first, other] = if known.exists() { [second, adopt] } else { [adopt, second] };
+    let failure = Failure::new(Code::OtherFile, format!("cannot start {name} from this file")).cause(format!(
+        "{name} belongs to {}, not to {}",
+        known.display(),
+        given.display()
+    ));
+    Some(failure.fix(format!("{first}\n{other}")))
+}
+
+/// Refuses an existing cluster that the options do not fit, or of which no node can run here.
 pub(super) fn refuse_existing(
     context: &Context,
-    Request { cluster, backup, arguments, .. }: &Request,
-    (present, steps): (&PresentState, &Steps),
+    Request { cluster, arguments, .. }: &Request,
+    observed: &Observed,
+    lost: &[LostNode],
 ) -> Result<(), Failure> {
     let name = &cluster.name;
-    if let Some(backup) = backup {
-        return Err(exists(name, &cluster.directory, backup)
-            .fix(format!("{}\nwith --fresh instead, the backup replaces all data of {name}", as_second(cluster))));
-    }
-    // A cluster that was created without a file accepts its first one.
-    let known = present.record.as_ref().and_then(|record| record.file.as_ref());
-    if let Some((path, known)) = steps.new_path.as_ref().zip(known).filter(|_| !arguments.adopt) {
-        let adopt = format!("to apply this file to {name}: {}", TypedLine::of_this_process().with(&["--adopt"]));
-        let second = match made_from(cluster, path) {
-            Some(name) => format!("{name} was started from this file: {}", with_name(&name)),
-            None => as_second(cluster),
-        };
-        // A file that is gone has probably been moved.
-        let [first, other] = if known.exists() { [second, adopt] } else { [adopt, second] };
-        return Err(Failure::new(Code::OtherFile, format!("cannot start {name} from this file"))
-            .cause(format!("{name} belongs to {}, not to {}", known.display(), path.display()))
-            .fix(format!("{first}\n{other}")));
-    }
     if arguments.external_ca {
         return Err(Failure::new(
             Code::Unchangeable,
@@ -57,12 +65,10 @@ pub(super) fn refuse_existing(
     }
     selection::advise_about(context, selection::About::Local(name.clone()));
     refuse_copy(cluster)?;
-    let here = &present.here;
-    match (here.running.is_empty() && here.stopped.is_empty(), here.lost.is_empty()) {
-        (false, _) => Ok(()),
-        (true, true) => Err(no_nodes(cluster)?),
-        (true, false) => Err(lost_failure(cluster, &here.lost, false)),
+    if observed.sites.iter().any(|site| site.is_running() || site.is_startable()) {
+        return Ok(());
     }
+    Err(if lost.is_empty() { no_nodes(cluster)? } else { lost_failure(cluster, lost, false) })
 }
 
 /// Advice to repeat the command under a name that is free.
@@ -80,35 +86,29 @@ fn made_from(cluster: &LocalCluster, file: &Path) -> Option<String> {
     selection::clusters(cluster.directory.parent()?).ok()?.into_iter().find(has_file).map(|other| other.name)
 }
 
-/// Checks whether all steps are possible. `restored`: the backup for a new cluster.
-pub(super) fn check(
-    cluster: &LocalCluster,
-    desired: &DesiredState,
-    (present, steps): (&PresentState, &Steps),
-    restored: Option<(&Path, &LogsArgs)>,
-) -> Result<(), Failure> {
-    let Some(description) = desired.description() else { return Ok(()) };
+/// Checks whether the ports, the files and the rights on this machine allow all steps.
+pub(super) fn check(cluster: &LocalCluster, description: &Description, round: &Round) -> Result<(), Failure> {
+    let steps = &round.plan.steps;
     if let Some(address) = description.spec.witness.as_ref().filter(|_| steps.create) {
         refuse_taken_witness(address)?;
     }
     if steps.delete {
         refuse_unreadable(cluster)?;
-        if let Some((file, earlier)) = restored {
-            let sources = std::iter::once(file).chain(earlier.logs.iter().map(|log| &**log));
-            refuse_source_inside(&sources.collect::<Vec<_>>(), earlier.moment.option(), &cluster.directory)?;
-        }
         // The old cluster is removed only if the new one can be created.
         return make::check_addresses(&description.spec, &addresses(cluster)?)
             .map_err(|error| creation_failure(&cluster.name, &error));
     }
-    ports::check(present, steps).map_err(|error| port_failure(description, error))?;
-    let is_restarted = |node: &LocalNode| {
-        let restarts_it =
-            |step: &Step| matches!(step, Step::Restart(updates) if updates.iter().any(|one| one.name == node.name));
-        steps.changes.iter().any(restarts_it)
-    };
-    let here = present.here.running.iter().chain(&present.here.stopped);
-    check_restart(&here.filter(|node| is_restarted(node)).cloned().collect::<Vec<_>>())
+    ports::check(&round.observed, steps).map_err(|error| port_failure(description, error))?;
+    let usable = round.observed.sites.iter().filter(|site| site.is_running() || site.is_startable());
+    let restarted = usable.filter(|site| steps.updates().any(|update| update.name == site.route.node));
+    check_restart(&restarted.map(|site| cluster.node(&site.route.node)).collect::<Vec<_>>())
+}
+
+/// Refuses to delete the backup or the logs from which the new cluster is restored.
+pub(super) fn check_backup_survives(Request { cluster, arguments, .. }: &Request) -> Result<(), Failure> {
+    let sources: Vec<&Path> =
+        arguments.restore.as_deref().into_iter().chain(arguments.earlier.logs.iter().map(|log| &**log)).collect();
+    refuse_source_inside(&sources, arguments.earlier.moment.option(), &cluster.directory)
 }
 
 /// The addresses at which the nodes of this cluster listen and serve.

@@ -11,7 +11,7 @@ use raftctl_node::wall_ms;
 use raftctl_storage::layout::NodeFile;
 
 use super::check::addresses;
-use super::desired_state::{Request, given_name};
+use super::request::{Request, given_name};
 use crate::Context;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster};
@@ -29,8 +29,8 @@ pub(super) fn describe_backup(backup: &Backup) -> String {
 }
 
 pub(super) fn create(context: &Context, request: &Request) -> Result<(), Failure> {
-    let Request { cluster, backup, arguments, desired, .. } = request;
-    let Description { spec, file, .. } = desired.description().expect("only a description leads to a new cluster");
+    let Request { cluster, backup, arguments, description, .. } = request;
+    let Description { spec, file, .. } = description.as_ref().expect("only a description leads to a new cluster");
     let new_cluster = NewCluster {
         directory: &cluster.directory,
         spec,

@@ -8,7 +8,7 @@ use raftctl_cluster::plan::Goal;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
-use super::this_machine::{Scope, ThisMachine};
+use super::this_machine::ThisMachine;
 use crate::Context;
 use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
 use crate::base::facts;
@@ -149,7 +149,7 @@ fn take_down(context: &Context, cluster: &LocalCluster, arguments: &Args) -> Res
     let is_kept = arguments.purge && link_target(cluster).is_some();
     let nodes =
         if is_kept { Vec::new() } else { selection::nodes(cluster).map_err(|error| NotDown::Failed(error.into()))? };
-    let mut machine = ThisMachine::new(context, cluster, Scope::Nodes(Vec::new()));
+    let mut machine = ThisMachine::new(context, cluster, goal.clone());
     machine.yes = arguments.yes;
     Driver::new(goal).reach(&machine).map_err(|halt| match halt {
         Halt::Hindered(failure) => NotDown::Declined(*failure),

@@ -11,7 +11,6 @@ use anstyle::Style;
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::follow::LogTailer;
 use raftctl_cluster::keep_running;
-use raftctl_cluster::lock::Lock;
 use raftctl_cluster::process::{self, ProcessMode, STOP_TIMEOUT};
 use raftctl_cluster::restarts::Record;
 use raftctl_cluster::start::{StartedNodes, start_processes_until};
@@ -35,18 +34,13 @@ use crate::targets::selection::{self, LocalCluster, LocalNode};
 /// Interval between two checks of logs, processes and requests.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A task for another thread, which begins once the nodes run. It keeps the lock until it has finished.
-pub(super) type SideTask = Box<dyn FnOnce(Option<Lock>) + Send>;
-
-/// Runs the nodes until a signal comes. `lock` keeps other commands from changing the cluster until the nodes run and
-/// `side_task` has finished.
+/// Starts the nodes that are `down`, calls `on_started`, and runs them until a signal comes.
 pub(super) fn run(
     context: &Context,
     cluster: &LocalCluster,
     down: &[LocalNode],
     restart_nodes: bool,
-    lock: Option<Lock>,
-    side_task: Option<SideTask>,
+    on_started: &dyn Fn(),
 ) -> Result<Exit, Failure> {
     let _supervision = supervisor::begin(&cluster.directory)
         .map_err(|error| Failure::new(Code::SupervisorFailed, "cannot record this supervisor").because(&error))?;
@@ -54,7 +48,7 @@ pub(super) fn run(
     let mut views: Vec<LogView> = nodes.iter().enumerate().map(|(at, node)| LogView::new(node, at)).collect();
     let policy =
         RestartPolicy { cluster: &cluster.directory, mode: ProcessMode::WithThisProcess, restarts: restart_nodes };
-    let result = start_and_watch(context, cluster, policy, down, &mut views, (lock, side_task));
+    let result = start_and_watch(context, cluster, policy, down, &mut views, on_started);
     let directories = directories(&selection::nodes(cluster)?);
     let killed = process::stop(&directories, STOP_TIMEOUT);
     for view in &mut views {
@@ -73,7 +67,7 @@ fn start_and_watch(
     policy: RestartPolicy<'_>,
     down: &[LocalNode],
     views: &mut Vec<LogView>,
-    (lock, side_task): (Option<Lock>, Option<SideTask>),
+    on_started: &dyn Fn(),
 ) -> Result<Exit, Failure> {
     let program = raftctl_system::process::own_program().map_err(|error| {
         Failure::new(Code::SupervisorFailed, "cannot determine which binary to run the nodes with").because(&error)
@@ -99,10 +93,7 @@ fn start_and_watch(
         let child = children.iter().position(|(name, _)| *name == node.name).map(|at| children.swap_remove(at).1);
         watched.push(SupervisedNode::new(&node, &program, child));
     }
-    match side_task {
-        Some(work) => drop(threads::start(move || work(lock))?),
-        None => drop(lock),
-    }
+    on_started();
     if end.received.is_none() {
         let running = match watched.len() {
             1 => "1 node is running; press Ctrl-C to stop it".to_owned(),

@@ -1,8 +1,8 @@
 //! Runs the commands below `cluster` for nodes on hosts, and prints their results.
 
 use raftctl_cluster::drive::Round;
-use raftctl_cluster::plan::action::Action;
-use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::plan::action::{Action, SiteAction};
+use raftctl_cluster::plan::site::{Route, Site};
 use raftctl_cluster::plan::{FileGoal, Goal, has_created};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::raftctl;
@@ -10,7 +10,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::Machine;
 
 use super::create::describe_backup;
-use super::desired_state::Request;
+use super::request::Request;
 use super::show::{Comparison, show_change, show_diff};
 use crate::Context;
 use crate::connection::leadership;
@@ -58,7 +58,8 @@ pub(super) fn up(context: &Context, request: &Request, description: &Description
 }
 
 pub(super) fn diff(context: &Context, description: &Description) -> Result<Exit, Failure> {
-    let goal = Goal::File(Box::new(FileGoal { description: description.clone(), purge: false, backup: None }));
+    let goal =
+        Goal::File(Box::new(FileGoal { description: description.clone(), purge: false, adopts: false, backup: None }));
     let options = Options { file: Some(&description.spec), only_looks: true, ..Options::default() };
     let machines = HostMachines::connect(context, &description.spec.cluster, goal, options)?;
     let (round, shown, _) = machines.preview()?;
@@ -101,7 +102,9 @@ fn refuse_options(Request { arguments, unpacked, .. }: &Request) -> Result<(), F
 }
 
 fn was_started(done: &[Action], route: &Route) -> bool {
-    let starts = done.iter().filter(|action| matches!(action, Action::Start(_) | Action::TryStart(_)));
+    let starts = done
+        .iter()
+        .filter(|action| matches!(action, Action::Site(SiteAction::Start(_)) | Action::Site(SiteAction::TryStart(_))));
     starts.flat_map(Action::starts).any(|start| start.route == *route)
 }
 
@@ -161,20 +164,18 @@ pub(super) fn change_nodes(
     let machines = HostMachines::connect(context, &saved.name, goal.clone(), Options::default())?;
     let (round, done) = machines.run()?;
     let mut nodes = Vec::new();
-    for (site, _) in machines.fleet().hosts.nodes() {
-        let (names, outcome) = match goal {
-            Goal::Running(names) if was_started(&done, &site.route) => (names, "started"),
-            Goal::Running(names) => (names, "running"),
-            Goal::Stopped(names) => (names, "stopped"),
-            Goal::Restarted { names, .. } => (names, "restarted"),
-            _ => unreachable!("other goals name no nodes"),
-        };
-        if names.is_empty() || names.contains(&site.route.node) {
-            if matches!(goal, Goal::Running(_)) && !was_started(&done, &site.route) {
+    let is_named = |site: &&Site| goal.names().is_empty() || goal.names().contains(&site.route.node);
+    for site in machines.fleet().hosts.nodes().map(|(site, _)| site).filter(is_named) {
+        let outcome = match goal {
+            Goal::Stopped(_) => "stopped",
+            Goal::Restarted { .. } => "restarted",
+            _ if was_started(&done, &site.route) => "started",
+            _ => {
                 context.printer.note(format_args!("{}: already running", site.route));
+                "running"
             }
-            nodes.push(NodeOutcome::new(&site.route.node, outcome));
-        }
+        };
+        nodes.push(NodeOutcome::new(&site.route.node, outcome));
     }
     outcomes::print_with_warnings(context, vec![(saved.name.clone(), nodes)], machines.findings.all())?;
     machines.require_whole(&round)?;
@@ -191,8 +192,13 @@ pub(super) fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes
     let (cluster, goal) = (&saved.name, if is_purged { Goal::Purged } else { Goal::Stopped(Vec::new()) });
     let machines = HostMachines::connect(context, cluster, goal, Options { yes, ..Options::default() })?;
     let (_, done) = machines.run()?;
-    let stopped =
-        done.into_iter().find_map(|action| if let Action::Stop(routes) = action { Some(routes) } else { None });
+    let stopped = done.into_iter().find_map(|action| {
+        if let Action::Site(SiteAction::Stop(routes) | SiteAction::StopAll(routes)) = action {
+            Some(routes)
+        } else {
+            None
+        }
+    });
     let all: Vec<Route> = machines.fleet().hosts.sites.iter().map(|site| site.route.clone()).collect();
     let routes = if is_purged { all } else { stopped.clone().unwrap_or_default() };
     let (printer, hosts) = (&context.printer, listed(&routes));

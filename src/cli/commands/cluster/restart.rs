@@ -12,7 +12,7 @@ use raftctl_storage::layout::RunFile;
 
 use super::nodes::NodesArgs;
 use super::over_ssh;
-use super::this_machine::{Scope, ThisMachine};
+use super::this_machine::ThisMachine;
 use super::wait::{self, WaitArgs};
 use crate::Context;
 use crate::base::facts;
@@ -66,9 +66,9 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     check_restart(&nodes)?;
     let outcomes = nodes.iter().map(|node| NodeOutcome::new(&node.name, "restarted")).collect();
     if rolling {
-        let mut machine = ThisMachine::new(context, &cluster, Scope::Startable(nodes));
+        let mut machine = ThisMachine::new(context, &cluster, restarted(&nodes, true));
         machine.catch_interrupts()?;
-        machine.reach(Goal::Restarted { names: Vec::new(), is_rolling: true }, "the rolling restart")?;
+        machine.reach("the rolling restart")?;
     } else {
         restart(context, &cluster, &nodes)?;
         if state.is_none() {
@@ -78,6 +78,10 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let waited = wait::wait(context, &cluster, state);
     outcomes::print(context, &cluster.name, outcomes)?;
     waited.map(|()| Exit::Done)
+}
+
+fn restarted(nodes: &[LocalNode], is_rolling: bool) -> Goal {
+    Goal::Restarted { names: nodes.iter().map(|node| node.name.clone()).collect(), is_rolling }
 }
 
 /// Stops the nodes and starts them again. Nodes that another command has restarted while this one waited are skipped.
@@ -93,8 +97,9 @@ fn restart(context: &Context, cluster: &LocalCluster, nodes: &[LocalNode]) -> Re
         context.printer.note(format_args!("{}: restarted by another command", node.name));
     }
     let old: Vec<LocalNode> = old.into_iter().map(|(node, _)| node.clone()).collect();
-    let goal = Goal::Restarted { names: Vec::new(), is_rolling: false };
-    ThisMachine::new(context, cluster, Scope::Startable(old.clone())).reach(goal, "the restart")?;
+    if !old.is_empty() {
+        ThisMachine::new(context, cluster, restarted(&old, false)).reach("the restart")?;
+    }
     wait_until_heard(context, cluster, &old)
 }
 

@@ -15,7 +15,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::process::{ProcessHandle, group_of};
 use rustix::process::Signal;
 
-use super::desired_state::overrides;
+use super::request::overrides;
 use crate::Context;
 use crate::base::facts;
 use crate::base::files::check_output_file;

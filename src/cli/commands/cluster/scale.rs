@@ -5,13 +5,13 @@
 
 use raftctl_cluster::drive::Driver;
 use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::finding::Refusal;
-use raftctl_cluster::steps::{DesiredState, Step};
+use raftctl_cluster::steps::Step;
 use raftctl_diagnostic::{Exit, Failure};
 
-use super::present_state::StateSource;
 use super::show::change_line;
-use super::this_machine::{Scope, ThisMachine};
+use super::this_machine::ThisMachine;
 use crate::Context;
 use crate::base::facts;
 use crate::local::clusters::findings::general_refusal;
@@ -62,10 +62,11 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let home = selection::home(&context.environment)?;
     let _lock = (!arguments.dry_run).then(|| lock(&home, &cluster.name, "cluster scale")).transpose()?;
     let (count, purge) = (usize::from(arguments.nodes), arguments.purge);
-    let mut machine =
-        ThisMachine::new(context, &cluster, Scope::Cluster(DesiredState::Voters(count), StateSource::Leader));
-    (machine.yes, machine.purge, machine.title) = (arguments.yes, purge, format!("{} ({how})", cluster.name));
-    let mut driver = Driver::new(Goal::Voters { count, purge });
+    let goal = Goal::Voters { count, purge };
+    let mut machine = ThisMachine::new(context, &cluster, goal.clone());
+    machine.yes = arguments.yes;
+    machine.title = format!("{} ({how})", cluster.name);
+    let mut driver = Driver::new(goal);
     let round = driver.look(&machine).map_err(|halt| machine.failure(halt, "scaling"))?;
     if arguments.dry_run {
         let line = |step: &Step| {
@@ -85,7 +86,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         print_kept_data(context, &cluster)?;
     }
     context.printer.note(format_args!("{}: scaled to {count}", cluster.name));
-    let joined = driver.joined.iter().map(|name| NodeOutcome::new(name, "joined"));
+    let joined = driver.done.iter().filter_map(Action::joining_node).map(|node| NodeOutcome::new(&node.name, "joined"));
     let outcomes = joined.chain(removed.iter().map(|name| NodeOutcome::new(name, "removed"))).collect();
     outcomes::print(context, &cluster.name, outcomes).map(|()| Exit::Done)
 }

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use raftctl_cluster::differences::Difference;
-use raftctl_cluster::drive::{Event, Machines as _, Round};
-use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::drive::{Backend as _, Event, Round};
+use raftctl_cluster::plan::action::{Action, Start};
 use raftctl_cluster::plan::finding::Question;
-use raftctl_cluster::present::PresentState;
+use raftctl_cluster::plan::{Observed, Plan as ClusterPlan, has_created};
 use raftctl_cluster::spec::{NodeSpec, Spec, WITNESS};
 use raftctl_cluster::steps::{JoiningNode, Stage, Step, Steps};
 use raftctl_diagnostic::advice::raftctl;
@@ -14,25 +14,24 @@ use raftctl_diagnostic::{Exit, Failure};
 use serde::Serialize;
 
 use super::create::describe_backup;
-use super::desired_state::Request;
-use super::this_machine::{ThisMachine, present};
+use super::request::Request;
+use super::this_machine::ThisMachine;
 use crate::Context;
 use crate::connection::{remote, status_report};
 use crate::local::clusters::findings::difference;
-use crate::local::clusters::{ProgressPrinter, config_on_disks, context_of, deletion, nodes_here};
-use crate::targets::selection::LocalCluster;
+use crate::local::clusters::{ProgressPrinter, config_on_disks, context_of, nodes_here};
+use crate::targets::selection::{LocalCluster, LocalNode};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::plan::{self, Line, Plan, Refusal};
 use crate::text::setting::settings_of;
 use crate::text::words::quoted_path;
 
 /// Names what a start of an existing cluster would otherwise pass over in silence.
-pub(super) fn note_hidden_differences(context: &Context, request: &Request, present: &PresentState) {
-    if let Some(description) = request.desired.description() {
-        warn_of_other_witness(context, &request.cluster, &description.spec, present);
-    }
-    if request.desired.description().is_none() && !present.unfinished.is_empty() {
-        let file = present.record.as_ref().and_then(|record| record.file.as_ref());
+pub(super) fn note_hidden_differences(context: &Context, request: &Request, observed: &Observed) {
+    if let Some(description) = &request.description {
+        warn_of_other_witness(context, &request.cluster, &description.spec, observed);
+    } else if !observed.files().unfinished.is_empty() {
+        let file = observed.directory.as_ref().and_then(|directory| directory.file.as_ref());
         let file = file.map_or_else(|| "FILE".to_owned(), |file| quoted_path(file));
         let line = raftctl("cluster up").with(file).with(format_args!("--cluster {}", request.cluster.name));
         context.printer.next_step((
@@ -44,9 +43,10 @@ pub(super) fn note_hidden_differences(context: &Context, request: &Request, pres
 }
 
 /// Only a leader reports the settings in force, but a pair that has lost its witness must not start without a word.
-fn warn_of_other_witness(context: &Context, cluster: &LocalCluster, spec: &Spec, present: &PresentState) {
-    let is_unedited = |wanted: &&String| present.earlier_files().all(|file| file.get(WITNESS.key) == Some(*wanted));
-    let Some(wanted) = spec.witness.as_ref().filter(is_unedited).filter(|_| present.settings.is_empty()) else {
+fn warn_of_other_witness(context: &Context, cluster: &LocalCluster, spec: &Spec, observed: &Observed) {
+    let files = observed.files();
+    let is_unedited = |wanted: &&String| files.all().all(|file| file.get(WITNESS.key) == Some(*wanted));
+    let Some(wanted) = spec.witness.as_ref().filter(is_unedited).filter(|_| observed.settings().is_empty()) else {
         return;
     };
     let Some(config) = config_on_disks(&nodes_here(cluster).unwrap_or_default()) else { return };
@@ -127,45 +127,22 @@ pub(super) fn change_line(step: &Step, purge: bool) -> Line {
 /// Prints the output of `cluster up --dry-run` for this machine. The exit code is 5 if the plan would be refused.
 pub(super) fn show_local_plan(
     context: &Context,
-    Request { cluster, desired, backup, .. }: &Request,
+    request @ Request { cluster, description, .. }: &Request,
     machine: &ThisMachine<'_>,
     round: &Round,
     refused: Option<&Failure>,
 ) -> Result<Exit, Failure> {
-    let (spec, running) = (desired.description().map(|description| &description.spec), &present(round).here.running);
+    let spec = description.as_ref().map(|description| &description.spec);
+    let running = round.observed.sites.iter().filter(|site| site.is_running());
+    let running: Vec<LocalNode> = running.map(|site| cluster.node(&site.route.node)).collect();
     let left_running = running.iter().filter(|_| spec.is_some());
     let mut lines: Vec<Line> = left_running.map(|node| Line::plain(format!("leave {} running", node.name))).collect();
-    let is_about_witness =
-        |question: &&Question| matches!(question, Question::CloseWitness { .. } | Question::LeaveWitnessOpen { .. });
-    lines
-        .extend(machine.questions(&round.plan.questions.iter().filter(is_about_witness).cloned().collect::<Vec<_>>())?);
-    for action in &round.plan.actions {
-        match action {
-            Action::DeleteHere => lines.push(Line::deletion(deletion(cluster))),
-            Action::CreateHere => {
-                lines.extend(spec.into_iter().flat_map(|spec| creation(cluster, spec)).map(Line::plain));
-                let is_restore = |question: &&Question| matches!(question, Question::Restore(_));
-                match round.plan.questions.iter().find(is_restore) {
-                    Some(question) => lines.extend(machine.questions(std::slice::from_ref(question))?),
-                    None => lines.extend(
-                        backup.iter().map(|backup| Line::plain(format!("restore {}", describe_backup(backup)))),
-                    ),
-                }
-            }
-            Action::SavePath(_) => lines.push(Line::plain("save the new path of the file".to_owned())),
-            Action::Configure(updates) => {
-                lines
-                    .extend(updates.iter().map(|update| Line::plain(format!("give {} its new settings", update.name))));
-            }
-            Action::Change { step, purge, .. } => lines.push(change_line(step, *purge)),
-            _ => lines.extend(action.starts().iter().map(|start| Line::plain(format!("start {}", start.route)))),
-        }
-    }
+    lines.extend(plan_lines(request, machine, &round.plan)?);
     round.plan.findings_of_preview().for_each(|warning| machine.report(Event::Warning(warning)));
     let plan = Plan::of(&cluster.name, lines, machine.findings.all(), refused);
     match spec {
         None => {
-            ProgressPrinter::new(context).already_running(running);
+            ProgressPrinter::new(context).already_running(&running);
             plan::show(context, &plan)
         }
         Some(spec) if round.plan.steps.create => plan::show(context, &Plan { settings: settings_of(spec), ..plan }),
@@ -174,6 +151,30 @@ pub(super) fn show_local_plan(
             show_change(context, &plan, &Comparison::of(Some(&context_of(context, cluster)), &round.plan.steps, asks))
         }
     }
+}
+
+fn plan_lines(request: &Request, machine: &ThisMachine<'_>, plan: &ClusterPlan) -> Result<Vec<Line>, Failure> {
+    let questions = |is_meant: fn(&Question) -> bool| {
+        machine.questions(&plan.questions.iter().filter(|question| is_meant(question)).cloned().collect::<Vec<_>>())
+    };
+    let mut lines =
+        questions(|asked| matches!(asked, Question::CloseWitness { .. } | Question::LeaveWitnessOpen { .. }))?;
+    lines.extend(questions(|asked| *asked == Question::DeleteContext)?);
+    if let Some(description) = request.description.as_ref().filter(|_| has_created(&plan.actions)) {
+        lines.extend(creation(&request.cluster, &description.spec).map(Line::plain));
+        let asked = questions(|asked| matches!(asked, Question::Restore(_)))?;
+        let backup = request.backup.iter().filter(|_| asked.is_empty());
+        lines.extend(backup.map(|backup| Line::plain(format!("restore {}", describe_backup(backup)))));
+        lines.extend(asked);
+    }
+    let before_leader = plan.actions.iter().take_while(|action| **action != Action::Observe);
+    let starts: Vec<&Start> = before_leader.flat_map(Action::starts).collect();
+    let configured = plan.steps.settings_before_start.iter();
+    lines.extend(configured.map(|update| Line::plain(format!("give {} its new settings", update.name))));
+    lines.extend(plan.steps.new_path.iter().map(|_| Line::plain("save the new path of the file".to_owned())));
+    lines.extend(starts.iter().map(|start| Line::plain(format!("start {}", start.route))));
+    lines.extend(plan.steps.after_start().map(|step| change_line(step, request.arguments.purge)));
+    Ok(lines)
 }
 
 /// One line for each part of a new cluster.

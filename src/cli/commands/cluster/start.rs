@@ -1,13 +1,12 @@
 //! `raftctl cluster start`: starts stopped nodes.
 
-use raftctl_cluster::drive::Round;
-use raftctl_cluster::plan::{Goal, Observed};
-use raftctl_cluster::present::NodesHere;
+use raftctl_cluster::plan::Goal;
+use raftctl_cluster::plan::action::Action;
 use raftctl_diagnostic::{Exit, Failure};
 
 use super::nodes::NodesArgs;
 use super::over_ssh;
-use super::this_machine::{Scope, ThisMachine};
+use super::this_machine::ThisMachine;
 use super::wait::{self, WaitArgs};
 use crate::Context;
 use crate::base::facts;
@@ -42,24 +41,28 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let is_all = nodes.names.is_empty();
     let (cluster, nodes) = nodes.select(context)?;
     crate::targets::joined::refuse_managed(&cluster)?;
-    let round =
-        ThisMachine::new(context, &cluster, Scope::Nodes(nodes)).reach(Goal::Running(Vec::new()), "the start")?;
-    let Round { observed: Observed::ThisMachine(present), plan } = round else { unreachable!("it is a local cluster") };
-    let (NodesHere { running, stopped, mut lost }, steps) = (present.here, plan.steps);
+    let machine =
+        ThisMachine::new(context, &cluster, Goal::Running(nodes.iter().map(|node| node.name.clone()).collect()));
+    let round = machine.reach("the start")?;
+    let starts = round.plan.actions.iter().flat_map(Action::starts);
+    let started: Vec<LocalNode> = starts.map(|start| cluster.node(&start.route.node)).collect();
+    let was_running = |node: &LocalNode| round.observed.site(&node.name).is_ok_and(|site| site.is_running());
+    let running: Vec<LocalNode> = nodes.into_iter().filter(was_running).collect();
+    let mut lost = machine.lost.take();
     if is_all {
         lost.extend(without_directory(&cluster));
     }
     let is_lost = |node: &LocalNode| lost.iter().any(|lost| lost.name == node.name);
     let others = selection::nodes(&cluster)?.iter().filter(|node| !is_lost(node)).count();
     let others_have_quorum = others > lost.len();
-    if steps.start.is_empty() && !lost.is_empty() {
+    if started.is_empty() && !lost.is_empty() {
         return Err(lost_failure(&cluster, &lost, others_have_quorum));
     }
     ProgressPrinter::new(context).already_running(&running);
-    wait_until_heard(context, &cluster, &stopped)?;
+    wait_until_heard(context, &cluster, &started)?;
     let waited = wait::wait(context, &cluster, state);
     let outcomes = running.iter().map(|node| NodeOutcome::new(&node.name, "running"));
-    let outcomes = outcomes.chain(steps.start.iter().map(|name| NodeOutcome::new(name, "started"))).collect();
+    let outcomes = outcomes.chain(started.iter().map(|node| NodeOutcome::new(&node.name, "started"))).collect();
     outcomes::print(context, &cluster.name, outcomes)?;
     match lost.is_empty() {
         true => waited.map(|()| Exit::Done),

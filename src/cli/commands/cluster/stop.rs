@@ -9,7 +9,7 @@ use raftctl_storage::layout::RunFile;
 
 use super::nodes::NodesArgs;
 use super::over_ssh;
-use super::this_machine::{Scope, ThisMachine};
+use super::this_machine::ThisMachine;
 use crate::Context;
 use crate::base::facts;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
@@ -52,8 +52,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     crate::targets::joined::refuse_managed(&cluster)?;
     let runs: Vec<RunFile> = nodes.iter().filter_map(|node| process::running(&node.directory)).collect();
     let names: Vec<String> = nodes.into_iter().map(|node| node.name).collect();
-    let machine = ThisMachine::new(context, &cluster, Scope::Nodes(Vec::new()));
-    machine.reach(Goal::Stopped(names.clone()), "the stop")?;
+    let machine = ThisMachine::new(context, &cluster, Goal::Stopped(names.clone()));
+    machine.reach("the stop")?;
     // Scripts check with `kill -0` whether a process has ended. This succeeds until its parent has read its exit code.
     runs.iter().for_each(|run| process::wait_until_reaped(run.pid, REAP_TIMEOUT));
     let outcome = |name| if machine.killed.borrow().contains(name) { "killed" } else { "stopped" };

@@ -1,15 +1,16 @@
 //! `raftctl cluster up`: creates a cluster, or starts an existing one and applies the edits in its file.
 //!
-//! `desired_state` turns the arguments into a goal. `up_here` and `over_ssh` give it to the loop, and print the result.
+//! `request` turns the arguments into a goal. `up_here` and `over_ssh` give it to the loop, and print the result.
 
 use std::path::Path;
 
+use raftctl_cluster::waiting::Waiting;
+
 use super::check::refuse_existing;
-use super::desired_state::{Request, overrides, warn_of_new_name, warn_of_other_file};
-use super::present_state::StateSource;
 use super::remembered::note_edited_file;
+use super::request::{Request, overrides, warn_of_new_name, warn_of_other_file};
 use super::show::{note_hidden_differences, show_local_plan};
-use super::this_machine::{Scope, ThisMachine, present};
+use super::this_machine::ThisMachine;
 pub use super::up_args::Args;
 use raftctl_cluster::drive::Driver;
 use raftctl_cluster::local::LocalCluster;
@@ -22,7 +23,6 @@ use crate::base::files::create_home;
 use crate::entry::surroundings::note_unused_file;
 use crate::local::clusters::{lock, read_record};
 use crate::targets::selection;
-use crate::targets::waiting::Waiting;
 
 /// Name of this command in the errors of other commands while the cluster is locked.
 const COMMAND: &str = "cluster up";
@@ -38,8 +38,8 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         return up_all::run(context, &home, &arguments);
     }
     let request = Request::read(context, &home, arguments)?;
-    let Request { cluster, desired, arguments, .. } = &request;
-    if let Some(description) = desired.description().filter(|description| description.spec.has_hosts()) {
+    let Request { cluster, description, arguments, .. } = &request;
+    if let Some(description) = description.as_ref().filter(|description| description.spec.has_hosts()) {
         return over_ssh::up(context, &request, description);
     }
     Waiting::refuse(&home, &cluster.name)?;
@@ -47,30 +47,29 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     if arguments.file.is_none() && arguments.name.is_none() {
         note_unused_file(context, &cluster.name, COMMAND);
     }
-    if desired.description().is_none() {
+    if description.is_none() {
         note_edited_file(context, cluster);
     }
     let lock = if arguments.dry_run { None } else { Some(lock_cluster(&home, cluster)?) };
-    let source = if arguments.dry_run { StateSource::Disks } else { StateSource::Quick };
-    let mut machine = ThisMachine::new(context, cluster, Scope::Cluster(desired.clone(), source));
-    (machine.request, machine.yes, machine.purge) = (Some(&request), arguments.yes, arguments.purge);
+    let machine = ThisMachine::of_request(context, &request);
     let mut driver = Driver::new(request.goal());
     let round = driver.look(&machine).map_err(|halt| machine.failure(halt, up_here::CHANGE))?;
-    match desired.description() {
+    match description {
         Some(description) if round.plan.steps.create => {
             warn_of_other_file(context, read_record(&cluster.directory).ok().flatten().as_ref(), description);
             warn_of_new_name(context, &home, arguments, description)?;
         }
         _ => {
-            refuse_existing(context, &request, (present(&round), &round.plan.steps))?;
-            note_hidden_differences(context, &request, present(&round));
+            refuse_existing(context, &request, &round.observed, &machine.lost.take())?;
+            note_hidden_differences(context, &request, &round.observed);
         }
     }
     if arguments.dry_run {
         let refused = driver.check(&machine, &round).err().map(|halt| machine.failure(halt, up_here::CHANGE));
         return show_local_plan(context, &request, &machine, &round, refused.as_ref());
     }
-    up_here::run(context, &request, machine, driver, round, lock)
+    drop(machine);
+    up_here::run(context, request, driver, round, lock)
 }
 
 fn lock_cluster(home: &Path, cluster: &LocalCluster) -> Result<Lock, Failure> {

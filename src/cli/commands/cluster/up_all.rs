@@ -16,7 +16,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
 
 use super::background;
-use super::this_machine::{Scope, ThisMachine};
+use super::this_machine::ThisMachine;
 use super::up_args::Args;
 use crate::Context;
 use crate::local::clusters::{lock, lost_failure, wait_until_ready};
@@ -112,7 +112,10 @@ fn start(context: &Context, home: &Path, arguments: &Args, cluster: &LocalCluste
         return Err(lost_failure(cluster, &lost, false));
     }
     context.printer.note(format_args!("{}: starting", cluster.name));
-    ThisMachine::new(context, cluster, Scope::Startable(down)).reach(Goal::Running(Vec::new()), "the start")?;
+    if !down.is_empty() {
+        let goal = Goal::Running(down.into_iter().map(|node| node.name).collect());
+        ThisMachine::new(context, cluster, goal).reach("the start")?;
+    }
     Ok(Outcome::Started(stopped.into_iter().map(|node| node.name).collect()))
 }
 

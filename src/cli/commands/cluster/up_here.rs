@@ -1,33 +1,27 @@
-//! `cluster up` on this machine. In the foreground, this process starts the nodes itself and becomes their supervisor, so
-//! the loop continues in another thread.
+//! `cluster up` on this machine. Without `--detach`, the loop runs in a thread of its own, so that the main thread can
+//! become the supervisor of the nodes.
+
+use std::sync::mpsc::{self, Sender};
 
 use raftctl_client::view::ClusterView;
-use raftctl_cluster::drive::{Driver, Halt, Machines as _, Round};
-use raftctl_cluster::failures::unusable;
-use raftctl_cluster::keep_running::{self, KeepRunning};
+use raftctl_cluster::drive::{Driver, Halt, Round};
 use raftctl_cluster::lock::Lock;
-use raftctl_cluster::lost::{self, LostNode};
-use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::{Goal, has_created};
-use raftctl_cluster::present::NodesHere;
 use raftctl_cluster::steps::Step;
-use raftctl_cluster::supervisor;
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::ProblemKind;
-use raftctl_storage::layout::NodeFile;
-use serde::Serialize;
 
-use super::desired_state::Request;
-use super::foreground::SideTask;
-use super::present_state::StateSource;
-use super::this_machine::{Scope, ThisMachine};
-use super::{background, foreground};
+use super::foreground;
+use super::request::Request;
+use super::supervision::{Message, Supervision, UP_SCHEMA};
+use super::this_machine::ThisMachine;
 use crate::Context;
-use crate::local::clusters::{self, ProgressPrinter, lost_failure, wait_until_ready};
-use crate::targets::selection::{self, LocalCluster, LocalNode};
-use crate::terminal::output::object;
+use crate::base::threads;
+use crate::local::clusters::{self, wait_until_ready};
+use crate::targets::selection::LocalCluster;
 use crate::terminal::plan::Finding;
 use crate::text::words::quoted;
 
@@ -37,51 +31,62 @@ pub(super) const CHANGE: &str = "the change";
 /// `lock` is held until all actions are done. Otherwise, a second `cluster up` would start the same nodes.
 pub(super) fn run(
     context: &Context,
-    Request { cluster, arguments, .. }: &Request,
-    mut machine: ThisMachine<'_>,
-    mut driver: Driver,
-    mut round: Round,
+    request: Request,
+    driver: Driver,
+    round: Round,
     lock: Option<Lock>,
 ) -> Result<Exit, Failure> {
-    let actions = &mut round.plan.actions;
-    let needs_processes = |action: &Action| !action.starts().is_empty() || matches!(action, Action::Await(_));
-    let mut rest = actions.split_off(actions.iter().position(needs_processes).unwrap_or(actions.len()));
-    let is_new = driver.run(&machine, round).map_err(|halt| machine.failure(halt, CHANGE))?.plan.steps.create;
-    machine.request = None;
+    if request.arguments.detach {
+        return apply(context, &request, driver, round, lock, None);
+    }
+    let cluster = request.cluster.clone();
+    let restart_nodes = request.arguments.restart_nodes;
+    let (main_thread, messages) = mpsc::channel();
+    let own_context = context.with(context.global.clone());
+    let thread = threads::start(move || {
+        let result = apply(&own_context, &request, driver, round, lock, Some(&main_thread));
+        let result = result.and_then(|exit| Ok(own_context.printer.flush().map(|()| exit)?));
+        // An error means that the process is ending.
+        let _ = main_thread.send(Message::Finished(result));
+    })?;
+    match messages.recv() {
+        Ok(Message::Finished(result)) => result,
+        Ok(Message::Start(nodes, started)) => foreground::run(context, &cluster, &nodes, restart_nodes, &|| {
+            // A user who reads that the nodes run may change the cluster at once. So unless the loop has more to do, it
+            // releases the lock first.
+            let _ = started.send(()).map(|()| messages.recv());
+        }),
+        Ok(Message::Waiting) | Err(_) => std::panic::resume_unwind(thread.join().expect_err("it has sent no result")),
+    }
+}
 
-    let nodes = selection::nodes(cluster)?;
-    let NodesHere { running, stopped, lost } = NodesHere::of(cluster, nodes.clone());
-    lost::note_here(&cluster.directory, &nodes);
-    ProgressPrinter::new(context).already_running(&running);
-    let supervised = supervisor::find(&cluster.directory);
-    let restart_nodes = arguments.restart_nodes || supervised.as_ref().is_some_and(supervisor::restarts_nodes);
-    keep_running::note(&cluster.directory, KeepRunning { restart_nodes })
-        .map_err(|error| unusable(&cluster.directory, &error))?;
-    // With `--detach`, `wait_until_ready` reports lost nodes.
-    let lost = if arguments.detach { None } else { lost_nodes_failure(cluster, lost, running.len() + stopped.len()) };
-    if !arguments.detach && running.is_empty() && supervised.is_none() {
-        lost.iter().for_each(|failure| context.printer.failure(failure));
-        if !context.printer.is_table() {
-            context
-                .printer
-                .item(UP_SCHEMA, &document(cluster, is_new, (&running, &stopped), None, machine.findings.all())?)?;
-        }
-        let starts: Vec<Action> = rest.extract_if(.., |action| matches!(action, Action::Start(_))).collect();
-        let is_started =
-            |node: &LocalNode| starts.iter().flat_map(Action::starts).any(|start| start.route.node == node.name);
-        let needed: Vec<LocalNode> = stopped.into_iter().filter(is_started).collect();
-        let side_task = (!rest.is_empty()).then(|| side_task(context, cluster, &machine, driver, rest));
-        return foreground::run(context, cluster, &needed, arguments.restart_nodes, lock, side_task);
+fn apply(
+    context: &Context,
+    request: &Request,
+    mut driver: Driver,
+    round: Round,
+    lock: Option<Lock>,
+    main_thread: Option<&Sender<Message>>,
+) -> Result<Exit, Failure> {
+    let cluster = &request.cluster;
+    let supervision = Supervision::new(context, request, has_created(&round.plan.actions), main_thread);
+    let machine = ThisMachine::of_request(context, request).under(&supervision, &round);
+    match driver.run(&machine, round).map_err(|halt| explained(cluster, &machine, &driver, halt)) {
+        Ok(last) if driver.done.contains(&Action::Observe) => print_verdict(context, cluster, &last),
+        Ok(_) => {}
+        // The nodes keep running.
+        Err(failure) if supervision.is_in_foreground() => context.printer.failure(&failure),
+        Err(failure) => return Err(failure),
     }
-    if arguments.restart_nodes {
-        background::ensure(context, cluster)?;
-    }
-    machine.catch_interrupts()?;
-    resume(context, cluster, &machine, driver, &rest)?;
+    let choice = supervision.choose(&machine.findings)?;
     drop(lock);
+    if choice.is_foreground() {
+        return supervision.start_in_foreground(&[]).unwrap_or(Ok(())).map(|()| Exit::Done);
+    }
+    let is_interrupted = || supervision.is_interrupted();
     let ready =
-        arguments.detach.then(|| wait_until_ready(context, cluster, &[], &|| machine.is_interrupted())).transpose()?;
-    if machine.is_interrupted() {
+        request.arguments.detach.then(|| wait_until_ready(context, cluster, &[], &is_interrupted)).transpose()?;
+    if is_interrupted() {
         return Err(Failure::interrupted("the start"));
     }
     if let Some(view) = &ready {
@@ -89,61 +94,36 @@ pub(super) fn run(
     }
     if !context.printer.is_table() {
         let leader = ready.and_then(|view| view.leader);
-        context
-            .printer
-            .document(UP_SCHEMA, &document(cluster, is_new, (&running, &stopped), leader, machine.findings.all())?)?;
+        context.printer.document(UP_SCHEMA, &supervision.document(choice, leader, &machine.findings)?)?;
     }
-    lost.map_or(Ok(Exit::Done), Err)
+    choice.lost.clone().map_or(Ok(Exit::Done), Err)
 }
 
-fn side_task(
-    context: &Context,
-    cluster: &LocalCluster,
-    machine: &ThisMachine<'_>,
-    driver: Driver,
-    rest: Vec<Action>,
-) -> SideTask {
-    let (global, environment, cluster) = (context.global.clone(), context.environment.clone(), cluster.clone());
-    let (desired, yes, purge) = (machine.desired(), machine.yes, machine.purge);
-    Box::new(move |lock| {
-        let context = Context::new(global, environment);
-        selection::advise_about(&context, selection::About::Local(cluster.name.clone()));
-        let mut machine = ThisMachine::new(&context, &cluster, Scope::Cluster(desired, StateSource::Quick));
-        (machine.yes, machine.purge) = (yes, purge);
-        if let Err(failure) = resume(&context, &cluster, &machine, driver, &rest) {
-            context.printer.failure(&failure);
-        }
-        drop(lock);
-    })
-}
-
-fn resume(
-    context: &Context,
-    cluster: &LocalCluster,
-    machine: &ThisMachine<'_>,
-    mut driver: Driver,
-    rest: &[Action],
-) -> Result<(), Failure> {
-    let last = driver.resume(machine, rest).map_err(|halt| explained(cluster, machine, &driver, halt))?;
-    if let Some(steps) = last.map(|round| round.plan.steps).filter(|steps| !steps.changes.is_empty()) {
-        let verdict = match steps.differences.iter().all(|difference| difference.edited) {
-            true => "matches the file",
-            false => "the edits are applied; what was left unchanged still differs from the file",
-        };
-        context.printer.note(format_args!("{}: {verdict}", cluster.name));
+/// Says whether the changes of a running cluster have removed all differences.
+fn print_verdict(context: &Context, cluster: &LocalCluster, last: &Round) {
+    let steps = &last.plan.steps;
+    if steps.changes.is_empty() {
+        return;
     }
-    Ok(())
+    let verdict = if steps.differences.iter().all(|difference| difference.edited) {
+        "matches the file"
+    } else {
+        "the edits are applied; what was left unchanged still differs from the file"
+    };
+    context.printer.note(format_args!("{}: {verdict}", cluster.name));
 }
 
 /// Says what is left of the change, and how to continue.
-fn explained(cluster: &LocalCluster, machine: &ThisMachine<'_>, driver: &Driver, halt: Halt<Failure>) -> Failure {
+fn explained(cluster: &LocalCluster, machine: &ThisMachine<'_>, driver: &Driver, halt: Halt) -> Failure {
     let (action, error) = match &halt {
         Halt::Failed { action, error } => (Some(&**action), Some(&**error)),
         _ => (None, None),
     };
     let is_change = driver.done.contains(&Action::Observe) && action.is_some();
-    let (is_start, is_needed) =
-        (matches!(action, Some(Action::Start(_))), matches!(error, Some(WorkError::NodeNeeded { .. })));
+    let (is_start, is_needed) = (
+        matches!(action, Some(Action::Site(SiteAction::Start(_)))),
+        matches!(error, Some(WorkError::NodeNeeded { .. })),
+    );
     let mut failure = machine.failure(halt, CHANGE);
     let witness = if let Goal::File(goal) = &driver.goal { goal.description.spec.witness.as_ref() } else { None };
     if let Some(address) = witness.filter(|_| has_created(&driver.done) && !is_start) {
@@ -197,56 +177,4 @@ fn print_ready(
         context.printer.note(format_args!("{}: etcd endpoints: {}", cluster.name, etcd.join(",")));
     }
     Ok(())
-}
-
-/// The error for lost nodes, including those without a directory. `others`: number of nodes that run or can start.
-fn lost_nodes_failure(cluster: &LocalCluster, mut lost: Vec<LostNode>, others: usize) -> Option<Failure> {
-    lost.extend(clusters::without_directory(cluster));
-    (!lost.is_empty()).then(|| lost_failure(cluster, &lost, others > lost.len()))
-}
-
-const UP_SCHEMA: &str = "raftctl.cluster-up/v1";
-
-/// The result for scripts. `was_created`: this command has created the cluster. `before`: the nodes that were running
-/// before, and those that were stopped. `leader`: none if the command did not wait for one.
-fn document(
-    cluster: &LocalCluster,
-    was_created: bool,
-    before: (&[LocalNode], &[LocalNode]),
-    leader: Option<String>,
-    warnings: Vec<Finding>,
-) -> Result<impl Serialize, Failure> {
-    let node = |node: &LocalNode| {
-        let file = NodeFile::read(&node.directory).ok();
-        object! {
-            name: node.name.clone(),
-            address: file.as_ref().map(|file| file.advertise.clone()),
-            // Address at which it serves programs written for etcd.
-            etcd: file.as_ref().and_then(NodeFile::etcd_endpoint),
-            outcome: match before {
-                (running, _) if running.contains(node) => "running",
-                (_, down) if down.contains(node) => "started",
-                _ if !lost::separate(cluster, vec![node.clone()]).1.is_empty() => "lost",
-                _ => "joined",
-            },
-        }
-    };
-    let nodes: Vec<_> = selection::nodes(cluster)?.iter().map(node).collect();
-    let directory = cluster.directory.display().to_string();
-    Ok(object! { cluster: cluster.name.clone(), directory, made: was_created, leader, nodes, warnings })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_that_lost_its_files_has_not_joined() {
-        let folder = tempfile::tempdir().unwrap();
-        let cluster = LocalCluster { name: "demo".to_owned(), directory: folder.path().to_path_buf() };
-        std::fs::create_dir_all(folder.path().join("nodes/n1")).unwrap();
-        std::fs::write(folder.path().join("nodes/n1/node.yaml"), "").unwrap();
-        let document = serde_json::to_value(document(&cluster, false, (&[], &[]), None, Vec::new()).unwrap()).unwrap();
-        assert_eq!(document["nodes"][0]["outcome"], "lost", "{document}");
-    }
 }

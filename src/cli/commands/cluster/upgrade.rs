@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use raftctl_cluster::plan::Goal;
-use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::action::{Action, WorkstationAction};
 use raftctl_cluster::plan::releases::{Phase, former_binary, has_changed, phase};
 use raftctl_cluster::plan::site::Node;
 use raftctl_cluster::spec::{self, Source, Spec};
@@ -106,7 +106,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
             object! { name: name.clone(), version: release.binary.version.clone(), build: release.binary.build.clone(), reversible }
         };
         let nodes: Vec<_> = hosts.nodes().map(|(_, found)| node(found)).collect();
-        let backup = machines.backup.take().filter(|_| done.contains(&Action::SaveBackup));
+        let backup =
+            machines.backup.take().filter(|_| done.contains(&Action::Workstation(WorkstationAction::SaveBackup)));
         let (backup, warnings) = (backup.map(|path| path.display().to_string()), machines.findings.all());
         context.printer.document("raftctl.upgrade/v1", &object! { cluster, outcome, backup, nodes, warnings })?;
     }

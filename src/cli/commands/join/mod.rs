@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_cluster::failures::unusable;
+use raftctl_cluster::joined::has_joined;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::TextReader;
@@ -18,7 +19,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::connection::new_member::{Place, Prepared, check_joined, has_joined, prepare};
+use crate::connection::new_member::{Place, Prepared, check_joined, prepare};
 use crate::local::node_process::{self, Said, remember, save, start};
 use crate::targets::node_settings::NodeFlags;
 use crate::terminal::output::object;

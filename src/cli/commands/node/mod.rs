@@ -18,15 +18,8 @@ use crate::targets::node_settings::{self, NodeFlags};
 use crate::terminal::output::object;
 use crate::text::words::quoted_path;
 
-mod admin;
-mod apply_file;
-mod duties;
-mod forming;
 mod group;
-mod peer_watch;
-mod pod_file;
-mod pre_stop;
-mod secret;
+mod pod;
 
 /// Default name of a cluster.
 const CLUSTER_DEFAULT: &str = "main";
@@ -132,12 +125,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     };
     let speaks = arguments.speaks.unwrap_or(ENTRY_VERSION_NEWEST);
     if let Some(secret) = &arguments.secret {
-        let group = group::Group::of(context, &arguments, secret)?;
-        return if arguments.pre_stop {
-            pre_stop::run(context, &group)
-        } else {
-            forming::run(context, &arguments, group, speaks)
-        };
+        return pod::run(context, &arguments, secret, speaks);
     }
     if !arguments.bootstrap || is_created(context, &arguments)? {
         let Args { data_dir: directory, config, name, settings, .. } = &arguments;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::plan::Goal;
-use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Node, Site};
 use raftctl_cluster::spec::{self, Source};
 use raftctl_cluster::steps::Description;
@@ -76,9 +76,9 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
         object! { name: node.name.clone(), host: site.route.destination.clone(), address: node.address.clone() }
     };
     // A run that continues an interrupted one has neither a source nor a backup.
-    let source = done
-        .iter()
-        .find_map(|action| if let Action::SaveSurvivor { route, .. } = action { Some(&route.node) } else { None });
+    let source = done.iter().find_map(|action| {
+        if let Action::Site(SiteAction::SaveSurvivor { route, .. }) = action { Some(&route.node) } else { None }
+    });
     let result = object! {
         cluster: &hosts.cluster,
         cluster_id: hosts.cluster_id().map(|id| id.to_string()),

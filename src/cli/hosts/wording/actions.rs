@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use raftctl_cluster::plan::action::{Action, Condition, NewNode, Origin, Start};
+use raftctl_cluster::plan::action::{Action, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
 use raftctl_cluster::plan::addresses::PORT_DEFAULT;
 use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::remains::Log;
@@ -17,9 +17,9 @@ use crate::terminal::plan::Line;
 /// The step of a running cluster that an action begins.
 pub fn step(action: &Action) -> Option<String> {
     match action {
-        Action::Change { step, .. } => Some(step.text()),
+        Action::Change { change, .. } => Some(change.step().text()),
         Action::Await(Condition::Joined { node, is_resumed: true, .. }) => Some(Step::Join((**node).clone()).text()),
-        Action::Create(new) => match &new.origin {
+        Action::Site(SiteAction::Create(new)) => match &new.origin {
             Origin::Join { node, .. } => Some(Step::Join((**node).clone()).text()),
             Origin::Empty | Origin::Backup => None,
         },
@@ -36,12 +36,14 @@ impl Words<'_> {
         let mut lines: Vec<Line> = self.services(plan).into_iter().map(Line::plain).collect();
         for (at, action) in plan.actions.iter().enumerate() {
             match (action, plan.actions[..at].last()) {
-                (Action::Start(_), Some(Action::Create(_)))
-                | (Action::SaveReleases(_), Some(Action::SaveReleases(_))) => {}
-                (Action::Retire { routes, purge: true }, _) => {
+                (Action::Site(SiteAction::Start(_)), Some(Action::Site(SiteAction::Create(_))))
+                | (Action::Site(SiteAction::SaveReleases(_)), Some(Action::Site(SiteAction::SaveReleases(_)))) => {}
+                (Action::Site(SiteAction::Retire { routes, purge: true }), _) => {
                     lines.extend(routes.iter().map(|route| self.question(&Question::Delete(route.clone()))));
                 }
-                (Action::DeleteContext, _) => lines.push(self.question(&Question::DeleteContext)),
+                (Action::Workstation(WorkstationAction::DeleteContext), _) => {
+                    lines.push(self.question(&Question::DeleteContext))
+                }
                 _ => lines.extend(self.action(action, plan).into_iter().map(Line::plain)),
             }
         }
@@ -62,35 +64,41 @@ impl Words<'_> {
 
     fn action(&self, action: &Action, plan: &Plan) -> Vec<String> {
         match (action, step(action)) {
-            (Action::Create(new), _) if new.files.is_creating => self.creation(new, plan),
+            (Action::Site(SiteAction::Create(new)), _) if new.files.is_creating => self.creation(new, plan),
             (_, Some(step)) => vec![step],
-            (Action::Start(starts) | Action::TryStart(starts), _) => {
+            (Action::Site(SiteAction::Start(starts)) | Action::Site(SiteAction::TryStart(starts)), _) => {
                 let settings = |start: &Start| if start.config.is_some() { " with new settings" } else { "" };
                 starts.iter().map(|start| format!("start {}{}", start.route.node, settings(start))).collect()
             }
-            (Action::Restart(starts) | Action::Roll { starts, .. }, _) => {
+            (Action::Site(SiteAction::Restart(starts)) | Action::Roll { starts, .. }, _) => {
                 starts.iter().map(|start| self.restart(start)).collect()
             }
-            (Action::DeliverSecrets(routes), _) => {
+            (Action::Site(SiteAction::DeliverSecrets(routes)), _) => {
                 vec![format!("copy the secrets of the backup to {}", super::listed(routes))]
             }
-            (Action::Disable(routes), _) => {
+            (Action::Site(SiteAction::Disable(routes)), _) => {
                 routes.iter().map(|route| self.question(&Question::SetAside(route.clone())).text).collect()
             }
-            (Action::Stop(routes), _) => routes.iter().map(|route| format!("stop {route}")).collect(),
-            (Action::Retire { routes, .. }, _) => routes
+            (Action::Site(SiteAction::Stop(routes) | SiteAction::StopAll(routes)), _) => {
+                routes.iter().map(|route| format!("stop {route}")).collect()
+            }
+            (Action::Site(SiteAction::Retire { routes, .. }), _) => routes
                 .iter()
                 .map(|route| format!("remove the service of the former {route}, and keep its data"))
                 .collect(),
-            (Action::SaveReleases(_), _) if matches!(self.goal, Some(Goal::Finished)) => {
+            (Action::Site(SiteAction::SaveReleases(_)), _) if matches!(self.goal, Some(Goal::Finished)) => {
                 vec!["delete the former binary".to_owned()]
             }
-            (Action::SaveReleases(releases), _) => releases
+            (Action::Site(SiteAction::SaveReleases(releases)), _) => releases
                 .iter()
                 .map(|(route, _)| format!("give the service of {route} the binary that its process runs"))
                 .collect(),
-            (Action::SaveBackup, _) => vec!["save a backup on this machine".to_owned()],
-            (Action::SaveSurvivor { route, .. } | Action::SaveOldData { route, .. }, _) => {
+            (Action::Workstation(WorkstationAction::SaveBackup), _) => vec!["save a backup on this machine".to_owned()],
+            (
+                Action::Site(SiteAction::SaveSurvivor { route, .. })
+                | Action::Site(SiteAction::SaveOldData { route, .. }),
+                _,
+            ) => {
                 vec![format!("save the data of {route} on this machine")]
             }
             (Action::CloseWitness { witness, .. }, _) => {
@@ -143,7 +151,7 @@ impl Words<'_> {
 
     /// One line for each node of a replaced cluster that the plan disables.
     pub fn old_nodes(&self, plan: &Plan) -> Vec<String> {
-        let disabling = plan.actions.iter().filter(|action| matches!(action, Action::Disable(_)));
+        let disabling = plan.actions.iter().filter(|action| matches!(action, Action::Site(SiteAction::Disable(_))));
         disabling.flat_map(|action| self.action(action, plan)).collect()
     }
 

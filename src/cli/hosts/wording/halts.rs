@@ -2,7 +2,7 @@
 
 use raftctl_client::view::ClusterReport;
 use raftctl_cluster::drive::Halt;
-use raftctl_cluster::plan::action::{Action, Condition};
+use raftctl_cluster::plan::action::{Action, Condition, SiteAction};
 use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::plan::releases::{former_binary, left_out};
 use raftctl_cluster::plan::{Goal, has_created};
@@ -19,7 +19,7 @@ pub fn names_binaries(goal: &Goal) -> bool {
 }
 
 impl Words<'_> {
-    pub fn halt(&self, halt: Halt<Failure>, done: &[Action]) -> Failure {
+    pub fn halt(&self, halt: Halt, done: &[Action]) -> Failure {
         match halt {
             Halt::Failed { action, error } => self.with_progress(&action, *error, done),
             Halt::RolledBack { cause, rollback } => self.rolled_back(*cause, rollback.map(|halt| *halt)),
@@ -36,7 +36,7 @@ impl Words<'_> {
         }
     }
 
-    fn plain(&self, halt: Halt<Failure>) -> Failure {
+    fn plain(&self, halt: Halt) -> Failure {
         match halt {
             Halt::Refused(refusal) => self.refusal(&refusal),
             Halt::Hindered(failure) => *failure,
@@ -45,7 +45,7 @@ impl Words<'_> {
         }
     }
 
-    fn work_error(&self, error: WorkError<Failure>) -> Failure {
+    fn work_error(&self, error: WorkError) -> Failure {
         let work = match self.goal {
             Some(Goal::Upgraded | Goal::Finished) => "the upgrade",
             Some(Goal::RolledBack { .. }) => "the rollback",
@@ -81,7 +81,7 @@ impl Words<'_> {
             ))
     }
 
-    fn with_progress(&self, action: &Action, error: WorkError<Failure>, done: &[Action]) -> Failure {
+    fn with_progress(&self, action: &Action, error: WorkError, done: &[Action]) -> Failure {
         let (has_node_failed, is_needed) = (error.has_node_failed(), matches!(error, WorkError::NodeNeeded { .. }));
         let has_joined =
             matches!((action, &error), (Action::Await(Condition::Joined { .. }), WorkError::ProgramNotReady { .. }));
@@ -95,13 +95,15 @@ impl Words<'_> {
         }
         let replaces = matches!(self.goal, Some(Goal::File(goal)) if goal.description.is_fresh) && !has_created(done);
         let deletes = replaces || matches!(self.goal, Some(Goal::Purged));
-        if has_acted && matches!(action, Action::TryPrograms(_)) {
+        if has_acted && matches!(action, Action::Site(SiteAction::TryPrograms(_))) {
             failure = program_advice(failure, replaces);
         }
         match self.goal {
             _ if has_joined => failure.also("the node has joined all the same"),
-            _ if deletes && !begun(|action| matches!(action, Action::Stop(_))) => failure.also("nothing was deleted"),
-            _ if deletes && !begun(|action| matches!(action, Action::Retire { .. })) => {
+            _ if deletes && !begun(|action| matches!(action, Action::Site(SiteAction::Stop(_)))) => {
+                failure.also("nothing was deleted")
+            }
+            _ if deletes && !begun(|action| matches!(action, Action::Site(SiteAction::Retire { .. }))) => {
                 failure.also("nothing was deleted, but nodes may have been stopped")
             }
             Some(Goal::Upgraded) if has_node_failed => {
@@ -134,7 +136,7 @@ impl Words<'_> {
         ))
     }
 
-    fn rolled_back(&self, cause: Halt<Failure>, rollback: Option<Halt<Failure>>) -> Failure {
+    fn rolled_back(&self, cause: Halt, rollback: Option<Halt>) -> Failure {
         let (reason, binaries) = (self.plain(cause).to_string(), self.who_runs_what());
         let is_back =
             matches!(&rollback, Some(Halt::Failed { error, .. }) if matches!(**error, WorkError::Unhealthy(_)));

@@ -14,7 +14,7 @@ pub use self::halts::names_binaries;
 pub use self::progress::{activity, notice, notice_for};
 pub use self::questions::purged_directories;
 use raftctl_cluster::plan::Goal;
-use raftctl_cluster::plan::hosts::Hosts;
+use raftctl_cluster::plan::observed::Observed;
 use raftctl_cluster::plan::releases::WhyFinal;
 use raftctl_cluster::plan::site::{Node, Route, Site};
 use raftctl_diagnostic::Failure;
@@ -25,7 +25,7 @@ use crate::Context;
 pub struct Words<'a> {
     pub context: &'a Context,
     pub fleet: &'a Fleet,
-    pub hosts: &'a Hosts,
+    pub hosts: &'a Observed,
     /// None for a command that only reads.
     pub goal: Option<&'a Goal>,
     pub backup_contents: Option<&'a str>,

@@ -1,22 +1,22 @@
 //! What a command prints while it works on hosts.
 
 use raftctl_cluster::plan::Goal;
-use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::action::SiteAction;
 use raftctl_hosts::fleet::{Machine, Notice, OLD_AGENT_FIX};
 
 use super::listed;
 use crate::Context;
 
 /// The text beside the spinner.
-pub fn activity(action: &Action) -> String {
+pub fn activity(action: &SiteAction) -> String {
     let started = || listed(action.starts().iter().map(|start| &start.route));
     match action {
-        Action::Start(_) | Action::TryStart(_) => format!("starting {}", started()),
-        Action::Restart(_) => format!("restarting {}", started()),
-        Action::Stop(routes) => format!("stopping {}", listed(routes)),
-        Action::Stage(_) | Action::CopyRelease { .. } => "copying the binary".to_owned(),
-        Action::Create(new) => format!("creating {}", new.route),
-        Action::SaveSurvivor { .. } | Action::SaveOldData { .. } | Action::TryBackup { .. } => {
+        SiteAction::Start(_) | SiteAction::TryStart(_) => format!("starting {}", started()),
+        SiteAction::Restart(_) => format!("restarting {}", started()),
+        SiteAction::Stop(routes) | SiteAction::StopAll(routes) => format!("stopping {}", listed(routes)),
+        SiteAction::Stage(_) | SiteAction::CopyRelease { .. } => "copying the binary".to_owned(),
+        SiteAction::Create(new) => format!("creating {}", new.route),
+        SiteAction::SaveSurvivor { .. } | SiteAction::SaveOldData { .. } | SiteAction::TryBackup { .. } => {
             "copying the backup".to_owned()
         }
         _ => "working on the hosts".to_owned(),

@@ -27,7 +27,7 @@ impl Words<'_> {
     pub(super) fn question(&self, question: &Question) -> Line {
         Line::plain(match question {
             Question::Delete(route) => return Line::deletion(self.deletion(route)),
-            Question::DeleteContext | Question::DeleteHere => return self.context_deletion(),
+            Question::DeleteContext => return self.context_deletion(),
             Question::Change(risk) => risk.text(false),
             Question::ReplaceLost(route) => self.replacement(route),
             Question::InheritedDirectory(route, directory) => {

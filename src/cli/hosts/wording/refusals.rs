@@ -39,7 +39,11 @@ impl Words<'_> {
         let (cluster, hosts) = (&self.hosts.cluster, self.hosts);
         let (up, upgrade) = (|| raftctl("cluster up").with("FILE"), |options| raftctl("cluster upgrade").with(options));
         match refusal {
-            Refusal::WrongPlacement | Refusal::OutOfReach { .. } | Refusal::NotSettling => general_refusal(cluster, refusal),
+            Refusal::WrongPlacement
+            | Refusal::OutOfReach { .. }
+            | Refusal::OtherFile { .. }
+            | Refusal::NoVoterStays
+            | Refusal::NotSettling => general_refusal(cluster, refusal),
             Refusal::Unreachable(routes) => self.unreachable(routes),
             Refusal::SameMachine(route) => conflict(format!("{route} is the same machine as another host")).fix("give each node its own machine"),
             Refusal::CopiedNode(pair) => conflict(format!("{} and {} have the same node", pair[0], pair[1]))

@@ -2,7 +2,7 @@
 
 use raftctl_cluster::make::AUTHORITY_DIRECTORY;
 use raftctl_cluster::plan::finding::Warning;
-use raftctl_cluster::plan::hosts::NoLeader;
+use raftctl_cluster::plan::observed::NoLeader;
 use raftctl_cluster::plan::site::SiteState;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_hosts::fleet::Machine;

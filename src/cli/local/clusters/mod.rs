@@ -39,7 +39,7 @@ use crate::text::words::quoted_path;
 
 pub use lost::{config_on_disks, lost_failure, no_nodes, nodes_here, refuse_unreadable, without_directory};
 use lost::{damaged_data_advice, replacement_advice};
-pub use operator::{ClusterOperator, TOKEN_TTL, is_refusal, work_failure};
+pub use operator::{ClusterOperator, TOKEN_TTL, work_failure};
 pub use outcomes::NodeOutcome;
 pub use progress_printer::ProgressPrinter;
 pub use ready::wait_until_ready;

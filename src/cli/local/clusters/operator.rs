@@ -6,12 +6,13 @@ use std::time::Duration;
 use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_client::view::{ClusterReport, ClusterView};
 use raftctl_cluster::local::{LocalCluster, LocalNode};
-use raftctl_cluster::newcomers::snapshot_problem;
-use raftctl_cluster::operator::{NewNode, Operator};
+use raftctl_cluster::newcomers::{Applicant, snapshot_problem};
+use raftctl_cluster::operator::Operator;
 use raftctl_cluster::progress::Progress;
+use raftctl_cluster::spec::MemberRole;
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
-use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::Config;
 
@@ -62,6 +63,23 @@ impl<'a> ClusterOperator<'a> {
         admin::request(&self.context, permit::REQUEST, async |admin| admin.take_permit_if_it_fits(&request).await)
     }
 
+    /// Lets the cluster admit a local node, and creates the node's directory.
+    pub fn admit(&self, Applicant { node, listen, advertise, timeout }: Applicant<'_>) -> Result<LocalNode, Failure> {
+        let is_learner = node.role == MemberRole::Learner;
+        let replaces = node.replaces.as_deref();
+        let invitation = InvitationRequest { ttl: TOKEN_TTL, name: Some(&node.name), replaces, is_learner };
+        let token = invite(&self.context, &invitation)?;
+        let place = Place {
+            name: Some(node.name.clone()),
+            listen: Some(listen),
+            advertise: advertise.map(str::to_owned),
+            directory: None,
+            stays_learner: is_learner,
+        };
+        let prepared = prepare(&self.context, &token, &place, timeout)?;
+        selection::node_named(self.cluster, &prepared.name)
+    }
+
     /// The same operator for a cluster on hosts. Their locks keep the commands of all machines apart.
     #[must_use]
     pub fn on_hosts(self) -> ClusterOperator<'a> {
@@ -70,8 +88,6 @@ impl<'a> ClusterOperator<'a> {
 }
 
 impl Operator for ClusterOperator<'_> {
-    type Error = Failure;
-
     fn cluster(&self) -> &LocalCluster {
         self.cluster
     }
@@ -133,30 +149,10 @@ impl Operator for ClusterOperator<'_> {
     fn return_stop_permit(&self) -> Result<(), Failure> {
         stop_permit::give_back(&self.context, |_, holder| holder == self.holder).map(drop)
     }
-
-    fn admit(&self, name: &str, node: &NewNode<'_>, timeout: Duration) -> Result<LocalNode, Failure> {
-        let NewNode { listen, advertise, replaces, is_learner, .. } = *node;
-        let token =
-            invite(&self.context, &InvitationRequest { ttl: TOKEN_TTL, name: Some(name), replaces, is_learner })?;
-        let place = Place {
-            name: Some(name.to_owned()),
-            listen,
-            advertise: advertise.map(str::to_owned),
-            directory: None,
-            stays_learner: is_learner,
-        };
-        let prepared = prepare(&self.context, &token, &place, timeout)?;
-        selection::node_named(self.cluster, &prepared.name)
-    }
-}
-
-/// Whether a request that has failed is certain to have no effect.
-pub fn is_refusal(failure: &Failure) -> bool {
-    !matches!(failure.exit, Exit::Unknown | Exit::Interrupted)
 }
 
 /// The failure for an error of `work`, such as `the rolling restart`.
-pub fn work_failure(context: &Context, work: &str, error: WorkError<Failure>) -> Failure {
+pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure {
     let first = |report: &ClusterView, or: &str| {
         report.problems.first().map_or_else(|| or.to_owned(), |problem| problem.message.clone())
     };

@@ -1,33 +1,31 @@
-//! One command in the model: the machines that the real loop drives, and the checks of each action.
+//! One command in the model: the backend that the real loop drives, and the checks of each action.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
-use raftctl_kv::api::MemberChange;
 use raftctl_kv::codec::settings::Settings;
 use raftctl_raft::PendingPromotion;
 use raftctl_raft::{Config, LogId, Member, NodeId, WitnessId};
 use raftctl_storage::layout::OldNode;
 
-use super::world::{self, Cluster, Disk, Witness, World, binary, cluster_id, host_of};
+use super::world::{Cluster, Disk, Witness, World, binary, cluster_id, host_of};
 use super::{Rule, Run};
-use crate::drive::{Event, Machines, Round, quorum};
+use crate::drive::{Backend, Event, Round, quorum};
 use crate::host_record::{HostRecord, Release};
-use crate::local::{LocalCluster, LocalNode};
-use crate::operator::{self, Operator};
-use crate::plan::action::{Action, Check, NewNode, Origin, Start};
+use crate::inventory::Placement;
+use crate::operator::Operator;
+use crate::plan::action::{Action, Check, NewNode, Origin, SiteAction, Start, WorkstationAction};
 use crate::plan::finding::{Question, RestoreLoss, Warning};
-use crate::plan::hosts::{Hosts, Leader, NoLeader};
+use crate::plan::observed::NoLeader;
 use crate::plan::remains::Log;
 use crate::plan::site::{Offer, Route, Site, SiteState};
 use crate::plan::steps::Risk;
 use crate::plan::survey::{Known, survey};
 use crate::plan::witness::{NamedWitness, WitnessContents};
 use crate::plan::{BackupFacts, Goal, Needs, Observed};
-use crate::progress::Progress;
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, shared_facts};
 use crate::work_error::WorkError;
@@ -42,6 +40,19 @@ pub(super) enum Error {
     ArchiveNewer,
 }
 
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        let code = match error {
+            Error::Killed => Code::Interrupted,
+            Error::Lost => Code::OutcomeUnknown,
+            Error::Refused => Code::InvalidChange,
+            Error::NotStarted => Code::ServiceFailed,
+            Error::ArchiveNewer => Code::NotRecovered,
+        };
+        Failure::new(code, "")
+    }
+}
+
 /// What an operator types.
 #[derive(Clone)]
 pub(super) struct Typed {
@@ -52,13 +63,13 @@ pub(super) struct Typed {
 }
 
 pub(super) struct Command<'a> {
-    run: &'a Run,
-    typed: &'a Typed,
-    has_faults: bool,
+    pub run: &'a Run,
+    pub typed: &'a Typed,
+    pub has_faults: bool,
     is_killed: Cell<bool>,
     /// The cluster to which requests go.
     pub cluster: Cell<Option<usize>>,
-    seen: RefCell<Hosts>,
+    seen: RefCell<Observed>,
     staged: RefCell<Vec<Route>>,
     /// The old nodes that each host has found running. As in a real command, it searches only at the first look.
     returned: RefCell<BTreeMap<String, Vec<OldNode>>>,
@@ -67,7 +78,7 @@ pub(super) struct Command<'a> {
     /// The survivor that `SaveSurvivor` has read, and the settings in its backup.
     saved: RefCell<Option<(Disk, FlatSettings)>>,
     /// The cluster that `--fresh` replaces, and whether a log or the backup names its witness.
-    replaced: Cell<Option<(usize, bool)>>,
+    pub replaced: Cell<Option<(usize, bool)>>,
 }
 
 impl<'a> Command<'a> {
@@ -78,7 +89,7 @@ impl<'a> Command<'a> {
             has_faults,
             is_killed: Cell::new(false),
             cluster: Cell::new(None),
-            seen: RefCell::new(Hosts::new("prod")),
+            seen: RefCell::new(Observed::new("prod", run.placement)),
             staged: RefCell::default(),
             returned: RefCell::default(),
             agreed: RefCell::default(),
@@ -88,22 +99,31 @@ impl<'a> Command<'a> {
         }
     }
 
-    fn alive(&self) -> Result<(), Error> {
+    pub fn alive(&self) -> Result<(), Error> {
         if self.is_killed.get() { Err(Error::Killed) } else { Ok(()) }
     }
 
     /// Does one request. Afterwards the command may be killed, the reply may be lost, or a host may fail.
-    fn request(&self, work: impl FnOnce(&mut World) -> Result<(), Error>) -> Result<(), Error> {
+    pub fn request(&self, work: impl FnOnce(&mut World) -> Result<(), Error>) -> Result<(), Error> {
         self.alive()?;
         let result = work(&mut self.run.world.borrow_mut());
         self.run.world.borrow_mut().settle();
-        match if self.has_faults { self.run.below(30) } else { usize::MAX } {
-            0 | 1 => self.is_killed.set(true),
-            2 => return Err(Error::Lost),
-            3 => self.run.break_a_host(),
-            _ => {}
+        self.draw_fault(30)?;
+        result
+    }
+
+    /// One call in `range` loses its reply, and one breaks a site. Twice as many kill the command.
+    pub fn draw_fault(&self, range: usize) -> Result<(), Error> {
+        if self.has_faults {
+            self.run.let_rival_act(self.cluster.get());
+            match self.run.below(range) {
+                0 | 1 => self.is_killed.set(true),
+                2 => return Err(Error::Lost),
+                3 => self.run.break_a_host(),
+                _ => {}
+            }
         }
-        self.alive().and(result)
+        self.alive()
     }
 
     /// Hosts work at once, so the failure of one does not stop the others.
@@ -118,20 +138,27 @@ impl<'a> Command<'a> {
         items.iter().map(on_host).collect::<Vec<_>>().into_iter().collect()
     }
 
-    fn on_hosts(&self, routes: &[Route], work: impl Fn(&mut World, &Route) -> Result<(), Error>) -> Result<(), Error> {
+    pub fn on_hosts(
+        &self,
+        routes: &[Route],
+        work: impl Fn(&mut World, &Route) -> Result<(), Error>,
+    ) -> Result<(), Error> {
         self.on_each(routes, |route| route, work)
     }
 
-    fn has_agreed(&self, is_it: impl Fn(&Question) -> bool) -> bool {
+    pub fn has_agreed(&self, is_it: impl Fn(&Question) -> bool) -> bool {
         self.agreed.borrow().iter().any(is_it)
     }
 
-    fn stop(&self, world: &mut World, route: &Route) {
+    pub fn stop(&self, world: &mut World, route: &Route) {
         let Some(cluster) = world.machines[host_of(route)].disk.as_ref().map(|disk| disk.cluster) else { return };
         let has_worked = world.works(cluster);
         world.machines[host_of(route)].process = None;
         let is_small = world.clusters[cluster].config.voters.len() <= 2;
         let is_wanted = match &self.typed.goal {
+            Goal::Stopped(_) | Goal::Restarted { is_rolling: false, .. } if self.run.placement == Placement::Local => {
+                true
+            }
             Goal::Stopped(names) | Goal::Restarted { names, is_rolling: false } => {
                 names.is_empty() || is_small && self.was_warned_of_outage.get()
             }
@@ -155,7 +182,7 @@ impl<'a> Command<'a> {
         self.run.expect(!has_worked || world.works(cluster) || is_wanted || was_down, Rule::Majority);
     }
 
-    fn start(&self, starts: &[Start], restarts: bool) -> Result<(), Error> {
+    pub fn start(&self, starts: &[Start], restarts: bool) -> Result<(), Error> {
         self.on_each(
             starts,
             |start| &start.route,
@@ -190,12 +217,12 @@ impl<'a> Command<'a> {
         machine.disk = machine.disk.take().filter(|_| !purge).map(|disk| Disk { is_removed: true, ..disk });
     }
 
-    fn backup(&self) -> Option<&BackupFacts> {
+    pub fn backup(&self) -> Option<&BackupFacts> {
         if let Goal::File(goal) = &self.typed.goal { goal.backup.as_ref() } else { None }
     }
 
     /// The node at `route` is about to be stopped for good, or deleted. All entries in the model are acknowledged writes.
-    fn expect_named_writes(&self, world: &World, route: &Route, purge: bool) {
+    pub fn expect_named_writes(&self, world: &World, route: &Route, purge: bool) {
         let Some(disk) = world.machines[host_of(route)].disk.as_ref().filter(|disk| !disk.is_copy) else { return };
         let is_named = match self.backup().filter(|backup| purge && backup.cluster_id == cluster_id(disk.cluster)) {
             Some(backup) => {
@@ -234,7 +261,7 @@ impl<'a> Command<'a> {
     }
 
     /// Notes the cluster that `--fresh` is about to delete, while its logs still exist.
-    fn note_replaced(&self, world: &World, hosts: &Hosts) {
+    fn note_replaced(&self, world: &World, hosts: &Observed) {
         let known = hosts.cluster_id().map(|id| id.to_string()).or(hosts.context_id.clone());
         let old = (0..world.clusters.len()).find(|at| Some(cluster_id(*at).to_string()) == known);
         let knows_witness = |at: usize| {
@@ -247,7 +274,7 @@ impl<'a> Command<'a> {
     }
 
     /// A member on its host in the file is never given up, whether that host answers or not.
-    fn expect_dispensable(&self, world: &World, cluster: usize, id: NodeId) {
+    pub fn expect_dispensable(&self, world: &World, cluster: usize, id: NodeId) {
         let name = world.clusters[cluster].config.name_of(id);
         let is_it = |disk: &Disk| (disk.cluster, disk.id) == (cluster, id) && !disk.is_copy && !disk.is_removed;
         let has_it =
@@ -255,7 +282,7 @@ impl<'a> Command<'a> {
         self.run.expect(!self.typed.file.iter().flatten().any(has_it), Rule::Silence);
     }
 
-    fn found_cluster(&self, world: &mut World, new: &NewNode) -> (usize, NodeId) {
+    pub fn found_cluster(&self, world: &mut World, new: &NewNode) -> (usize, NodeId) {
         let is_asked = self.has_agreed(|asked| {
             matches!(asked, Question::CreateEmpty | Question::Restore(_) | Question::Recover { .. })
         });
@@ -283,13 +310,14 @@ impl<'a> Command<'a> {
             source,
             kept,
             witness,
+            permit: Default::default(),
             must_not_continue_alone: false,
         });
         self.cluster.set(Some(world.clusters.len() - 1));
         (world.clusters.len() - 1, NodeId(1))
     }
 
-    fn create(&self, world: &mut World, new: &NewNode) -> Result<(), Error> {
+    pub fn create(&self, world: &mut World, new: &NewNode) -> Result<(), Error> {
         let machine = &world.machines[host_of(&new.route)];
         if machine.disk.as_ref().is_some_and(|disk| !disk.is_removed)
             || !hashes(&new.release).all(|hash| machine.binaries.contains(&hash))
@@ -308,26 +336,7 @@ impl<'a> Command<'a> {
             // The cluster has admitted a node that never gets its directory.
             return Err(Error::Lost);
         }
-        let NewNode { route, data_dir, config, release, files, .. } = new.clone();
-        let (name, voters) = (route.node.clone(), vec![(NodeId(1), route.node.clone())]);
-        let machine = &mut world.machines[host_of(&route)];
-        let record = HostRecord::new("prod", &name, data_dir, release);
-        machine.record = Some(HostRecord { cluster_id: Some(cluster_id(cluster).to_string()), files, ..record });
-        machine.disk = Some(Disk {
-            cluster,
-            id,
-            name,
-            config,
-            index: 0,
-            voters,
-            members: Vec::new(),
-            entry_version: 0,
-            witness: None,
-            is_removed: false,
-            is_disabled: false,
-            successor: None,
-            is_copy: false,
-        });
+        write_node(world, new, cluster, id);
         Ok(())
     }
 
@@ -362,7 +371,7 @@ impl<'a> Command<'a> {
             self.cluster.get().map(|at| (cluster_id(at).to_string(), routes));
     }
 
-    fn working(&self, world: &World) -> Result<usize, Error> {
+    pub fn working(&self, world: &World) -> Result<usize, Error> {
         self.alive()?;
         self.cluster.get().filter(|cluster| world.works(*cluster)).ok_or(Error::Lost)
     }
@@ -380,11 +389,40 @@ impl<'a> Command<'a> {
     }
 }
 
-fn member(id: NodeId, new: &NewNode) -> Member {
+/// Gives a site the directory and the record of a new node.
+pub(super) fn write_node(world: &mut World, new: &NewNode, cluster: usize, id: NodeId) {
+    let NewNode { route, data_dir, config, release, files, .. } = new.clone();
+    let (name, voters) = (route.node.clone(), vec![(NodeId(1), route.node.clone())]);
+    let machine = &mut world.machines[host_of(&route)];
+    let record = HostRecord::new("prod", &name, data_dir, release);
+    machine.record = Some(HostRecord { cluster_id: Some(cluster_id(cluster).to_string()), files, ..record });
+    machine.disk = Some(Disk {
+        cluster,
+        id,
+        name,
+        config,
+        index: 0,
+        voters,
+        members: Vec::new(),
+        entry_version: 0,
+        witness: None,
+        is_removed: false,
+        is_disabled: false,
+        successor: None,
+        is_copy: false,
+    });
+}
+
+pub(super) fn member(id: NodeId, new: &NewNode) -> Member {
     Member { id, name: new.route.node.clone(), address: new.config.advertised().unwrap(), storage: Default::default() }
 }
 
-fn admit(config: &mut Config, new: &NewNode, role: MemberRole, replaces: Option<NodeId>) -> Result<NodeId, Error> {
+pub(super) fn admit(
+    config: &mut Config,
+    new: &NewNode,
+    role: MemberRole,
+    replaces: Option<NodeId>,
+) -> Result<NodeId, Error> {
     if let Some(namesake) = config.members.iter_mut().find(|member| member.name == new.route.node) {
         if Some(namesake.id) != replaces {
             return Err(Error::Refused);
@@ -414,7 +452,7 @@ fn save_release(world: &mut World, route: &Route, release: &Release) -> Result<(
     record(world, route).map(|record| record.release = release.clone())
 }
 
-fn log_of(world: &World, site: &Site) -> Option<Log> {
+pub(super) fn log_of(world: &World, site: &Site) -> Option<Log> {
     let disk = world.machines[host_of(&site.route)].disk.as_ref()?;
     let id = cluster_id(disk.cluster);
     let last = LogId::new(disk.index, 1);
@@ -448,11 +486,8 @@ fn witness_of<'a>(world: &'a mut World, named: &NamedWitness) -> Result<&'a mut 
     Ok(&mut world.clusters[at].witness)
 }
 
-impl Machines for Command<'_> {
-    type Error = Error;
-
-    fn observe(&self, needs: Needs) -> Result<Observed, Error> {
-        self.alive()?;
+impl Command<'_> {
+    fn observe_hosts(&self, needs: Needs) -> Result<Observed, Failure> {
         let world = self.run.world.borrow();
         let (context_id, context_hosts) = self.run.contexts.borrow()[self.typed.operator].clone().unzip();
         let (cluster, file) = ("prod".to_owned(), self.typed.file.clone());
@@ -468,13 +503,7 @@ impl Machines for Command<'_> {
         let mut hosts = survey(&known, &mut |routes| routes.iter().map(|route| self.visit(&world, route)).collect());
         self.cluster.set((0..world.clusters.len()).find(|at| hosts.cluster_id() == Some(cluster_id(*at))));
         if let Some(at) = self.cluster.get().filter(|_| hosts.is_any_running()) {
-            let Cluster { config, settings, leader, .. } = &world.clusters[at];
-            let leader = leader.map(|id| Leader {
-                name: Some(config.name_of(id)),
-                config: config.clone(),
-                settings: settings.clone(),
-            });
-            hosts.leader = leader.filter(|_| needs.leader.is_some()).ok_or(NoLeader::NoAnswer);
+            hosts.leader = world.leader(at).filter(|_| needs.leader.is_some()).ok_or(NoLeader::NoAnswer);
             hosts.keeping_up = quorum::keeping_up(self, &hosts)?;
             if needs.majority {
                 hosts.has_majority = quorum::has_majority(self, Duration::ZERO)?;
@@ -485,15 +514,124 @@ impl Machines for Command<'_> {
         if needs.logs && matches!(self.typed.goal, Goal::File(_)) {
             self.note_replaced(&world, &hosts);
         }
-        self.seen.replace(hosts.clone());
-        Ok(Observed::Hosts(Box::new(hosts)))
+        Ok(hosts)
     }
 
-    fn check(&self, check: &Check, _: &Round) -> Result<(), Error> {
+    pub fn act_on_hosts(&self, action: &SiteAction) -> Result<(), Error> {
+        match action {
+            SiteAction::Start(starts) => self.start(starts, false),
+            SiteAction::Restart(starts) => self.start(starts, true),
+            SiteAction::TryStart(starts) => self.start(starts, false).or_else(|_| self.alive()),
+            SiteAction::Stop(routes) | SiteAction::StopAll(routes) => self.on_hosts(routes, |world, route| {
+                self.stop(world, route);
+                Ok(())
+            }),
+            SiteAction::Stage(routes) => self.on_hosts(routes, |world, route| {
+                world.machines[host_of(route)].binaries.insert(self.typed.binary.to_owned());
+                self.staged.borrow_mut().push(route.clone());
+                Ok(())
+            }),
+            SiteAction::CopyRelease { to, release, .. } => self.on_hosts(std::slice::from_ref(to), |world, route| {
+                world.machines[host_of(route)].binaries.extend(hashes(release));
+                Ok(())
+            }),
+            SiteAction::Clean(routes) => self.on_hosts(routes, |world, route| {
+                let machine = &mut world.machines[host_of(route)];
+                machine.binaries.retain(|kept| {
+                    machine.record.iter().any(|record| hashes(&record.release).any(|hash| hash == *kept))
+                });
+                Ok(())
+            }),
+            SiteAction::Create(new) => {
+                self.on_hosts(std::slice::from_ref(&new.route), |world, _| self.create(world, new))
+            }
+            SiteAction::SaveFiles { routes, files } => {
+                self.on_hosts(routes, |world, route| record(world, route).map(|record| record.files = files.clone()))
+            }
+            SiteAction::SaveReleases(releases) => self.on_each(
+                releases,
+                |(route, _)| route,
+                |world, (route, release)| {
+                    world.has_finish_begun |= matches!(self.typed.goal, Goal::Finished);
+                    save_release(world, route, release)
+                },
+            ),
+            SiteAction::Retire { routes, purge } => self.on_hosts(routes, |world, route| {
+                self.retire(world, route, *purge);
+                Ok(())
+            }),
+            SiteAction::Disable(routes) => self.on_hosts(routes, |world, route| {
+                let record = world.machines[host_of(route)].record.clone();
+                self.retire(world, route, false);
+                let machine = &mut world.machines[host_of(route)];
+                machine.record = record;
+                machine.disk.iter_mut().for_each(|disk| disk.is_disabled = true);
+                Ok(())
+            }),
+            SiteAction::NoteSuccessor { routes, .. } => {
+                let noted = self.on_hosts(routes, |world, route| {
+                    let disk = world.machines[host_of(route)].disk.as_mut().ok_or(Error::Refused)?;
+                    disk.successor = Some("another cluster".to_owned());
+                    Ok(())
+                });
+                noted.or_else(|_| self.alive())
+            }
+            SiteAction::SaveSurvivor { route, .. } => {
+                self.on_hosts(std::slice::from_ref(route), |world, _| self.save_survivor(world, route))
+            }
+            _ => self.request(|_| Ok(())),
+        }
+    }
+}
+
+impl Backend for Command<'_> {
+    fn placement(&self) -> Placement {
+        self.run.placement
+    }
+
+    fn observe(&self, needs: Needs) -> Result<Observed, Failure> {
+        self.alive()?;
+        let observed = match self.run.placement {
+            Placement::Local => self.observe_directories(needs)?,
+            Placement::Hosts => self.observe_hosts(needs)?,
+            Placement::Pods => self.observe_pods(),
+        };
+        self.seen.replace(observed.clone());
+        Ok(observed)
+    }
+
+    fn begin(&self, action: &Action) -> Result<(), Failure> {
+        super::effect(action).into_iter().for_each(|effect| self.run.note(|| format!("  {effect}")));
+        Ok(())
+    }
+
+    fn act(&self, action: &SiteAction) -> Result<(), WorkError> {
+        let result = match self.run.placement {
+            Placement::Local => self.act_on_directories(action),
+            Placement::Hosts => self.act_on_hosts(action),
+            Placement::Pods => panic!("no plan for pods acts on their sites: {action:?}"),
+        };
+        match result {
+            Err(Error::NotStarted) => Err(WorkError::NodeFailed(Error::NotStarted.into())),
+            other => Ok(other.map_err(Failure::from)?),
+        }
+    }
+
+    fn act_on_workstation(&self, action: WorkstationAction) -> Result<(), Failure> {
+        let is_local = self.run.placement == Placement::Local;
+        Ok(match action {
+            WorkstationAction::DeleteContext if is_local => self.request(|world| self.delete_directories(world)),
+            WorkstationAction::DeleteContext => self.alive().map(|()| self.delete_context()),
+            WorkstationAction::SaveContext if !is_local => self.alive().map(|()| self.save_context()),
+            WorkstationAction::SaveContext | WorkstationAction::SaveBackup => self.request(|_| Ok(())),
+        }?)
+    }
+
+    fn check(&self, check: &Check, _: &Round) -> Result<(), Failure> {
         if let Check::Store { routes, .. } = check
             && !routes.iter().all(|route| self.run.world.borrow().answers(route))
         {
-            return Err(Error::Lost);
+            return Err(Error::Lost.into());
         }
         // An archive has every entry of its cluster.
         if let Check::ArchiveNotNewer { cluster_id: id, last, refuses: true } = check
@@ -506,78 +644,9 @@ impl Machines for Command<'_> {
                 .zip(0..)
                 .any(|(cluster, at)| cluster_id(at) == *id && cluster.index > *last)
         {
-            return Err(Error::ArchiveNewer);
+            return Err(Error::ArchiveNewer.into());
         }
-        self.alive()
-    }
-
-    fn act(&self, action: &Action) -> Result<(), WorkError<Error>> {
-        let result = match action {
-            Action::Start(starts) => self.start(starts, false),
-            Action::Restart(starts) => self.start(starts, true),
-            Action::TryStart(starts) => self.start(starts, false).or_else(|_| self.alive()),
-            Action::Stop(routes) => self.on_hosts(routes, |world, route| {
-                self.stop(world, route);
-                Ok(())
-            }),
-            Action::Stage(routes) => self.on_hosts(routes, |world, route| {
-                world.machines[host_of(route)].binaries.insert(self.typed.binary.to_owned());
-                self.staged.borrow_mut().push(route.clone());
-                Ok(())
-            }),
-            Action::CopyRelease { to, release, .. } => self.on_hosts(std::slice::from_ref(to), |world, route| {
-                world.machines[host_of(route)].binaries.extend(hashes(release));
-                Ok(())
-            }),
-            Action::Clean(routes) => self.on_hosts(routes, |world, route| {
-                let machine = &mut world.machines[host_of(route)];
-                machine.binaries.retain(|kept| {
-                    machine.record.iter().any(|record| hashes(&record.release).any(|hash| hash == *kept))
-                });
-                Ok(())
-            }),
-            Action::Create(new) => self.on_hosts(std::slice::from_ref(&new.route), |world, _| self.create(world, new)),
-            Action::SaveFiles { routes, files } => {
-                self.on_hosts(routes, |world, route| record(world, route).map(|record| record.files = files.clone()))
-            }
-            Action::SaveReleases(releases) => self.on_each(
-                releases,
-                |(route, _)| route,
-                |world, (route, release)| {
-                    world.has_finish_begun |= matches!(self.typed.goal, Goal::Finished);
-                    save_release(world, route, release)
-                },
-            ),
-            Action::Retire { routes, purge } => self.on_hosts(routes, |world, route| {
-                self.retire(world, route, *purge);
-                Ok(())
-            }),
-            Action::Disable(routes) => self.on_hosts(routes, |world, route| {
-                let record = world.machines[host_of(route)].record.clone();
-                self.retire(world, route, false);
-                let machine = &mut world.machines[host_of(route)];
-                machine.record = record;
-                machine.disk.iter_mut().for_each(|disk| disk.is_disabled = true);
-                Ok(())
-            }),
-            Action::NoteSuccessor { routes, .. } => {
-                let noted = self.on_hosts(routes, |world, route| {
-                    let disk = world.machines[host_of(route)].disk.as_mut().ok_or(Error::Refused)?;
-                    disk.successor = Some("another cluster".to_owned());
-                    Ok(())
-                });
-                noted.or_else(|_| self.alive())
-            }
-            Action::SaveSurvivor { route, .. } => {
-                self.on_hosts(std::slice::from_ref(route), |world, _| self.save_survivor(world, route))
-            }
-            Action::SaveContext => self.alive().map(|()| self.save_context()),
-            Action::DeleteContext => self.alive().map(|()| self.delete_context()),
-            _ => self.request(|_| Ok(())),
-        };
-        result.map_err(|error| {
-            if error == Error::NotStarted { WorkError::NodeFailed(error) } else { WorkError::RequestFailed(error) }
-        })
+        Ok(self.alive()?)
     }
 
     fn read_witness(&self, named: &NamedWitness) -> Result<(Route, WitnessContents), String> {
@@ -591,26 +660,28 @@ impl Machines for Command<'_> {
         let close = |world: &mut World, _: &Route| {
             witness_of(world, named).map(|witness| witness.is_closed = true).map_err(|_| Error::Lost)
         };
-        self.on_hosts(std::slice::from_ref(route), close).map_err(|error| format!("{error:?}"))
+        let closed = match self.run.placement {
+            Placement::Hosts => self.on_hosts(std::slice::from_ref(route), close),
+            _ => self.request(|world| close(world, route)),
+        };
+        closed.map_err(|error| format!("{error:?}"))
     }
 
-    fn operator(&self) -> Result<impl Operator<Error = Error>, Error> {
-        self.alive().map(|()| self)
+    fn operator(&self) -> Result<Box<dyn Operator + '_>, Failure> {
+        self.alive()?;
+        Ok(Box::new(self))
     }
 
-    fn knows_leader(&self, _: Duration) -> Result<bool, Error> {
-        self.alive().map(|()| self.working(&self.run.world.borrow()).is_ok())
-    }
-
-    fn is_refusal(&self, error: &Error) -> bool {
-        *error == Error::Refused
+    fn knows_leader(&self, _: Duration) -> Result<bool, Failure> {
+        self.alive()?;
+        Ok(self.working(&self.run.world.borrow()).is_ok())
     }
 
     fn is_interrupted(&self) -> bool {
         false
     }
 
-    fn confirm(&self, questions: &[Question]) -> Result<(), Error> {
+    fn confirm(&self, questions: &[Question]) -> Result<(), Failure> {
         self.run.note(|| format!("  asks {questions:?}"));
         if questions.iter().any(|asked| matches!(asked, Question::Recover { .. })) {
             let is_working = self.seen.borrow().is_any_running() && self.working(&self.run.world.borrow()).is_ok();
@@ -620,7 +691,7 @@ impl Machines for Command<'_> {
             }
         }
         self.agreed.borrow_mut().extend_from_slice(questions);
-        self.alive()
+        Ok(self.alive()?)
     }
 
     fn prompts(&self) -> bool {
@@ -633,124 +704,7 @@ impl Machines for Command<'_> {
             Event::Warning(Warning::RestartAtOnce | Warning::LogFormatUnknown) => {
                 self.was_warned_of_outage.set(self.working(&self.run.world.borrow()).is_err())
             }
-            Event::Begun(action) => {
-                super::effect(action).into_iter().for_each(|effect| self.run.note(|| format!("  {effect}")))
-            }
             _ => {}
         }
-    }
-}
-
-impl Operator for &Command<'_> {
-    type Error = Error;
-
-    fn cluster(&self) -> &LocalCluster {
-        &self.run.directory
-    }
-
-    fn timeout_or(&self, default: Duration) -> Duration {
-        default
-    }
-
-    fn is_interrupted(&self) -> bool {
-        false
-    }
-
-    fn report_progress(&self, _: Progress<'_>) {}
-
-    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, Error> {
-        self.alive()?;
-        Ok(self.run.world.borrow().report(self.cluster.get().ok_or(Error::Lost)?))
-    }
-
-    fn watch_newcomer(
-        &self,
-        _: &str,
-        timeout: Duration,
-        done: &dyn Fn(&ClusterReport) -> bool,
-    ) -> Result<ClusterReport, Error> {
-        self.watch(timeout, done)
-    }
-
-    fn config(&self) -> Result<Config, Error> {
-        let world = self.run.world.borrow();
-        Ok(world.clusters[self.working(&world)?].config.clone())
-    }
-
-    /// The leader refuses a change after which no majority would run.
-    fn change(&self, _: &str, change: MemberChange) -> Result<(), Error> {
-        self.request(|world| {
-            let at = self.working(world)?;
-            let mut config = world.clusters[at].config.clone();
-            match change {
-                MemberChange::Promote(id) => world::set_vote(&mut config, id, true),
-                MemberChange::Demote(id) => world::set_vote(&mut config, id, false),
-                MemberChange::Remove(id) => {
-                    self.expect_dispensable(world, at, id);
-                    world::remove(&mut config, id);
-                }
-                _ => return Err(Error::Refused),
-            }
-            let works_afterwards =
-                config.voters == world.clusters[at].config.voters || world.is_majority(at, &config.voters);
-            works_afterwards.then(|| world.clusters[at].config = config).ok_or(Error::Refused)
-        })
-    }
-
-    fn change_settings(&self, wanted: &[String]) -> Result<(), Error> {
-        let values = wanted
-            .iter()
-            .filter_map(|text| text.split_once('='))
-            .map(|(key, value)| (key.to_owned(), value.to_owned()));
-        self.request(|world| {
-            let at = self.working(world)?;
-            let mut settings = world.clusters[at].settings.clone();
-            settings.extend(values);
-            let address = settings.get("witness").map(String::as_str).filter(|address| *address != "off");
-            if address != world.clusters[at].config.witness() {
-                // A change of the witness needs both voters (R148).
-                world.is_majority(at, &world.clusters[at].config.voters).then_some(()).ok_or(Error::Refused)?;
-                world.clusters[at].config.set_witness(address.unwrap_or_default(), WitnessId::NONE);
-                world.clusters[at].witness = Witness::default();
-                world.clusters[at].must_not_continue_alone = false;
-            }
-            world.clusters[at].settings = settings;
-            Ok(())
-        })
-    }
-
-    fn leader(&self) -> Result<Option<String>, Error> {
-        let world = self.run.world.borrow();
-        let cluster = &world.clusters[self.working(&world)?];
-        Ok(cluster.leader.map(|id| cluster.config.name_of(id)))
-    }
-
-    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Error> {
-        let mut world = self.run.world.borrow_mut();
-        let at = self.working(&world)?;
-        let Cluster { config, leader, .. } = &world.clusters[at];
-        let fits = |id: &&NodeId| {
-            Some(**id) != *leader && world.process(at, **id).is_some() && to.is_none_or(|to| config.name_of(**id) == to)
-        };
-        let next = *config.voters.iter().find(fits).ok_or(Error::Refused)?;
-        world.clusters[at].leader = Some(next);
-        Ok(world.clusters[at].config.name_of(next))
-    }
-
-    fn take_stop_permit(&self, node: &str) -> Result<(), Error> {
-        let report = self.watch(Duration::ZERO, &|_| true)?;
-        (report.writable && raftctl_admin::permit::can_spare(&report, node)).then_some(()).ok_or(Error::Refused)
-    }
-
-    fn take_permit_to_leave(&self, _: &str) -> Result<(), Error> {
-        self.config().map(drop)
-    }
-
-    fn return_stop_permit(&self) -> Result<(), Error> {
-        self.alive()
-    }
-
-    fn admit(&self, _: &str, _: &operator::NewNode<'_>, _: Duration) -> Result<LocalNode, Error> {
-        Err(Error::Refused)
     }
 }

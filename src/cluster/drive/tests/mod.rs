@@ -1,10 +1,15 @@
-//! A seeded model of two operators and their hosts, which drives the real planner and the real loop.
+//! A seeded model of operators and their clusters, which drives the real planner, the real loop and the real stop permit.
+//! The seed chooses the placement: hosts, this machine, or pods.
 //!
 //! `RAFTCTL_MODEL_SEEDS` sets the number of seeds, and `RAFTCTL_MODEL_FIRST_SEED` the first one. A failure prints
 //! everything that has happened.
 
 mod command;
+mod local;
 mod mistakes;
+mod operator;
+mod permit;
+mod pods;
 mod world;
 
 use std::cell::{Cell, RefCell};
@@ -12,21 +17,25 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use raftctl_diagnostic::Code;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use self::command::{Command, Error, Typed};
+use self::command::{Command, Typed};
 pub(super) use self::mistakes::with_planted_mistake;
+use crate::inventory::Placement;
+use crate::plan::pods::PodGoal;
 use raftctl_inspect::outline::Outline;
 use raftctl_raft::LogId;
 
+use self::permit::Reboot;
 use self::world::{BAD, HOSTS, Machine, NEW, OLD, World, cluster_id, host_of};
 use super::{Driver, Halt};
 use crate::local::LocalCluster;
-use crate::plan::action::Action;
+use crate::plan::action::{Action, SiteAction, WorkstationAction};
 use crate::plan::finding::{Refusal, Warning};
-use crate::plan::hosts::Hosts;
-use crate::plan::site::Route;
+use crate::plan::observed::Observed;
+use crate::plan::site::{Route, Site};
 use crate::plan::steps::Description;
 use crate::plan::witness::{NamedWitness, voter_sets};
 use crate::plan::{BackupFacts, FileGoal, Goal};
@@ -66,6 +75,8 @@ enum Rule {
     Witness,
     /// No cluster is recovered twice from data that the first recovery has retired, unless a question names that.
     Retired,
+    /// A permit leaves a majority, and no two callers hold one at the same time.
+    Permit,
 }
 
 /// Files without nodes. They differ in settings of the cluster, and in one that needs a restart.
@@ -94,6 +105,10 @@ struct File {
 type SavedContext = (String, Vec<(Route, Option<String>)>);
 
 struct Run {
+    placement: Placement,
+    /// Whether a script competes for the stop permit, and the reboot that it has begun.
+    has_rival: bool,
+    reboot: Cell<Option<Reboot>>,
     random: RefCell<SmallRng>,
     world: RefCell<World>,
     contexts: RefCell<[Option<SavedContext>; 2]>,
@@ -117,19 +132,28 @@ fn effect(action: &Action) -> Option<String> {
         names(routes)
     };
     match action {
-        Action::Start(_) | Action::TryStart(_) => Some(format!("start {}", started())),
-        Action::Restart(_) | Action::Roll { .. } => Some(format!("restart {}", started())),
-        Action::Stop(routes) => Some(format!("stop {}", names(routes.iter().collect()))),
-        Action::Disable(routes) => Some(format!("disable {}", names(routes.iter().collect()))),
-        Action::Retire { routes, purge } => Some(format!("retire {} (purge: {purge})", names(routes.iter().collect()))),
-        Action::Change { step, .. } => Some(step.text()),
-        Action::Create(new) => Some(format!("create {} with {}", new.route, new.release.binary.hash)),
-        Action::SaveReleases(releases) => {
+        Action::Site(SiteAction::Start(_)) | Action::Site(SiteAction::TryStart(_)) => {
+            Some(format!("start {}", started()))
+        }
+        Action::Site(SiteAction::Restart(_)) | Action::Roll { .. } => Some(format!("restart {}", started())),
+        Action::Site(SiteAction::Stop(routes) | SiteAction::StopAll(routes)) => {
+            Some(format!("stop {}", names(routes.iter().collect())))
+        }
+        Action::Site(SiteAction::Disable(routes)) => Some(format!("disable {}", names(routes.iter().collect()))),
+        Action::Site(SiteAction::Retire { routes, purge }) => {
+            Some(format!("retire {} (purge: {purge})", names(routes.iter().collect())))
+        }
+        Action::Change { change, .. } => Some(change.step().text()),
+        Action::HandOver => Some("hand over".to_owned()),
+        Action::Site(SiteAction::Create(new)) => Some(format!("create {} with {}", new.route, new.release.binary.hash)),
+        Action::Site(SiteAction::SaveReleases(releases)) => {
             Some(format!("set the binary of {}", names(releases.iter().map(|(route, _)| route).collect())))
         }
-        Action::SaveSurvivor { route, .. } => Some(format!("save {route}")),
+        Action::Site(SiteAction::SaveSurvivor { route, .. }) => Some(format!("save {route}")),
         Action::CloseWitness { witness, .. } => Some(format!("close {}", witness.address)),
-        Action::SaveBackup | Action::DeleteContext => Some(format!("{action:?}")),
+        Action::Workstation(WorkstationAction::SaveBackup) | Action::Workstation(WorkstationAction::DeleteContext) => {
+            Some(format!("{action:?}"))
+        }
         _ => None,
     }
 }
@@ -142,7 +166,11 @@ fn word(goal: &Goal) -> &'static str {
     match goal {
         Goal::File(goal) if goal.backup.is_some() => "up --fresh --restore",
         Goal::File(goal) if goal.description.is_fresh => "up --fresh",
-        Goal::File(_) | Goal::Voters { .. } => "up",
+        Goal::File(_) => "up",
+        Goal::Voters { .. } => "scale",
+        Goal::Pods(PodGoal::Settings { .. }) => "settings",
+        Goal::Pods(PodGoal::Roles(_)) => "roles",
+        Goal::Pods(PodGoal::Replicas(_)) => "replicas",
         Goal::Running(_) => "start",
         Goal::Stopped(_) => "stop",
         Goal::Restarted { .. } => "restart",
@@ -154,9 +182,9 @@ fn word(goal: &Goal) -> &'static str {
     }
 }
 
-fn summary(halt: &Halt<Error>) -> String {
+fn summary(halt: &Halt) -> String {
     match halt {
-        Halt::Failed { error, .. } => format!("{error:?}").chars().take(40).collect(),
+        Halt::Failed { error, .. } => format!("{error:?}").chars().take(90).collect(),
         Halt::RolledBack { rollback, .. } => format!("rolled back: {:?}", rollback.as_deref().map(summary)),
         _ => format!("{halt:?}"),
     }
@@ -178,6 +206,9 @@ impl Run {
     }
 
     fn break_a_host(&self) {
+        if self.placement != Placement::Hosts {
+            return self.break_a_directory();
+        }
         let (host, other, mut world) = (self.below(HOSTS), self.below(HOSTS), self.world.borrow_mut());
         let (copy, machine) = (world.machines[other].clone(), &mut world.machines[host]);
         let fault =
@@ -204,7 +235,7 @@ impl Run {
         self.note(|| "all hosts are back".to_owned());
         let mut world = self.world.borrow_mut();
         world.are_witnesses_hidden = false;
-        for host in 0..HOSTS {
+        for host in 0..world.machines.len() {
             world.machines[host].is_silent = false;
             if std::mem::take(&mut world.machines[host].is_off) {
                 world.start(host);
@@ -234,7 +265,8 @@ impl Run {
     fn description(&self, file: &File) -> Description {
         let mut spec = TEMPLATES[file.template].clone();
         let node = |(number, host, role): &(usize, usize, MemberRole)| {
-            let host = Some(HostSpec { destination: self.world.borrow().destination(*host), data_dir: None });
+            let on_host = || HostSpec { destination: self.world.borrow().destination(*host), data_dir: None };
+            let host = (self.placement == Placement::Hosts).then(on_host);
             NodeSpec { name: format!("n{number}"), role: *role, own: TEMPLATES[file.template].common.clone(), host }
         };
         spec.nodes = file.nodes.iter().map(node).collect();
@@ -284,7 +316,7 @@ impl Run {
         let goal = match choice {
             0..=7 => {
                 let description = Description { is_fresh: choice == 7, ..description };
-                Goal::File(Box::new(FileGoal { description, purge: choice == 6, backup: None }))
+                Goal::File(Box::new(FileGoal { description, purge: choice == 6, adopts: false, backup: None }))
             }
             8..=11 => Goal::Upgraded,
             12 => Goal::RolledBack { is_automatic: false },
@@ -298,7 +330,7 @@ impl Run {
                 let backups = self.backups.borrow();
                 let backup = backups.iter().rev().nth(self.below(2)).cloned();
                 let description = Description { is_fresh: true, ..description };
-                Goal::File(Box::new(FileGoal { description, purge: false, backup }))
+                Goal::File(Box::new(FileGoal { description, purge: false, adopts: false, backup }))
             }
             17 => Goal::Running(names),
             18 => Goal::Stopped(names),
@@ -313,7 +345,7 @@ impl Run {
         Typed { operator, goal, file: (!(17..RESTORE).contains(&choice)).then_some(routes), binary }
     }
 
-    fn command(&self, typed: &Typed, has_faults: bool) -> Result<(), Halt<Error>> {
+    fn command(&self, typed: &Typed, has_faults: bool) -> Result<(), Halt> {
         self.note(|| {
             let file: Vec<String> = typed.file.iter().flatten().map(ToString::to_string).collect();
             format!("operator {}: {} [{}] with {}", typed.operator, word(&typed.goal), file.join(", "), typed.binary)
@@ -341,12 +373,13 @@ impl Run {
                 self.expect(has_faults || self.is_justified(halt, typed, command.cluster.get()), Rule::Finishes);
             }
         }
+        self.end_rival();
         self.expect(!self.world.borrow().has_split, Rule::Witness);
         result.map(drop)
     }
 
     /// Whether the state of the hosts explains why a command without faults has stopped.
-    fn is_justified(&self, halt: &Halt<Error>, typed: &Typed, cluster: Option<usize>) -> bool {
+    fn is_justified(&self, halt: &Halt, typed: &Typed, cluster: Option<usize>) -> bool {
         let world = self.world.borrow();
         let is_broken = |machine: &Machine| {
             machine.disk.as_ref().is_some_and(|disk| disk.is_copy) || machine.binaries.contains(BAD)
@@ -356,9 +389,13 @@ impl Run {
         match halt {
             Halt::Refused(refusal) => !matches!(**refusal, Refusal::NotSettling | Refusal::Overridden(_)),
             _ if world.machines.iter().any(is_broken) => true,
+            // Nothing repairs a local directory or a pod, and only `cluster up` starts the others.
+            _ if self.placement != Placement::Hosts && cluster.is_some_and(is_down) => {
+                typed.goal.description().is_none() || world.machines.iter().any(|machine| machine.is_off)
+            }
             // After an interrupted replacement, a pair cannot spare a voter until it gets a new witness.
             Halt::Failed { .. } if cluster.is_some_and(|at| world.clusters[at].witness.is_closed) => true,
-            Halt::Hindered(error) => **error == Error::ArchiveNewer,
+            Halt::Hindered(failure) => failure.code == Code::NotRecovered,
             Halt::RolledBack { rollback, .. } => typed.binary == BAD && rollback.is_none(),
             // `cluster up` starts, replaces or removes every member that is down, as long as a majority is left.
             Halt::Failed { .. } if matches!(typed.goal, Goal::File(_) | Goal::Recovered(_)) => {
@@ -378,10 +415,11 @@ impl Run {
                 goal.backup = None;
             }
             // These are requests for an action, not for a state.
-            Goal::Restarted { .. } | Goal::Stopped(_) => return true,
+            Goal::Restarted { .. } | Goal::Stopped(_) | Goal::Pods(PodGoal::Replicas(_)) => return true,
             _ => {}
         }
-        let is_left = |action: &Action| effect(action).is_some() || matches!(action, Action::SaveFiles { .. });
+        let is_left =
+            |action: &Action| effect(action).is_some() || matches!(action, Action::Site(SiteAction::SaveFiles { .. }));
         match Driver::new(goal).look(&Command::new(self, typed, false)) {
             Ok(round) => {
                 self.note(|| format!("  left: {:?} {:?}", effects(&round.plan.actions), round.plan.steps.differences));
@@ -396,17 +434,18 @@ impl Run {
 
     /// Whether the nodes of the file run, and their hosts know that it was applied.
     fn has_file(&self, typed: &Typed, round: &super::Round) -> bool {
-        let (Goal::File(goal), crate::plan::Observed::Hosts(hosts)) = (&typed.goal, &round.observed) else {
-            return true;
-        };
+        let Goal::File(goal) = &typed.goal else { return true };
+        let hosts = &round.observed;
         self.expect(self.accounts_for_old_nodes(hosts), Rule::OldNodes);
-        let has_node = |node: &NodeSpec| {
-            hosts.site(&node.name).is_ok_and(|site| site.is_running() && site.is_member(hosts.config()))
+        let has_node = |node: &NodeSpec| match hosts.site(&node.name) {
+            // A local node may be damaged, or `cluster scale` has removed it.
+            site if self.placement == Placement::Local => !site.is_ok_and(Site::is_startable),
+            site => site.is_ok_and(|site| site.is_running() && site.is_member(hosts.config())),
         };
         goal.description.spec.nodes.iter().all(has_node) && hosts.files().applied == goal.description.spec.facts()
     }
 
-    fn accounts_for_old_nodes(&self, hosts: &Hosts) -> bool {
+    fn accounts_for_old_nodes(&self, hosts: &Observed) -> bool {
         let (world, listed) = (self.world.borrow(), hosts.files().old_nodes);
         let at = (0..world.clusters.len()).find(|at| hosts.cluster_id() == Some(cluster_id(*at)));
         let Some(source) = at.and_then(|at| world.clusters[at].source.as_ref()) else { return true };
@@ -480,6 +519,9 @@ impl Run {
 
     fn play(seed: u64, directory: &Path, tells: bool) -> Run {
         let run = Run {
+            placement: placement_of(seed),
+            has_rival: seed / 4 % 3 == 2,
+            reboot: Cell::new(None),
             random: RefCell::new(SmallRng::seed_from_u64(seed)),
             world: RefCell::default(),
             contexts: RefCell::default(),
@@ -490,45 +532,64 @@ impl Run {
             reached: RefCell::default(),
         };
         let nodes = (0..[1, 2, 2, 3, 3, 3, 5][run.below(7)]).map(|host| (host + 1, host, MemberRole::Voter)).collect();
-        let (mut file, mut versions) = (File { template: run.below(TEMPLATES.len()), nodes }, Vec::new());
+        let file = File { template: run.below(TEMPLATES.len()), nodes };
+        match run.placement {
+            Placement::Hosts => run.play_hosts(file),
+            Placement::Local => run.play_local(file),
+            Placement::Pods => run.play_pods(file.nodes.len()),
+        }
+        run
+    }
+
+    fn play_hosts(&self, mut file: File) {
+        self.world.borrow_mut().machines = vec![Machine::default(); HOSTS];
+        let mut versions = Vec::new();
         for turn in 0..=COMMANDS {
-            let choice = if turn == 0 { 0 } else { run.below(RECOVER + 1) };
-            run.save_backup();
-            if choice == RESTORE && run.below(2) == 0 {
-                run.lose_hosts(&Route::of_file(&run.description(&file).spec));
-                run.drop_lost_hosts(&mut file);
+            let choice = if turn == 0 { 0 } else { self.below(RECOVER + 1) };
+            self.save_backup();
+            if choice == RESTORE && self.below(2) == 0 {
+                self.lose_hosts(&Route::of_file(&self.description(&file).spec));
+                self.drop_lost_hosts(&mut file);
             } else if choice == RECOVER {
-                run.lose_hosts(&Route::of_file(&run.description(&file).spec));
+                self.lose_hosts(&Route::of_file(&self.description(&file).spec));
                 let free = (0..HOSTS).find(|host| file.nodes.iter().all(|node| node.1 != *host));
                 file.nodes = free.map_or(file.nodes, |host| vec![(1, host, MemberRole::Voter)]);
             }
             if (1..=7).contains(&choice) || choice == 15 {
-                (0..=run.below(2)).for_each(|_| run.edit(&mut file));
+                (0..=self.below(2)).for_each(|_| self.edit(&mut file));
             }
-            (0..run.below(5).saturating_sub(2)).filter(|_| turn > 0).for_each(|_| run.break_a_host());
-            versions.push(run.description(&file));
+            (0..self.below(5).saturating_sub(2)).filter(|_| turn > 0).for_each(|_| self.break_a_host());
+            versions.push(self.description(&file));
             // The second operator has any earlier version of the file.
-            let operator = usize::from(run.below(5) == 0);
-            let version = if operator == 0 { turn } else { run.below(versions.len()) };
-            let typed = run.typed(operator, versions[version].clone(), choice);
-            if run.command(&typed, run.below(2) == 0).is_err() && run.below(4) > 0 {
-                if !matches!(typed.goal, Goal::Recovered(_)) || run.below(2) == 0 {
-                    run.end_faults();
+            let operator = usize::from(self.below(5) == 0);
+            let version = if operator == 0 { turn } else { self.below(versions.len()) };
+            let typed = self.typed(operator, versions[version].clone(), choice);
+            if self.command(&typed, self.below(2) == 0).is_err() && self.below(4) > 0 {
+                if !matches!(typed.goal, Goal::Recovered(_)) || self.below(2) == 0 {
+                    self.end_faults();
                 }
                 // `command` has judged the result.
-                let _ = run.command(&typed, false);
+                let _ = self.command(&typed, false);
             }
-            if matches!(typed.goal, Goal::Recovered(_)) && run.below(2) == 0 {
-                run.give_up_lost_hosts(&mut file);
-            } else if matches!(typed.goal, Goal::Recovered(_)) && run.below(2) == 0 {
+            if matches!(typed.goal, Goal::Recovered(_)) && self.below(2) == 0 {
+                self.give_up_lost_hosts(&mut file);
+            } else if matches!(typed.goal, Goal::Recovered(_)) && self.below(2) == 0 {
                 // The second operator's commands fail, so they recover too, with the file before.
-                let _ = run.command(&run.typed(1, versions[turn - 1].clone(), RECOVER), false);
+                let _ = self.command(&self.typed(1, versions[turn - 1].clone(), RECOVER), false);
             }
         }
-        run.end_faults();
-        run.expect(!run.world.borrow().has_split, Rule::Witness);
-        run.roll_back();
-        run
+        self.end_faults();
+        self.expect(!self.world.borrow().has_split, Rule::Witness);
+        self.roll_back();
+    }
+}
+
+/// Hosts have the most goals, so they get half of the seeds.
+fn placement_of(seed: u64) -> Placement {
+    match seed % 4 {
+        0 => Placement::Local,
+        2 => Placement::Pods,
+        _ => Placement::Hosts,
     }
 }
 
@@ -539,11 +600,14 @@ fn number(variable: &str) -> Option<u64> {
 #[test]
 fn no_seed_breaks_a_rule() {
     let (first, count) =
-        (number("RAFTCTL_MODEL_FIRST_SEED").unwrap_or(0), number("RAFTCTL_MODEL_SEEDS").unwrap_or(300));
+        (number("RAFTCTL_MODEL_FIRST_SEED").unwrap_or(0), number("RAFTCTL_MODEL_SEEDS").unwrap_or(600));
     let (directory, mut reached, mut failures) = (tempfile::tempdir().unwrap(), BTreeMap::new(), Vec::new());
     for seed in first..first + count {
         let run = Run::play(seed, directory.path(), false);
-        run.reached.take().into_iter().for_each(|goal| *reached.entry(goal).or_insert(0) += 1);
+        run.reached
+            .take()
+            .into_iter()
+            .for_each(|goal| *reached.entry(format!("{:?}: {goal}", run.placement)).or_insert(0) += 1);
         if let Some(rule) = run.broken.get() {
             println!("seed {seed} fails");
             let story = Run::play(seed, directory.path(), true).story.unwrap().take().join("\n");
@@ -558,7 +622,7 @@ fn no_seed_breaks_a_rule() {
         failures.len(),
         failures[..failures.len().min(5)].join("\n")
     );
-    assert!(count < 300 || reached.len() == 11, "some goal is never reached");
+    assert!(count < 600 || reached.len() == 11 + 8 + 3, "some goal is never reached");
 }
 
 #[test]
@@ -573,7 +637,7 @@ fn a_clone_of_a_lost_machine_does_not_end_the_search_for_its_node() {
 fn each_rule_finds_a_planted_mistake() {
     use Rule::*;
     let directory = tempfile::tempdir().unwrap();
-    for rule in [
+    let on_hosts = [
         SecondCluster,
         Silence,
         Majority,
@@ -586,9 +650,18 @@ fn each_rule_finds_a_planted_mistake() {
         LostWrites,
         Witness,
         Retired,
-    ] {
-        mistakes::PLANTED.set(Some(rule));
-        let found = (0..1_000).find(|seed| Run::play(*seed, directory.path(), false).broken.get() == Some(rule));
-        println!("{rule:?}: seed {}", found.unwrap_or_else(|| panic!("no seed breaks {rule:?}")));
+        Permit,
+    ];
+    let on_this_machine = [Majority, Deletion, EmptyPlan, Preview, Permit];
+    for (placement, rules) in
+        [(Placement::Hosts, &on_hosts[..]), (Placement::Local, &on_this_machine), (Placement::Pods, &[Permit])]
+    {
+        for rule in rules {
+            mistakes::PLANTED.set(Some(*rule));
+            let mut seeds = (0..4_000).filter(|seed| placement_of(*seed) == placement);
+            let found = seeds.find(|seed| Run::play(*seed, directory.path(), false).broken.get() == Some(*rule));
+            let seed = found.unwrap_or_else(|| panic!("no seed breaks {rule:?} for {placement:?}"));
+            println!("{placement:?}, {rule:?}: seed {seed}");
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The hosts and the clusters of the model. Raft is reduced to what an operator sees of it: a majority works at once.
+//! The sites and the clusters of the model. Raft is reduced to what an operator sees of it: a majority works at once.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,9 @@ use raftctl_kv::api::{MemberStatus, NodeFacts, NodeStatus, WitnessFacts};
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, Config, Index, Member, NodeId, with_predecessor_name_restored};
 
-use crate::host_record::{Binary, HostRecord};
+use super::permit::Permit;
+use crate::host_record::{AppliedFiles, Binary, HostRecord};
+use crate::plan::observed::Leader;
 use crate::plan::site::{Host, Node, Process, Route, Service, Site, SiteState};
 use crate::record::FlatSettings;
 use crate::spec::NodeConfig;
@@ -61,6 +63,8 @@ pub(super) struct Machine {
     pub record: Option<HostRecord>,
     pub disk: Option<Disk>,
     pub process: Option<Process>,
+    /// The number of its last start, which no other start has.
+    pub start: u64,
 }
 
 pub(super) struct Cluster {
@@ -74,6 +78,7 @@ pub(super) struct Cluster {
     pub kept: BTreeMap<usize, u64>,
     /// It is used only while the configuration names it.
     pub witness: Witness,
+    pub permit: Permit,
     /// Whether the command that has replaced this cluster knew of its witness, and was not told to leave that open.
     pub must_not_continue_alone: bool,
 }
@@ -87,7 +92,11 @@ pub(super) struct Witness {
 
 #[derive(Default)]
 pub(super) struct World {
-    pub machines: [Machine; HOSTS],
+    /// Hosts, or the directories of local nodes, or pods.
+    pub machines: Vec<Machine>,
+    pub start_count: u64,
+    /// The files that were applied to the local cluster; none while there is none.
+    pub local_files: Option<AppliedFiles>,
     pub clusters: Vec<Cluster>,
     /// Whether a `--finish` has changed a record.
     pub has_finish_begun: bool,
@@ -139,6 +148,7 @@ impl World {
                     service: if machine.record.is_some() { Service::Installed } else { Service::Unmanaged },
                     is_elsewhere: false,
                     ca_made_s: None,
+                    can_start: true,
                 };
                 if disk.is_removed { SiteState::Former(node) } else { SiteState::Member(node) }
             }
@@ -167,14 +177,43 @@ impl World {
                 !is_broken && !disk.is_removed && !disk.is_copy && release.binary.understands() >= disk.entry_version;
             let process = Process { hash: release.binary.hash.clone(), hold: release.hold, is_outside_service: false };
             machine.process = can_run.then_some(process);
+            self.start_count += 1;
+            machine.start = if can_run { self.start_count } else { machine.start };
         }
         machine.process.is_some()
     }
 
     /// The machine that has the data of a member.
     pub fn holder(&self, cluster: usize, id: NodeId) -> Option<&Machine> {
+        self.host_with(cluster, id).map(|host| &self.machines[host])
+    }
+
+    pub fn host_with(&self, cluster: usize, id: NodeId) -> Option<usize> {
         let is_it = |disk: &Disk| (disk.cluster, disk.id) == (cluster, id) && !disk.is_copy && !disk.is_removed;
-        self.machines.iter().find(|machine| machine.disk.as_ref().is_some_and(is_it))
+        self.machines.iter().position(|machine| machine.disk.as_ref().is_some_and(is_it))
+    }
+
+    pub fn starts(&self, cluster: usize, id: NodeId) -> u64 {
+        self.holder(cluster, id).map_or(0, |machine| machine.start)
+    }
+
+    /// Adds an empty directory or pod, and returns its route in the model.
+    pub fn add_site(&mut self, node: &str) -> Route {
+        self.machines.push(Machine { binaries: [OLD.to_owned()].into(), ..Machine::default() });
+        Route::new(node, &self.destination(self.machines.len() - 1), true)
+    }
+
+    pub fn leader(&self, cluster: usize) -> Option<Leader> {
+        let Cluster { config, settings, leader, .. } = &self.clusters[cluster];
+        leader.map(|id| Leader { name: Some(config.name_of(id)), config: config.clone(), settings: settings.clone() })
+    }
+
+    pub fn works_without(&mut self, cluster: usize, id: NodeId) -> bool {
+        let Some(host) = self.host_with(cluster, id) else { return self.works(cluster) };
+        let process = self.machines[host].process.take();
+        let works = self.works(cluster);
+        self.machines[host].process = process;
+        works
     }
 
     pub fn process(&self, cluster: usize, id: NodeId) -> Option<&Process> {
@@ -257,7 +296,14 @@ impl World {
             format!("{} {name} {facts:?}", id.0)
         };
         let key = config.members.iter().map(state).chain([format!("{:?}", self.witness_facts(at))]).collect();
-        REPORTS.with_borrow_mut(|reports| reports.entry(key).or_insert_with(|| self.judge(at)).clone())
+        let mut report =
+            REPORTS.with_borrow_mut(|reports| reports.entry(key).or_insert_with(|| self.judge(at)).clone());
+        for member in report.view.members.iter_mut().filter(|member| member.reachable) {
+            let id = config.member_named(&member.name).expect("it is a member").id;
+            member.started = Some(self.starts(at, id).to_string());
+            report.matched.insert(id, Index(self.clusters[at].index));
+        }
+        report
     }
 
     fn judge(&self, at: usize) -> ClusterReport {

@@ -8,7 +8,7 @@ use raftctl_cluster::plan::witness::{NamedWitness, voter_sets};
 use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::spec::{self, Source, Spec};
-use raftctl_cluster::steps::{Description, DesiredState};
+use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
@@ -39,7 +39,8 @@ const DEFAULT_NODES: u8 = 3;
 pub(super) struct Request {
     /// The cluster, which may not exist yet.
     pub(super) cluster: LocalCluster,
-    pub(super) desired: DesiredState,
+    /// None if the cluster only has to run.
+    pub(super) description: Option<Description>,
     /// The backup with which a new cluster begins.
     pub(super) backup: Option<Backup>,
     /// That backup as a file for hosts, with its temporary directory, if it comes from an archive.
@@ -50,28 +51,28 @@ pub(super) struct Request {
 impl Request {
     /// Reads everything that the arguments name. The backup is read, too, before anything is changed.
     pub(super) fn read(context: &Context, home: &Path, arguments: Args) -> Result<Request, Failure> {
-        let (cluster, mut desired) = desired_state(context, home, &arguments)?;
+        let (cluster, mut description) = wanted_cluster(context, home, &arguments)?;
         let restored = arguments.restore.as_deref();
         if restored.is_none() && arguments.earlier.is_used() {
             return Err(Failure::new(Code::Usage, "--at, --before and --logs need --restore")
                 .cause("they select the point in time that a new cluster is restored to")
                 .fix(("to restore keys in a running cluster, use ", raftctl("restore").with("--help"))));
         }
-        let spec = desired.description().map(|description| &description.spec);
+        let spec = description.as_ref().map(|description| &description.spec);
         let read = |place| backup_for_new(context, place, &arguments.earlier, spec, arguments.program.as_deref());
         let mut backup = restored.map(read).transpose()?;
         let needs_file = spec.is_some_and(Spec::has_hosts) && restored.is_some_and(is_archive);
         let unpacked = backup.as_mut().filter(|_| needs_file).map(save_for_hosts).transpose()?;
-        if let (DesiredState::Described(description), Some(backup)) = (&mut desired, &backup)
+        if let (Some(description), Some(backup)) = (&mut description, &backup)
             && restored.is_some_and(is_archive)
         {
             description.spec.inherited = Some(inherited_settings(&description.spec, backup)?);
         }
-        Ok(Request { cluster, desired, backup, unpacked, arguments })
+        Ok(Request { cluster, description, backup, unpacked, arguments })
     }
 
     pub(super) fn goal(&self) -> Goal {
-        let Some(description) = self.desired.description().cloned() else { return Goal::Running(Vec::new()) };
+        let Some(description) = self.description.clone() else { return Goal::Running(Vec::new()) };
         let backup = self.backup.as_ref().map(|Backup { cluster_id, loaded }| {
             // The new cluster needs a witness at another address anyway.
             let witness =
@@ -88,7 +89,12 @@ impl Request {
                 settings: Shared { settings: loaded.settings.clone(), witness }.facts(),
             }
         });
-        Goal::File(Box::new(FileGoal { description, purge: self.arguments.purge, backup }))
+        Goal::File(Box::new(FileGoal {
+            description,
+            purge: self.arguments.purge,
+            adopts: self.arguments.adopt,
+            backup,
+        }))
     }
 }
 
@@ -109,7 +115,11 @@ fn save_for_hosts(backup: &mut Backup) -> Result<(PathBuf, TemporaryDirectory), 
     Ok((path, scratch))
 }
 
-fn desired_state(context: &Context, home: &Path, arguments: &Args) -> Result<(LocalCluster, DesiredState), Failure> {
+fn wanted_cluster(
+    context: &Context,
+    home: &Path,
+    arguments: &Args,
+) -> Result<(LocalCluster, Option<Description>), Failure> {
     let given = given_name(context, arguments)?;
     let source = match &arguments.file {
         Some(path) if path.as_os_str() == "-" => Source::Stdin,
@@ -213,8 +223,8 @@ fn refuse_local(context: &Context, arguments: &Args, name: &str) -> Result<(), F
     saved_contexts::refuse_context(&context.environment, name)
 }
 
-fn described(spec: Spec, file: Option<PathBuf>, is_fresh: bool) -> DesiredState {
-    DesiredState::Described(Box::new(Description { spec, file, is_fresh }))
+fn described(spec: Spec, file: Option<PathBuf>, is_fresh: bool) -> Option<Description> {
+    Some(Description { spec, file, is_fresh })
 }
 
 /// Whether the user probably meant the name of a cluster and not a file: there is no such file.
@@ -222,8 +232,8 @@ fn is_name(path: &Path) -> bool {
     !path.exists() && path.to_str().is_some_and(|text| cluster_name(text).is_ok())
 }
 
-/// The desired state of an existing cluster for a command without a file. Without `--set`, it starts without changes.
-fn state_of_existing(cluster: LocalCluster, arguments: &Args) -> Result<(LocalCluster, DesiredState), Failure> {
+/// The description of an existing cluster for a command without a file. Without `--set`, it starts without changes.
+fn state_of_existing(cluster: LocalCluster, arguments: &Args) -> Result<(LocalCluster, Option<Description>), Failure> {
     if let Some(wanted) = arguments.nodes.map(usize::from) {
         let present = selection::nodes(&cluster)?.len();
         if wanted != present {
@@ -236,7 +246,7 @@ fn state_of_existing(cluster: LocalCluster, arguments: &Args) -> Result<(LocalCl
         }
     }
     if arguments.set.is_empty() {
-        return Ok((cluster, DesiredState::Running));
+        return Ok((cluster, None));
     }
     let (spec, file) = original_description(&cluster, &arguments.set)?;
     Ok((cluster, described(spec, file, false)))

@@ -1,17 +1,25 @@
-//! What a command has observed of a cluster on hosts.
+//! What a command has observed of a cluster, wherever its nodes run.
 
-use raftctl_raft::{ClusterId, Config, NodeId};
+use std::path::PathBuf;
 
-use super::action::Action;
+use raftctl_raft::{ClusterId, Config, Member, NodeId};
+
+use super::action::{Action, SiteAction};
 use super::finding::Refusal;
+use super::policy::Policy;
 use super::remains::Remains;
-use super::site::{Node, Route, Service, Site, routes};
+use super::site::{Node, Route, Service, Site, SiteState, routes};
 use crate::host_record::AppliedFiles;
+use crate::inventory::Placement;
 use crate::record::FlatSettings;
+use crate::spec::NodeConfig;
 
 #[derive(Clone, Debug)]
-pub struct Hosts {
+pub struct Observed {
     pub cluster: String,
+    pub placement: Placement,
+    /// None unless the cluster exists on this machine. Hosts keep the same facts in their records.
+    pub directory: Option<ClusterDirectory>,
     /// Whether the user has named a cluster file. Otherwise the hosts come from the context.
     pub is_from_file: bool,
     /// The id of the cluster for which this machine has a context of that name.
@@ -30,13 +38,28 @@ pub struct Hosts {
     pub has_majority: Option<bool>,
     /// The members that keep up with the leader. Empty if the hosts alone tell enough.
     pub keeping_up: Vec<String>,
+    /// Learners that the cluster has admitted, that no site has, and that do not answer. Their joining may have been
+    /// interrupted before they had a directory.
+    pub silent_newcomers: Vec<NodeId>,
     pub remains: Remains,
+}
+
+/// What the directory of a local cluster says.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterDirectory {
+    /// It is read only before a backup replaces the cluster.
+    pub cluster_id: Option<ClusterId>,
+    /// The cluster file to which the cluster belongs.
+    pub file: Option<PathBuf>,
+    pub files: AppliedFiles,
+    /// The newest configuration in the logs, if those were read because no leader has answered. It may be outdated.
+    pub stored_config: Option<Config>,
 }
 
 /// What the leader reports.
 #[derive(Clone, Debug)]
 pub struct Leader {
-    /// Only a preview needs it, for the order of restarts. A rolling restart asks before each node.
+    /// Only pods and previews need it, for the order of removals and restarts. A rolling restart asks before each node.
     pub name: Option<String>,
     pub config: Config,
     pub settings: FlatSettings,
@@ -50,11 +73,13 @@ pub enum NoLeader {
     NoAccess,
 }
 
-impl Hosts {
-    /// Before any host was visited.
-    pub fn new(cluster: &str) -> Hosts {
-        Hosts {
+impl Observed {
+    /// Before any site was visited.
+    pub fn new(cluster: &str, placement: Placement) -> Observed {
+        Observed {
             cluster: cluster.to_owned(),
+            placement,
+            directory: None,
             is_from_file: false,
             context_id: None,
             context_addresses: Vec::new(),
@@ -65,8 +90,38 @@ impl Hosts {
             leader: Err(NoLeader::NoNodeRuns),
             has_majority: None,
             keeping_up: Vec::new(),
+            silent_newcomers: Vec::new(),
             remains: Remains::default(),
         }
+    }
+
+    /// Pods as their leader reports them. `answers`: whether the node of a member runs.
+    pub fn of_pods(cluster: &str, leader: Leader, answers: impl Fn(&Member) -> bool) -> Observed {
+        let site = |member: &Member| {
+            let node = Node::without_service(&member.name, member.id, NodeConfig::default(), answers(member));
+            Site::without_service(Route::here(&member.name), SiteState::Member(node))
+        };
+        let sites = leader.config.members.iter().map(site).collect();
+        Observed { sites, leader: Ok(leader), ..Observed::new(cluster, Placement::Pods) }
+    }
+
+    pub fn policy(&self) -> Policy {
+        self.placement.policy()
+    }
+
+    pub fn has_cluster(&self) -> bool {
+        self.directory.is_some() || self.cluster_id().is_some()
+    }
+
+    /// The same with an empty site for each of these nodes that has none, if the nodes share a machine.
+    pub(super) fn with_room_for<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> Observed {
+        let mut observed = self.clone();
+        for name in names.into_iter().filter(|_| self.policy().shares_machine) {
+            if self.listed().all(|site| site.route.node != *name) {
+                observed.sites.push(Site::without_service(Route::here(name), SiteState::Empty));
+            }
+        }
+        observed
     }
 
     pub fn nodes(&self) -> impl Iterator<Item = (&Site, &Node)> + Clone {
@@ -86,7 +141,7 @@ impl Hosts {
     }
 
     pub fn at(&self, route: &Route) -> Option<&Site> {
-        self.sites.iter().find(|site| site.route.destination == route.destination)
+        self.sites.iter().find(|site| site.route.leads_to_same_site(route))
     }
 
     /// The site of the node with this name.
@@ -111,6 +166,16 @@ impl Hosts {
         self.leader.as_ref().ok().map(|leader| &leader.config)
     }
 
+    /// The configuration of the leader, or else that in the logs.
+    pub(super) fn known_config(&self) -> Option<&Config> {
+        self.config().or_else(|| self.directory.as_ref()?.stored_config.as_ref())
+    }
+
+    /// The settings of the cluster that are in force; empty if no leader has reported them.
+    pub fn settings(&self) -> FlatSettings {
+        self.leader.as_ref().map(|leader| leader.settings.clone()).unwrap_or_default()
+    }
+
     pub fn is_any_running(&self) -> bool {
         self.sites.iter().any(Site::is_running)
     }
@@ -120,8 +185,11 @@ impl Hosts {
         self.nodes().any(|(_, node)| node.id == id)
     }
 
-    /// The newest note about applied files that a host has.
+    /// The newest note about applied files.
     pub fn files(&self) -> AppliedFiles {
+        if let Some(directory) = &self.directory {
+            return directory.files.clone();
+        }
         // An emptied host may still have the record of an earlier cluster.
         let present = self.cluster_id().map(|id| id.to_string());
         let records = self.sites.iter().filter_map(|site| site.record.as_ref());
@@ -141,6 +209,9 @@ impl Hosts {
 
     /// The cluster that `--fresh` replaces. A record still names it if the files of all nodes are missing or damaged.
     pub(super) fn replaced_id(&self) -> Option<ClusterId> {
+        if let Some(directory) = &self.directory {
+            return directory.cluster_id;
+        }
         let mut without_node = self.sites.iter().filter(|site| site.missing().is_some());
         self.known_id()
             .or_else(|| without_node.find_map(|site| site.record.as_ref()?.cluster_id.as_ref()?.parse().ok()))
@@ -187,9 +258,11 @@ impl Hosts {
     /// Saves the note about applied files on each of these nodes that lacks it, or lacks its service.
     pub(super) fn save_files(&self, files: AppliedFiles, is_wanted: impl Fn(&Site) -> bool) -> Action {
         let lacks_it = |(site, node): &(&Site, &Node)| {
-            node.service != Service::Installed || site.record.as_ref().is_none_or(|record| record.files != files)
+            let in_directory = self.directory.as_ref().map(|directory| &directory.files);
+            let saved = in_directory.or(site.record.as_ref().map(|record| &record.files));
+            node.service != Service::Installed || saved != Some(&files)
         };
         let sites = self.nodes().filter(lacks_it).map(|(site, _)| site).filter(|site| is_wanted(site));
-        Action::SaveFiles { routes: routes(sites), files }
+        Action::Site(SiteAction::SaveFiles { routes: routes(sites), files })
     }
 }

@@ -1,33 +1,22 @@
 //! Watches the file of `--secret`, which an operator may replace at any time.
 
 use std::os::unix::fs::PermissionsExt as _;
-use std::sync::Arc;
 
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_node::SecretFingerprint;
+use tokio::sync::watch::Sender;
 
-use super::duties;
-use super::group::Group;
-use crate::Context;
-use crate::text::words::quoted_path;
+use crate::group::Group;
 
-/// Keeps the fingerprint in the node's status up to date, and warns of a secret that is unusable or not private.
-///
-/// # Errors
-/// The secret is unusable now.
-pub(super) fn watch(context: &Context, group: &Arc<Group>) -> Result<SecretFingerprint, Failure> {
-    let (sender, receiver) = tokio::sync::watch::channel(Some(fingerprint(group)?));
-    let check = move |_: &Context, group: &Group| {
-        let present = fingerprint(group);
-        sender.send_replace(present.as_ref().ok().cloned());
-        present?;
-        check_private(group).map(|()| false)
-    };
-    duties::start(context, group, duties::INTERVAL, Box::new(check))?;
-    Ok(receiver)
+/// Keeps the fingerprint in the node's status up to date. Fails for a secret that is unusable or not private.
+pub(crate) fn check(group: &Group, status: &Sender<Option<String>>) -> Result<(), Failure> {
+    let present = fingerprint(group);
+    status.send_replace(present.as_ref().ok().cloned());
+    present?;
+    check_private(group)
 }
 
-fn fingerprint(group: &Group) -> Result<String, Failure> {
+pub(crate) fn fingerprint(group: &Group) -> Result<String, Failure> {
     group.secret.fingerprint().map_err(|error| {
         Failure::new(Code::InvalidSettings, "cannot use the secret")
             .because(&error)

@@ -6,7 +6,7 @@ use raftctl_cluster::spec::{MemberRole, NodeSpec, OF_NODE, Spec};
 use raftctl_formation::ordinal;
 
 /// Names the nodes of the file after the pods of `set`, and makes sure that the file has an entry for `pod`.
-pub(super) fn adapt(file: &mut Spec, set: &str, pod: &str) {
+pub(crate) fn adapt(file: &mut Spec, set: &str, pod: &str) {
     let is_pod = |node: &NodeSpec| ordinal(set, &node.name).is_some();
     // A list such as db-1, db-2, db-3 only looks like one of pods.
     if !file.nodes.iter().all(is_pod) || file.nodes.iter().all(|node| ordinal(set, &node.name) != Some(0)) {

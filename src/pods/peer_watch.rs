@@ -6,18 +6,18 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::failures::unusable;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Presence, ordinal};
 use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::{Signal, getpid, kill_process};
+use raftctl_cluster::waiting::Conflict;
 
-use super::admin::{as_admin, with_leader};
-use super::group::{Group, POD_PORT, Question, Reply, ask};
-use crate::Context;
-use crate::base::files::Temporary;
-use crate::targets::selection;
-use crate::targets::waiting::Conflict;
+use crate::admin::{as_admin, has_leader};
+use crate::group::{Group, POD_PORT, Question, Reply, ask};
+use crate::schedule::Outcome;
+use crate::{Event, Pod};
 
 /// Time for which a pod reuses the addresses of its peers while nothing is wrong.
 const PEERS_TTL: Duration = Duration::from_secs(600);
@@ -26,7 +26,7 @@ const PEERS_TTL: Duration = Duration::from_secs(600);
 type Peers = Vec<(String, String)>;
 
 #[derive(Default)]
-pub(super) struct PeerWatch {
+pub(crate) struct PeerWatch {
     /// Tells commands in the container about another cluster.
     conflict_note: Option<Temporary>,
     /// The other pods, and when the Kubernetes API listed them. They are kept only while all answer as members of this
@@ -35,14 +35,18 @@ pub(super) struct PeerWatch {
 }
 
 impl PeerWatch {
-    /// Asks the peers once. Returns whether the node was removed, and stops.
-    pub fn check(&mut self, context: &Context, group: &Group) -> Result<bool, Failure> {
-        let settled = self.settled.take().filter(|(_, at)| at.elapsed() < PEERS_TTL && !lacks_leader(group));
+    /// Asks the peers once. The duty is done once the node was removed, and stops.
+    pub fn check(&mut self, pod: &Pod) -> Result<Outcome, Failure> {
+        let group = &pod.group;
+        let settled = self.settled.take().filter(|(_, at)| at.elapsed() < PEERS_TTL && !lacks_leader(pod));
         let is_settled = settled.is_some();
         let peers = settled.or_else(|| Some((peers_of(group).ok()?, Instant::now())));
-        let (Ok(own), Some((peers, listed_at))) = (NodeFile::read(&group.directory), peers) else { return Ok(false) };
+        let (Ok(own), Some((peers, listed_at))) = (NodeFile::read(&group.directory), peers) else {
+            return Ok(Outcome::Open);
+        };
         let cluster = own.cluster_id.to_string();
-        let (mut members, mut strangers) = (Peers::new(), Vec::new());
+        let mut members = Peers::new();
+        let mut strangers = Vec::new();
         for (peer, reply) in peers.iter().zip(ask(group, &peers, &Question::Presence)?) {
             match reply {
                 Reply::Presence(Presence::Member { cluster: other }) if other == cluster => members.push(peer.clone()),
@@ -51,24 +55,24 @@ impl PeerWatch {
             }
         }
         if !is_settled && was_removed(group, &own, &members)? {
-            return leave(context, group).map(|()| true);
+            return leave(pod).map(|()| Outcome::Done);
         }
         self.settled = (group.set.is_some() && members == peers).then_some((members, listed_at));
         self.conflict_note = None;
         if strangers.is_empty() {
-            return Ok(false);
+            return Ok(Outcome::Open);
         }
         let names = strangers.join(" ");
         let reason = format!("another cluster of this name, which may accept writes too, runs on {names}");
         let conflict = Conflict { cluster: group.cluster.clone(), name: group.name.clone(), reason: reason.clone() };
-        self.conflict_note = Some(conflict.note(&selection::home(&context.environment)?)?);
+        self.conflict_note = Some(conflict.note(&pod.home.clone()?)?);
         Err(Failure::new(Code::WaitsForPeers, "its peers are in different clusters").cause(reason))
     }
 }
 
 /// False for a learner, which has no admin's identity with which to ask its node.
-fn lacks_leader(group: &Group) -> bool {
-    as_admin(group).is_some() && !with_leader(group, async |_| Ok(true)).unwrap_or(false)
+fn lacks_leader(pod: &Pod) -> bool {
+    as_admin(&pod.group).is_some() && !has_leader(pod)
 }
 
 /// The peers that should answer. Pods have IP addresses here, because each look-up of a name would ask the API.
@@ -93,9 +97,10 @@ fn was_removed(group: &Group, own: &NodeFile, members: &[(String, String)]) -> R
 }
 
 /// Ends a node that does not know of its removal. A pod then restarts, and joins as a new member.
-fn leave(context: &Context, group: &Group) -> Result<(), Failure> {
+fn leave(pod: &Pod) -> Result<(), Failure> {
+    let group = &pod.group;
     layout::note_removed(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
-    context.printer.warning("a peer reports that this node was removed from the cluster, so it stops");
+    pod.report(Event::RemovalLearned);
     kill_process(getpid(), Signal::TERM)
         .map_err(|error| Failure::new(Code::WaitsForPeers, "it cannot stop").because(&error))
 }

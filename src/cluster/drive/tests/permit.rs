@@ -1,0 +1,240 @@
+//! The real stop permit, on the key of the model. A rival competes for it, as a script would that reboots machines.
+
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use raftctl_admin::permit::{PermitRequest, Purpose, TTL};
+use raftctl_admin::{Admin, Requests, StoredValue, WriteOutcome};
+use raftctl_client::view::ClusterReport;
+use raftctl_client::{Aim, Cause, ClientError};
+use raftctl_diagnostic::Failure;
+use raftctl_kv::api::{Administration, Answer};
+use raftctl_kv::state_machine::{Operation, Test};
+use raftctl_raft::{Index, NodeId};
+
+use super::command::{Command, Error};
+use super::mistakes::PLANTED;
+use super::world::World;
+use super::{Rule, Run};
+
+const COMMAND: &str = "a command";
+const RIVAL: &str = "the rival";
+
+/// The key of the permit in one cluster, and what really happened.
+#[derive(Default)]
+pub(super) struct Permit {
+    stored: Option<StoredValue>,
+    /// The grants that their holders have not returned.
+    grants: Vec<Grant>,
+}
+
+struct Grant {
+    holder: &'static str,
+    node: NodeId,
+    /// How often the node had started at that time.
+    starts: u64,
+}
+
+/// The node for which the rival has the permit.
+#[derive(Clone, Copy)]
+pub(super) struct Reboot {
+    cluster: usize,
+    node: NodeId,
+    is_down: bool,
+}
+
+/// The requests of one caller. Those of a command may fail, and the rival may act between them.
+struct ModelRequests<'a> {
+    run: &'a Run,
+    cluster: usize,
+    command: Option<&'a Command<'a>>,
+    now: Duration,
+}
+
+impl ModelRequests<'_> {
+    /// The fault comes before the request, so that the last report is still true when the permit is granted.
+    fn reach_leader(&self) -> Result<(), ClientError> {
+        let has_failed = self.command.is_some_and(|command| command.draw_fault(90).is_err());
+        if has_failed || !self.run.world.borrow().works(self.cluster) {
+            return Err(ClientError::Unavailable(Cause::NoLeader));
+        }
+        Ok(())
+    }
+}
+
+impl Requests for ModelRequests<'_> {
+    fn now(&self) -> Duration {
+        self.now
+    }
+
+    async fn pause(&mut self, _: Duration) {
+        self.now += Duration::from_secs(2);
+    }
+
+    async fn report(&mut self, _: Duration) -> Result<ClusterReport, Failure> {
+        self.command.map_or(Ok(()), |command| command.draw_fault(90))?;
+        Ok(self.run.world.borrow().report(self.cluster))
+    }
+
+    async fn read(&mut self, _: &str, _: Duration) -> Result<Option<StoredValue>, ClientError> {
+        self.reach_leader()?;
+        Ok(self.run.world.borrow().clusters[self.cluster].permit.stored.clone())
+    }
+
+    async fn write_if(
+        &mut self,
+        _: &str,
+        test: Test,
+        operations: Vec<Operation>,
+        _: Duration,
+    ) -> Result<WriteOutcome, ClientError> {
+        self.reach_leader()?;
+        let mut world = self.run.world.borrow_mut();
+        let stored = &world.clusters[self.cluster].permit.stored;
+        let holds = match test {
+            // The permit is written without a compare-and-set.
+            _ if PLANTED.get() == Some(Rule::Permit) => true,
+            Test::Exists(exists) => stored.is_some() == exists,
+            Test::Revision(revision) => stored.as_ref().is_some_and(|stored| stored.revision.0 == revision),
+            Test::Value(value) => stored.as_ref().is_some_and(|stored| stored.value == value),
+            other => panic!("the model lacks the test {other:?}"),
+        };
+        if !holds {
+            return Ok(WriteOutcome::TestFailed);
+        }
+        world.settle();
+        let cluster = &mut world.clusters[self.cluster];
+        let revision = Index(cluster.index);
+        for operation in operations {
+            match operation {
+                Operation::Put { value } => cluster.permit.stored = Some(StoredValue { value, revision }),
+                Operation::Delete => cluster.permit.stored = None,
+                _ => {}
+            }
+        }
+        Ok(WriteOutcome::Applied(revision))
+    }
+
+    async fn administer(&mut self, request: Administration, _: Aim, _: Duration) -> Result<Answer, ClientError> {
+        panic!("the permit sends no {request:?}")
+    }
+}
+
+fn at_once<T>(work: impl Future<Output = T>) -> T {
+    match pin!(work).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(result) => result,
+        Poll::Pending => panic!("nothing in the model waits"),
+    }
+}
+
+impl Command<'_> {
+    pub fn take_permit(&self, node: &str, purpose: Purpose) -> Result<(), Failure> {
+        let cluster = self.cluster.get().ok_or(Error::Lost)?;
+        self.run.take_permit(cluster, Some(self), node, purpose)
+    }
+
+    pub fn return_permit(&self) -> Result<(), Failure> {
+        self.run.return_permit(self.cluster.get().ok_or(Error::Lost)?, Some(self))
+    }
+}
+
+impl Run {
+    fn admin<'a>(&'a self, cluster: usize, command: Option<&'a Command<'a>>) -> Admin<'a, ModelRequests<'a>> {
+        Admin::new(ModelRequests { run: self, cluster, command, now: Duration::ZERO }, None, drop)
+    }
+
+    /// Without a command, the rival asks.
+    fn take_permit<'a>(
+        &'a self,
+        cluster: usize,
+        command: Option<&'a Command<'a>>,
+        node: &str,
+        purpose: Purpose,
+    ) -> Result<(), Failure> {
+        let holder = if command.is_some() { COMMAND } else { RIVAL };
+        // A caller that asks again has given up its earlier permit.
+        self.world.borrow_mut().clusters[cluster].permit.grants.retain(|grant| grant.holder != holder);
+        let request = PermitRequest { node, holder, ttl: TTL, purpose, wait: Duration::from_secs(1) };
+        at_once(self.admin(cluster, command).take_permit(&request))?;
+        self.note(|| format!("  {holder} has the permit for {node}"));
+
+        let mut world = self.world.borrow_mut();
+        let Some(node) = world.clusters[cluster].config.member_named(node).map(|member| member.id) else {
+            return Ok(());
+        };
+        let others = world.clusters[cluster].permit.grants.iter().filter(|grant| is_unused(&world, cluster, grant));
+        // Whoever may stop a node does not count on its vote.
+        let (shared, competing): (Vec<_>, Vec<_>) =
+            others.partition(|grant| purpose == Purpose::Leave && grant.node == node);
+        self.expect(competing.is_empty(), Rule::Permit);
+        let is_own = shared.is_empty();
+        self.expect(purpose == Purpose::Leave || world.works_without(cluster, node), Rule::Permit);
+        let starts = world.starts(cluster, node);
+        world.clusters[cluster].permit.grants.extend(is_own.then_some(Grant { holder, node, starts }));
+        Ok(())
+    }
+
+    fn return_permit<'a>(&'a self, cluster: usize, command: Option<&'a Command<'a>>) -> Result<(), Failure> {
+        let holder = if command.is_some() { COMMAND } else { RIVAL };
+        self.world.borrow_mut().clusters[cluster].permit.grants.retain(|grant| grant.holder != holder);
+        at_once(self.admin(cluster, command).return_permit(|_, other| other == holder)).map(drop)
+    }
+
+    /// The rival may take its next step: ask for the permit, stop its node, or start that again.
+    pub fn let_rival_act(&self, cluster: Option<usize>) {
+        if !self.has_rival || self.below(3) > 0 {
+            return;
+        }
+        match (self.reboot.get(), cluster) {
+            (None, None) => {}
+            (None, Some(cluster)) => {
+                let voters = self.world.borrow().clusters[cluster].config.voters.clone();
+                let node = voters[self.below(voters.len())];
+                let name = self.world.borrow().clusters[cluster].config.name_of(node);
+                let is_running = self.world.borrow().process(cluster, node).is_some();
+                if is_running && self.take_permit(cluster, None, &name, Purpose::Stop).is_ok() {
+                    self.reboot.set(Some(Reboot { cluster, node, is_down: false }));
+                }
+            }
+            (Some(reboot), _) if reboot.is_down => self.end_reboot(),
+            (Some(reboot), _) => {
+                self.note(|| format!("the rival stops node {}", reboot.node.0));
+                let mut world = self.world.borrow_mut();
+                if let Some(host) = world.host_with(reboot.cluster, reboot.node) {
+                    world.machines[host].process = None;
+                }
+                world.settle();
+                self.reboot.set(Some(Reboot { is_down: true, ..reboot }));
+            }
+        }
+    }
+
+    /// The rival starts its node again. It leaves the permit, which is used up then.
+    fn end_reboot(&self) {
+        let Some(Reboot { cluster, node, is_down: true }) = self.reboot.take() else { return };
+        self.note(|| format!("the rival starts node {}", node.0));
+        let mut world = self.world.borrow_mut();
+        if let Some(host) = world.host_with(cluster, node).filter(|host| !world.machines[*host].is_off) {
+            world.start(host);
+        }
+        world.settle();
+    }
+
+    /// Between two commands, the rival finishes, and its permit expires. That of a killed command stays.
+    pub fn end_rival(&self) {
+        self.end_reboot();
+        for cluster in &mut self.world.borrow_mut().clusters {
+            let Permit { stored, grants } = &mut cluster.permit;
+            stored.take_if(|stored| String::from_utf8_lossy(&stored.value).contains(RIVAL));
+            grants.retain(|grant| grant.holder != RIVAL);
+        }
+    }
+}
+
+/// Whether the holder of a grant may still stop its node, or wait for that to return.
+fn is_unused(world: &World, cluster: usize, grant: &Grant) -> bool {
+    world.clusters[cluster].config.is_member(grant.node)
+        && world.host_with(cluster, grant.node).is_some()
+        && world.starts(cluster, grant.node) == grant.starts
+}

@@ -1,0 +1,107 @@
+//! The directory of a pod's node, and that of a former member beside it.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+
+use raftctl_cluster::failures::unusable;
+use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::place;
+use raftctl_diagnostic::Failure;
+use raftctl_inspect::stored_state;
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::{self, NodeFile};
+
+use crate::group::Group;
+use crate::{Event, Pod};
+
+/// Sets aside data that a pod must not run.
+pub fn set_aside_if_unusable(pod: &Pod) -> Result<(), Failure> {
+    let Group { name, directory, .. } = &pod.group;
+    if let Some(why) = why_unusable(&pod.group, directory) {
+        set_aside(directory).map_err(|error| unusable(directory, &error))?;
+        pod.report(Event::DataSetAside { node: name, why: &why });
+    }
+    Ok(())
+}
+
+/// Deletes what the state directory of a pod has of its former node. That directory outlives a restart of the
+/// container, and the next node may be in another cluster.
+pub(crate) fn forget_cluster(pod: &Pod) -> Result<(), Failure> {
+    let group = &pod.group;
+    let place = pod
+        .cluster_directory()
+        .filter(|place| group.set.is_some() && place.exists() && !group.directory.starts_with(place));
+    place.map_or(Ok(()), |place| fs::remove_dir_all(&place).map_err(|error| unusable(&place, &error)))
+}
+
+pub(crate) fn is_member(directory: &Path) -> bool {
+    has_joined(directory) && !layout::is_removed(directory)
+}
+
+/// Why a pod must not run the node in this directory. It waits instead: `kubectl exec` needs a pod that runs.
+pub(crate) fn why_unusable(group: &Group, directory: &Path) -> Option<String> {
+    let (set, file) = (group.set.as_ref()?, NodeFile::read(directory).ok()?);
+    if let Some(namespace) = set.other_namespace(&file.advertise) {
+        return Some(format!("comes from the namespace {namespace}, and would lead clients to the cluster there"));
+    }
+    layout::outdated_file(directory).exists().then(|| "is an outdated copy (E0611)".to_owned())
+}
+
+/// Where the directory of a former member waits until its successor has joined.
+pub(crate) fn former(directory: &Path) -> PathBuf {
+    directory.with_added_extension("removed")
+}
+
+fn cluster_in(directory: &Path) -> Option<ClusterId> {
+    NodeFile::read(directory).ok().map(|file| file.cluster_id)
+}
+
+/// Moves the directory of a former member to `former`.
+pub(crate) fn set_aside(directory: &Path) -> std::io::Result<()> {
+    clear_former(directory)?;
+    fs::rename(directory, former(directory))?;
+    place::sync_parent(directory)
+}
+
+/// Empties `former`, so that a recovery never takes it for the newest data. Returns the new name of data that
+/// is kept.
+pub(crate) fn clear_former(directory: &Path) -> std::io::Result<Option<PathBuf>> {
+    let aside = former(directory);
+    match cluster_in(&aside) {
+        _ if !aside.exists() => Ok(None),
+        own if own.is_some() && own == cluster_in(directory) && has_logged_removal(&aside) => {
+            place::remove_directory(&aside).map(|()| None)
+        }
+        // It may have writes that the cluster lacks, as after a restore.
+        _ => {
+            let kept = aside.with_added_extension(format!("{:08x}", rand::random::<u32>()));
+            fs::rename(&aside, &kept).map(|()| Some(kept))
+        }
+    }
+}
+
+/// Whether the log of a former member reaches its removal. A member that only heard of it may be an old copy, which has
+/// accepted writes in the meantime.
+fn has_logged_removal(directory: &Path) -> bool {
+    let Some(file) = NodeFile::read(directory).ok().filter(|_| layout::is_removed(directory)) else { return false };
+    stored_state::read(directory).config.is_some_and(|(_, config)| !config.is_member(file.id))
+}
+
+/// Kubernetes may make the files of a volume accessible to a group when it mounts it, and a node refuses such keys.
+pub fn restrict_keys(directory: &Path) -> std::io::Result<()> {
+    let mut paths = vec![layout::identity_dir(directory)];
+    while let Some(path) = paths.pop() {
+        let facts = fs::symlink_metadata(&path)?;
+        if facts.is_dir() {
+            paths.extend(
+                fs::read_dir(&path)?.map(|entry| entry.map(|entry| entry.path())).collect::<Result<Vec<_>, _>>()?,
+            );
+        }
+        let mode = facts.permissions().mode();
+        if !facts.is_symlink() && mode & 0o070 != 0 {
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode & 0o700))?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,236 @@
+//! Gets a pod its data, by joining the cluster of its peers or by creating it.
+
+use std::time::{Duration, Instant};
+
+use raftctl_cluster::atomic_file::Temporary;
+use raftctl_cluster::failures::unusable;
+use raftctl_cluster::joined::has_joined;
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_formation::{Decision, Formation, Presence};
+use raftctl_kv::codec::token::Token;
+use raftctl_node::wall_ms;
+use raftctl_storage::layout;
+use raftctl_cluster::waiting::{CONFLICT_FIX, Waiting};
+
+use crate::answers::IdlePresence;
+use crate::directory::{clear_former, forget_cluster, former, is_member, set_aside, why_unusable};
+use crate::group::{Group, Question, Reply, ask};
+use crate::{Event, Pod, describe};
+
+/// Pause between two rounds: a tenth of the time that the node has waited, within these limits.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(2));
+
+/// Interval at which a node repeats why it waits.
+pub const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The ways to fill the directory of a node.
+pub trait DataSource {
+    /// Creates a cluster whose only member is this node.
+    fn create(&self) -> Result<(), Failure>;
+
+    fn join(&self, token: &Token) -> Result<(), Failure>;
+
+    /// Says why neither is possible yet.
+    fn report_wait(&self, reason: &str, advice: Option<Advice>);
+}
+
+/// Returns when the node has data. A removed node joins again only in a StatefulSet.
+pub fn form(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataSource) -> Result<(), Failure> {
+    let directory = &pod.group.directory;
+    if !is_member(directory) && (pod.group.set.is_some() || !layout::is_removed(directory)) {
+        forget_cluster(pod)?;
+        get_data(pod, idle, may_create, source)?;
+    }
+    if is_member(directory)
+        && let Some(kept) = clear_former(directory).map_err(|error| unusable(&former(directory), &error))?
+    {
+        pod.report(Event::FormerDataKept(&kept));
+    }
+    Ok(())
+}
+
+/// Returns when the directory has a member. An operator may also restore a backup there meanwhile.
+fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataSource) -> Result<(), Failure> {
+    let group = &pod.group;
+    let aside = former(&group.directory);
+    if layout::is_removed(&group.directory) {
+        set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
+    }
+    let without_data = || if aside.exists() { Presence::Former } else { Presence::Empty { nonce: rand::random() } };
+    let is_founder = may_create && !aside.exists() && group.founder().as_ref() == Some(&group.name);
+    idle.set(without_data());
+    let mut formation = Formation::default();
+    let began = Instant::now();
+    let mut reported: Option<(String, Instant)> = None;
+    let mut note = WaitingNote::new(pod);
+    while !has_joined(&group.directory) {
+        let mut has_other_cluster = true;
+        let mut asked_ms = wall_ms();
+        let reason = match next_step(group, &mut formation, is_founder)? {
+            Step::Again => continue,
+            Step::Create => {
+                drop(note);
+                return source.create();
+            }
+            Step::Join(token) => {
+                idle.set(Presence::Joining);
+                note.write("A peer has admitted it", true, asked_ms);
+                let Err(failure) = source.join(&token) else { break };
+                idle.set(without_data());
+                // The advice of `join` is about tokens, which nobody handles here.
+                waiting("It could not join", format!("{}; {}", failure.what, failure.cause.unwrap_or_default()))
+            }
+            Step::Wait(reason) => {
+                has_other_cluster = false;
+                reason
+            }
+            Step::WaitBesideCluster(reason) => reason,
+            Step::WaitForPeerList(reason) => {
+                asked_ms = 0;
+                reason
+            }
+        };
+        let mut text = describe(&reason);
+        if let Some(why) = why_unusable(group, &aside) {
+            text.push_str(&format!(". Its data in {} {why}", aside.display()));
+        } else if aside.exists() {
+            text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
+        }
+        note.write(&text, has_other_cluster, asked_ms);
+        if reported.as_ref().is_none_or(|(before, at)| *before != text || at.elapsed() > REMINDER_INTERVAL) {
+            source.report_wait(text.trim_end_matches(": "), reason.fix);
+            reported = Some((text, Instant::now()));
+        }
+        std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
+    }
+    Ok(())
+}
+
+/// Tells commands in this container why the node waits.
+pub struct WaitingNote<'a> {
+    pod: &'a Pod,
+    file: Option<Temporary>,
+    has_warned: bool,
+    is_damaged: bool,
+}
+
+impl<'a> WaitingNote<'a> {
+    fn new(pod: &'a Pod) -> WaitingNote<'a> {
+        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: false };
+        note.write("It is asking its peers", false, 0);
+        note
+    }
+
+    /// The note of a node that cannot start with its data.
+    pub fn of_damage(pod: &'a Pod, failure: &Failure) -> WaitingNote<'a> {
+        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: true };
+        note.write(failure.cause.as_deref().unwrap_or(&failure.what), false, 0);
+        note
+    }
+
+    fn write(&mut self, reason: &str, has_other_cluster: bool, asked_ms: u64) {
+        let group = &self.pod.group;
+        let waiting = Waiting {
+            cluster: group.cluster.clone(),
+            name: group.name.clone(),
+            directory: group.directory.clone(),
+            reason: reason.to_owned(),
+            has_other_cluster,
+            asked_ms,
+            is_damaged: self.is_damaged,
+        };
+        let written = self.pod.home.clone().and_then(|home| waiting.note(&home, &mut self.file));
+        if let Err(failure) = written
+            && !std::mem::replace(&mut self.has_warned, true)
+        {
+            self.pod.report(Event::NoteNotWritten(&failure));
+        }
+    }
+}
+
+enum Step {
+    Again,
+    Create,
+    Join(Token),
+    Wait(Failure),
+    /// It waits, but a peer has a cluster that works or was restored. A restore here would add another one.
+    WaitBesideCluster(Failure),
+    /// It could not ask anyone.
+    WaitForPeerList(Failure),
+}
+
+fn waiting(what: &str, cause: String) -> Failure {
+    Failure::new(Code::WaitsForPeers, what).cause(cause)
+}
+
+fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Result<Step, Failure> {
+    let others = match group.others() {
+        Ok(others) => others,
+        Err(error) => return Ok(Step::WaitForPeerList(waiting("It does not know its peers", error.to_string()))),
+    };
+    let replies = ask(group, &others, &Question::Presence)?;
+    let presence = |reply: &Reply| if let Reply::Presence(presence) = reply { Some(presence.clone()) } else { None };
+    let answers: Vec<Option<Presence>> = replies.iter().map(presence).collect();
+    let described = |those: &[usize]| {
+        let state_of = |at: &usize| match (&others[*at].0, &replies[*at]) {
+            (name, Reply::Refused(because)) => format!("{name}: {because}"),
+            (name, Reply::Presence(Presence::Member { cluster })) => format!("{name} is in the cluster {cluster}"),
+            (name, Reply::Presence(Presence::Joining)) => format!("{name} is joining"),
+            (name, _) => format!("{name} has the data of a former member, in its directory or in DIR.removed"),
+        };
+        those.iter().map(state_of).collect::<Vec<_>>().join("; ")
+    };
+    let explained =
+        |failure: Failure| Step::Wait(failure.fix(("if this lasts: ", raftctl("explain").with(Code::WaitsForPeers))));
+    Ok(match formation.decide(is_founder, &answers) {
+        Decision::Create => Step::Create,
+        Decision::Confirm => Step::Again,
+        Decision::Join(members) => token_of(group, &members.iter().map(|at| others[*at].clone()).collect::<Vec<_>>())?,
+        Decision::WaitForSilent(those) => {
+            explained(waiting("A peer that may have data does not answer", described(&those)))
+        }
+        Decision::WaitForMember(those) => {
+            explained(waiting("A cluster has existed, but no member answers", described(&those)))
+        }
+        Decision::Conflict(those) => {
+            Step::WaitBesideCluster(waiting("Its peers are in different clusters", described(&those)).fix(CONFLICT_FIX))
+        }
+        _ => {
+            let cause = match group.founder().filter(|founder| *founder != group.name) {
+                Some(founder) => format!("only {founder} creates it, or gets a backup"),
+                None if former(&group.directory).exists() => "it was removed from one, so it creates none".to_owned(),
+                None => "with --no-create, it needs a backup".to_owned(),
+            };
+            explained(waiting("No peer has a cluster", cause))
+        }
+    })
+}
+
+/// Asks one member after the other for a token.
+fn token_of(group: &Group, members: &[(String, String)]) -> Result<Step, Failure> {
+    let mut refusals = Vec::new();
+    let mut lacks_leader = false;
+    for member in members {
+        let because = match ask(group, std::slice::from_ref(member), &Question::Token(group.role(&group.name)))?.pop() {
+            Some(Reply::Token(token)) => match token.parse::<Token>() {
+                Ok(token) => return Ok(Step::Join(token)),
+                Err(error) => error.to_string(),
+            },
+            Some(Reply::Refused(because)) => because,
+            _ => {
+                lacks_leader = true;
+                "it reaches no leader".to_owned()
+            }
+        };
+        refusals.push(format!("{}: {because}", member.0));
+    }
+    let failure = waiting("The cluster cannot admit it", refusals.join("; "));
+    let explanation = raftctl("explain").with(Code::WaitsForPeers);
+    if ask(group, members, &Question::IsAlive)?.iter().any(|reply| matches!(reply, Reply::IsAlive(true))) {
+        return Ok(Step::WaitBesideCluster(failure.fix(("if this lasts: ", explanation))));
+    }
+    let when =
+        if lacks_leader { "if a majority of the voters has lost its data for good: " } else { "if this lasts: " };
+    Ok(Step::Wait(failure.fix((when, explanation))))
+}

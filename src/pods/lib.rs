@@ -1,0 +1,96 @@
+//! What nodes with a shared secret do in place of an administrator, as in Kubernetes and Compose. All are called pods here.
+//!
+//! A pod knows its `group`, and talks to these peers over a `channel` that needs no certificates. It gets its data by
+//! `forming`, gives `answers` to its peers, and has `duties` while its node runs. One of them drives the planner of
+//! `raftctl_cluster`. `pre_stop` decides when the pod may end.
+
+#![forbid(unsafe_code)]
+
+mod admin;
+pub mod answers;
+mod backend;
+pub mod channel;
+pub mod directory;
+pub mod duties;
+pub mod forming;
+pub mod group;
+pub mod kubernetes;
+mod peer_watch;
+mod pod_file;
+pub mod pre_stop;
+mod reconcile;
+mod schedule;
+mod secret;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use raftctl_admin::LocalFacts;
+use raftctl_cluster::shared_settings::Difference;
+use raftctl_cluster::spec::MemberRole;
+use raftctl_diagnostic::Failure;
+
+use crate::group::Group;
+
+pub struct Pod {
+    pub group: Group,
+    /// The state directory, in which commands in the container find the cluster.
+    pub home: Result<PathBuf, Failure>,
+    /// The user's time limit, which replaces the default of each request.
+    pub timeout: Option<Duration>,
+    pub process: Box<dyn Process>,
+}
+
+/// The program that runs a pod. Any thread may call it.
+pub trait Process: Send + Sync {
+    fn report(&self, event: Event<'_>);
+
+    /// What this machine knows about its nodes of the cluster.
+    fn local_facts(&self) -> LocalFacts;
+}
+
+/// Something that belongs in the log of a pod.
+pub enum Event<'a> {
+    Admin(raftctl_admin::Event),
+    /// A duty has failed, and is tried again. Reported once, until the failure changes.
+    DutyFailed(&'a Failure),
+    /// Commands in the container cannot learn why the node waits.
+    NoteNotWritten(&'a Failure),
+    DataSetAside {
+        node: &'a str,
+        why: &'a str,
+    },
+    /// The directory of a former member may have writes that the cluster lacks.
+    FormerDataKept(&'a Path),
+    /// The cluster file does not set this value.
+    SettingKept(Difference),
+    SettingApplied(Difference),
+    /// The value has conflicted with the cluster file.
+    SettingReset(Difference),
+    RoleApplied {
+        node: &'a str,
+        role: MemberRole,
+    },
+    MemberRemoved {
+        node: &'a str,
+        replicas: usize,
+    },
+    /// A peer reports that this node was removed, so it stops.
+    RemovalLearned,
+}
+
+impl Pod {
+    fn report(&self, event: Event<'_>) {
+        self.process.report(event);
+    }
+
+    /// The directory of the cluster in the state directory.
+    fn cluster_directory(&self) -> Option<PathBuf> {
+        self.home.as_ref().ok().map(|home| home.join(&self.group.cluster))
+    }
+}
+
+/// A failure as one line.
+pub fn describe(failure: &Failure) -> String {
+    format!("{}: {}", failure.what, failure.cause.as_deref().unwrap_or_default())
+}

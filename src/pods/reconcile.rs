@@ -1,0 +1,124 @@
+//! The goals of a pod: its cluster file, once for each start, and the replicas of its StatefulSet.
+
+use std::time::Duration;
+
+use raftctl_cluster::drive::{Driver, Halt};
+use raftctl_cluster::plan::action::{Action, Change};
+use raftctl_cluster::plan::finding::{Refusal, Warning};
+use raftctl_cluster::plan::pods::{PodGoal, Replicas};
+use raftctl_cluster::plan::{Goal, Plan};
+use raftctl_cluster::shared_settings::Difference;
+use raftctl_cluster::spec::MemberRole;
+use raftctl_cluster::work_error::WorkError;
+use raftctl_diagnostic::{Code, Failure};
+
+use crate::admin::{Session, as_admin};
+use crate::backend::{PodBackend, in_force_and_wanted, not_for_pods};
+use crate::duties::INTERVAL;
+use crate::group::Group;
+use crate::kubernetes::StatefulSet;
+use crate::schedule::{Duty, Outcome};
+use crate::{Event, Pod};
+
+/// Time for the Service to stop sending clients to a pod that leaves.
+const DRAIN_TIME: Duration = Duration::from_secs(2);
+
+/// A duty for each goal. One that is reached never runs again, so that it does not undo a later `config set`.
+pub(crate) fn goals(group: &Group) -> Vec<Duty> {
+    let mut duties = Vec::new();
+    for goal in group.file_to_apply().map(PodGoal::of_file).unwrap_or_default() {
+        let mut driver = Driver::new(Goal::Pods(goal.clone()));
+        duties.push(Duty::every(INTERVAL, move |pod| match Session::with_leader(pod)? {
+            Some(session) => drive(pod, session, &goal, &mut driver),
+            None => Ok(Outcome::Open),
+        }));
+    }
+    if let Some(set) = group.set.clone() {
+        duties.push(Duty::every(INTERVAL, move |pod| follow_replicas(pod, &set).map(|()| Outcome::Open)));
+    }
+    duties
+}
+
+/// As the leader, removes one member whose pod the StatefulSet no longer has.
+fn follow_replicas(pod: &Pod, set: &StatefulSet) -> Result<(), Failure> {
+    let Some(options) = as_admin(&pod.group) else { return Ok(()) };
+    let own = options.endpoints[0].id;
+    let session = || Session::start(pod, options.clone());
+    let Some(status) = session()?.status(own) else { return Ok(()) };
+    let replicas = |count| Replicas { set: set.name.clone(), count };
+    if status.leader.is_none()
+        && let Ok(count) = set.recent_replicas()
+        && let Some(needed) = replicas(count).needed(status.members.iter().map(|member| &member.name))
+    {
+        let cause = format!("it has {count} replicas, but its members need {needed}; scale up until it has a leader");
+        return Err(Failure::new(Code::WaitsForPeers, "the cluster has no leader").cause(cause));
+    }
+    if status.leader != Some(own) {
+        return Ok(());
+    }
+    let unknown = |error| Failure::new(Code::WaitsForPeers, "the members cannot follow `replicas`").because(&error);
+    let view = session()?.request(async |admin| admin.configuration().await)?;
+    let recent = replicas(set.recent_replicas().map_err(unknown)?);
+    if recent.needed(view.config.members.iter().map(|member| &member.name)).is_none() {
+        return Ok(());
+    }
+    std::thread::sleep(DRAIN_TIME);
+    let goal = PodGoal::Replicas(replicas(set.replicas().map_err(unknown)?));
+    drive(pod, session()?, &goal, &mut Driver::new(Goal::Pods(goal.clone()))).map(drop)
+}
+
+/// Makes one attempt at a goal, and reports what it has changed.
+fn drive(pod: &Pod, session: Session<'_>, goal: &PodGoal, driver: &mut Driver) -> Result<Outcome, Failure> {
+    let result = driver.reach(&PodBackend::new(pod, session, goal));
+    for action in std::mem::take(&mut driver.done) {
+        report_member(pod, goal, &action);
+    }
+    match result {
+        // The roles are reached only when a further look finds nothing to change.
+        Ok(round) if matches!(goal, PodGoal::Roles(_)) && !round.plan.actions.is_empty() => Ok(Outcome::Open),
+        Ok(round) => {
+            report_settings(pod, round.plan);
+            Ok(Outcome::Done)
+        }
+        Err(halt) => failure_of(halt).map_or(Ok(Outcome::Open), Err),
+    }
+}
+
+fn report_member(pod: &Pod, goal: &PodGoal, action: &Action) {
+    let Action::Change { change, .. } = action else { return };
+    pod.report(match (change, goal) {
+        (Change::Promote(node), _) => Event::RoleApplied { node, role: MemberRole::Voter },
+        (Change::Demote(node), _) => Event::RoleApplied { node, role: MemberRole::Learner },
+        (Change::Remove(node), PodGoal::Replicas(replicas)) => Event::MemberRemoved { node, replicas: replicas.count },
+        _ => return,
+    });
+}
+
+fn report_settings(pod: &Pod, plan: Plan) {
+    for difference in &plan.steps.differences {
+        pod.report(Event::SettingApplied(in_force_and_wanted(difference)));
+    }
+    for remark in plan.remarks {
+        if let Warning::SettingReset { key, was, is } = remark {
+            pod.report(Event::SettingReset(Difference { key, from: was, to: is }));
+        }
+    }
+}
+
+/// None if the goal only waits for a leader.
+fn failure_of(halt: Halt) -> Option<Failure> {
+    Some(match halt {
+        Halt::Refused(refusal) => match *refusal {
+            Refusal::NoLeader(_) => return None,
+            Refusal::NoVoterStays => Failure::new(Code::WaitsForPeers, "no pod can leave")
+                .cause("no pod that would stay is a running voter; start one, or use `raftctl member promote`"),
+            _ => not_for_pods(),
+        },
+        Halt::Hindered(failure) => *failure,
+        Halt::Failed { error, .. } => match *error {
+            WorkError::RequestFailed(failure) => failure,
+            _ => not_for_pods(),
+        },
+        Halt::RolledBack { .. } => not_for_pods(),
+    })
+}
