@@ -76,17 +76,15 @@ pub use raftctl_inspect as inspect;
 
 /// Reads, writes, watches and locks keys in a running cluster.
 ///
+/// A program that needs only the client depends on the crate `raftctl-client`, which compiles much less.
+///
 /// Write a key exactly once, and read it back:
 ///
 /// ```no_run
-/// # use std::{path::Path, time::Duration};
-/// # use raftctl::{api::Consistency, client::*, state_machine::*, transport::Identity};
+/// # use std::time::Duration;
+/// # use raftctl::{api::Consistency, client::*, state_machine::*};
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-/// let identity = Identity::load(Path::new("demo/client"))?;
-/// let endpoint = identify(identity.clone(), "127.0.0.1:7101", Duration::from_secs(2)).await?;
-/// let cluster = identity.cluster();
-/// let mut client = Client::start(ClientOptions { cluster, endpoints: vec![endpoint], identity, pinned: None })?;
-/// client.open_session();
+/// let mut client = Client::connect("demo/client", &["127.0.0.1:7101"], Duration::from_secs(10)).await?;
 /// let put = Command { key: b"colour".to_vec(), operation: Operation::Put { value: b"green".to_vec() } };
 /// let written = client.write(&Update::Command(put), Duration::from_secs(10)).await?;
 /// let read = client.get("colour", Consistency::Stale, written.revision, Duration::from_secs(10)).await?;

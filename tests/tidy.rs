@@ -170,6 +170,21 @@ fn no_crate_has_an_alias() {
     assert_none("crates that are imported under another name", &wrong);
 }
 
+/// Cargo would accept any new dependency, and every application would then compile it.
+#[test]
+fn the_client_needs_only_the_crates_that_talk_to_a_node() {
+    let mut needed = BTreeSet::new();
+    let mut waiting = vec!["client".to_owned()];
+    while let Some(name) = waiting.pop() {
+        let manifest =
+            std::fs::read_to_string(root().join("src").join(&name).join("Cargo.toml")).expect("it is a crate");
+        let lines = manifest.lines().take_while(|line| *line != "[dev-dependencies]");
+        let used = lines.filter_map(|line| line.strip_prefix("raftctl-")?.split('.').next());
+        waiting.extend(used.map(|used| used.replace('-', "_")).filter(|used| needed.insert(used.clone())));
+    }
+    assert_eq!(Vec::from_iter(needed), ["diagnostic", "kv", "raft", "router", "story", "system", "transport"]);
+}
+
 #[test]
 fn pure_modules_name_nothing_impure() {
     let mut wrong = Vec::new();

@@ -1,5 +1,7 @@
 //! The client: finds the leader, follows it, and retries only what is safe.
 //!
+//! [`Client::connect`] needs an identity directory and addresses. This crate compiles no node and no command line.
+//!
 //! With a session (`Client::open_session`) a write takes effect once, no matter how many times it is sent, and its
 //! outcome is known unless its deadline passes (R107). Without a session, the client sends a write again only when it
 //! certainly was not applied. A write that was in flight on a lost connection, or at a leader that lost its term, is
@@ -25,13 +27,14 @@ use raftctl_kv::codec::client::{WireAsk, released};
 use raftctl_kv::state_machine::SessionId;
 use raftctl_raft::{ClusterId, NodeId, Time};
 use raftctl_router::{LinkEvent, Router};
-use raftctl_transport::{BindError, ClientConnection, DialError, Dialer, Identity, LocalNode};
+use raftctl_transport::{BindError, ClientConnection, DialError, Dialer, LocalNode};
 use tokio::sync::mpsc;
 use tokio::time::Sleep;
 
 mod balancer;
 mod calls;
 mod certificates;
+mod connect;
 mod data;
 mod entry_points;
 mod faults;
@@ -55,13 +58,16 @@ use link::Connector;
 use routes::Routes;
 
 pub use calls::{Answered, Read, Written, encode, encode_request};
+pub use connect::ConnectError;
 pub use data::{DataReply, DataRequest, Done, NotDone, ReplyKind};
 pub use initial::Initial;
 pub use lock::{LOCK_TTL_MIN, Lock, LockError, LockOptions, random_lease_id};
 pub use queries::{Found, LockHolder, query_call};
 pub use raftctl_kv::codec::client::Question;
+pub use raftctl_kv::{api, state_machine};
+pub use raftctl_raft::Index;
 pub use raftctl_router::{Aim, Cause, ClientError, Completion, Endpoint, REQUESTS_OPEN_MAX, Reply};
-pub use raftctl_transport::SOCKET_BUFFER_BYTES;
+pub use raftctl_transport::{Identity, SOCKET_BUFFER_BYTES};
 pub use settings::SettingsInForce;
 pub use watcher::{WATCH_WAIT, Watcher};
 

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use raftctl::api::{Answer, Consistency, Keys, Query, Refused, Request, RequestBody};
 use raftctl::client::{
-    Aim, Call, Cause, Client, ClientError, ClientOptions, Completion, Endpoint, Reply, Watcher, encode,
+    Aim, Call, Cause, Client, ClientError, ClientOptions, Completion, ConnectError, Endpoint, Reply, Watcher, encode,
 };
 use raftctl::codec::entry::{append_session, encode_update};
 use raftctl::raft::{Index, NodeId};
@@ -27,7 +27,9 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
-use crate::common::{Datagram, Home, Pipe, Ran, STEADY_LEADER, pipe, raftctl, relay, wait_for, wait_until};
+use crate::common::{
+    Datagram, Home, Pipe, Ran, STEADY_LEADER, free_address, pipe, raftctl, relay, wait_for, wait_until,
+};
 
 /// Time limit that is long enough for every wait here.
 const TIMEOUT: Duration = Duration::from_secs(180);
@@ -543,6 +545,33 @@ fn log(home: &Home, node: &str) -> String {
 
 /// Key of the longest possible value.
 const LARGE: &[u8] = b"large";
+
+#[tokio::test]
+async fn a_program_connects_through_any_node_that_answers_and_outlives_it() {
+    let home = Home::up(&[]);
+    let identity = home.0.path().join("demo/client");
+    let status = home.json(&["status"]);
+    let first = status["members"][0]["address"].as_str().expect("it has one");
+    let silent = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let silent = silent.local_addr().expect("it has one").to_string();
+
+    let began = Instant::now();
+    let mut client = Client::connect(&identity, &[&silent, first], TIMEOUT).await.expect("the second address answers");
+    assert!(began.elapsed() < TIMEOUT, "a silent address causes no delay");
+    home.ok(&["cluster", "stop", "n1"]);
+    let count = Update::Command(KeyCommand { key: b"visits".to_vec(), operation: Operation::Incr { by: 1 } });
+    let written = client.write(&count, TIMEOUT).await.expect("the client knows the other members");
+    assert_eq!(written.outcome, Outcome::Incremented { value: 1 });
+    assert!(client.session().is_some());
+
+    let closed = free_address();
+    let error = Client::connect(&identity, &[&closed], Duration::from_secs(1)).await.err().expect("nothing listens");
+    assert!(matches!(error, ConnectError::NoNode(_)) && error.to_string().contains(&closed), "{error}");
+    let error = Client::connect(home.0.path().join("missing"), &[first], TIMEOUT).await.err();
+    assert!(matches!(error, Some(ConnectError::Identity(_))));
+    let error = Client::connect(&identity, &[] as &[&str], TIMEOUT).await.err();
+    assert!(matches!(error, Some(ConnectError::NoAddress)));
+}
 
 /// A cluster of one node, with everything that the library needs to reach it.
 struct SingleNode {
