@@ -71,7 +71,7 @@ package of your distribution (libstd-rust-dev-wasm32 on Debian and Ubuntu), and 
 fi
 
 if [ -n "$quick" ]; then
-  profile=(--config profile.dev.incremental=false)
+  profile=()
   for crate in kv raft replica router storage; do
     profile+=(--config "profile.dev.package.raftctl-$crate.opt-level=0")
   done

@@ -13,11 +13,26 @@ pub fn at_once<I: Send, T: Send>(
     items: impl IntoIterator<Item = I>,
     work: impl Fn(I) -> T + Sync,
 ) -> Result<Vec<T>, Failure> {
+    let mut slots: Vec<(Option<I>, Option<T>)> = items.into_iter().map(|item| (Some(item), None)).collect();
+    let mut jobs: Vec<Job<'_>> = Vec::new();
+    for (item, result) in &mut slots {
+        jobs.push(Box::new(|| *result = item.take().map(&work)));
+    }
+    run_all(jobs)?;
+    Ok(slots.into_iter().filter_map(|(_, result)| result).collect())
+}
+
+/// Work is boxed, because otherwise the start of a thread would be compiled again for each caller.
+type Job<'a> = Box<dyn FnOnce() + Send + 'a>;
+
+fn run_all(jobs: Vec<Job<'_>>) -> Result<(), Failure> {
     std::thread::scope(|scope| {
-        let start = |item| std::thread::Builder::new().spawn_scoped(scope, || work(item));
-        let started: Result<Vec<_>, _> = items.into_iter().map(start).collect();
-        let ended = started.map_err(|error| no_thread(&error))?.into_iter().map(|thread| thread.join());
-        Ok(ended.map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect())
+        let start = |job| std::thread::Builder::new().spawn_scoped(scope, job);
+        let started: Result<Vec<_>, _> = jobs.into_iter().map(start).collect();
+        for thread in started.map_err(|error| no_thread(&error))? {
+            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        }
+        Ok(())
     })
 }
 
@@ -30,5 +45,6 @@ pub fn on_all<I: Send, T: Send>(
 }
 
 pub(crate) fn start<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<JoinHandle<T>, Failure> {
+    let work: Box<dyn FnOnce() -> T + Send> = Box::new(work);
     std::thread::Builder::new().spawn(work).map_err(|error| no_thread(&error))
 }

@@ -1,9 +1,10 @@
 //! The proxy of `HTTPS_PROXY`. It carries an encrypted connection, and so sees no requests.
 
 use std::io;
-use std::net::Ipv4Addr;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use hyper::Uri;
+use hyper_util::client::proxy::matcher::Matcher;
 use percent_encoding::percent_decode_str;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use url::Url;
@@ -28,8 +29,7 @@ impl Proxy {
     }
 
     fn choose(proxy: &str, exceptions: &str, host: &str) -> Result<Option<Proxy>, StoreError> {
-        let covers = |exception: &str| covers(exception, host);
-        if proxy.is_empty() || crate::address::is_loopback(host) || exceptions.split(',').map(str::trim).any(covers) {
+        if proxy.is_empty() || crate::address::is_loopback(host) || is_exception(exceptions, host) {
             return Ok(None);
         }
         let url = Url::parse(&if proxy.contains("://") { proxy.to_owned() } else { format!("http://{proxy}") });
@@ -63,16 +63,21 @@ impl Proxy {
     }
 }
 
-/// Whether an element of `NO_PROXY` means this host. A port in it is ignored.
-fn covers(exception: &str, host: &str) -> bool {
-    if let Some((network, bits)) = exception.split_once('/')
-        && let (Ok(network), Ok(host), Ok(bits)) =
-            (network.parse::<Ipv4Addr>(), host.parse::<Ipv4Addr>(), bits.parse::<u32>())
-    {
-        return (network.to_bits() ^ host.to_bits()).leading_zeros() >= bits;
+/// Whether `NO_PROXY` has this host.
+fn is_exception(exceptions: &str, host: &str) -> bool {
+    let exceptions: Vec<&str> = exceptions.split(',').map(as_matcher_reads_it).collect();
+    // The matcher also wants a proxy, but would silently ignore a malformed one.
+    let matcher = Matcher::builder().https("proxy").no(exceptions.join(",")).build();
+    format!("https://{host}").parse::<Uri>().is_ok_and(|address| matcher.intercept(&address).is_none())
+}
+
+/// The matcher knows no ports and no `*.` before a domain, and its `*` covers no IP address.
+fn as_matcher_reads_it(exception: &str) -> &str {
+    match exception.trim() {
+        "*" => "*,0.0.0.0/0,::/0",
+        ipv6 if ipv6.matches(':').count() > 1 => ipv6.trim_matches(['[', ']']),
+        name => name.split(':').next().unwrap_or_default().trim_start_matches(['*', '.']),
     }
-    let name = exception.split(':').next().unwrap_or_default().trim_start_matches(['*', '.']);
-    ["*", host].contains(&exception) || format!(".{host}").ends_with(&format!(".{name}"))
 }
 
 #[cfg(test)]
@@ -84,7 +89,8 @@ mod tests {
         let choose = |exceptions| Proxy::choose("a:b@127.0.0.1:9", exceptions, "s3.example.com").unwrap();
         assert!(choose("other, .example.com").is_none() && choose("*").is_none());
         assert!(choose("*.example.com:443").is_none());
-        assert!(covers("10.0.0.0/8", "10.1.2.3") && !covers("10.0.0.0/16", "10.1.2.3"));
+        assert!(is_exception("10.0.0.0/8", "10.1.2.3") && !is_exception("10.0.0.0/16", "10.1.2.3"));
+        assert!(is_exception("*", "10.1.2.3") && is_exception("[fd00::1]", "[fd00::1]"));
         let proxy = choose("ample.com").unwrap();
         for (answer, is_open) in [("HTTP/1.1 200 OK\r\n\r\n", true), ("HTTP/1.1 407 No\r\n\r\n", false)] {
             let mut stream = tokio::io::join(answer.as_bytes(), Vec::new());

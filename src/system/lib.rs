@@ -41,3 +41,6 @@ static IS_SWITCHED_OFF: LazyLock<bool> = LazyLock::new(|| std::env::var_os(SWITC
 fn is_linux() -> bool {
     cfg!(target_os = "linux") && !*IS_SWITCHED_OFF
 }
+
+/// Whether this is an unoptimised build. In one, most other crates are compiled without debug assertions.
+pub const IS_DEBUG_BUILD: bool = cfg!(debug_assertions);

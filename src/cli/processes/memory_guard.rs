@@ -19,7 +19,7 @@ const STEP_BYTES: u64 = 16 << 20;
 
 /// Growth that is always allowed, so that `status` and deletions still work beside a node that is short of memory.
 /// It includes the pages of the program itself, of which a debug build has many more.
-const SMALL_BYTES: u64 = if cfg!(debug_assertions) { 48 << 20 } else { 24 << 20 };
+const SMALL_BYTES: u64 = if raftctl_system::IS_DEBUG_BUILD { 48 << 20 } else { 24 << 20 };
 
 /// The node's largest reserve with default settings.
 const RESERVE_BYTES_MAX: u64 = 96 << 20;

@@ -191,7 +191,7 @@ impl Printer {
     }
 
     /// Prints the whole answer of a command as one document; `schema` is `raftctl.<thing>/v1`. Only for json and yaml.
-    pub fn document<T: Serialize>(&self, schema: &'static str, value: &T) -> Result<(), Failure> {
+    pub fn document(&self, schema: &'static str, value: &dyn erased_serde::Serialize) -> Result<(), Failure> {
         if self.is_stream {
             return self.item(schema, value);
         }
@@ -207,7 +207,7 @@ impl Printer {
     }
 
     /// Prints one of many documents: a JSON line, or a YAML document after `---`.
-    pub fn item<T: Serialize>(&self, schema: &'static str, value: &T) -> Result<(), Failure> {
+    pub fn item(&self, schema: &'static str, value: &dyn erased_serde::Serialize) -> Result<(), Failure> {
         let tagged = Tagged { schema, value };
         let text = match self.format {
             OutputFormat::Yaml => format!("---\n{}", to_yaml(&tagged)),
@@ -367,10 +367,10 @@ pub(crate) fn terminal_size() -> Option<(usize, usize)> {
 }
 
 #[derive(Serialize)]
-struct Tagged<'a, T> {
+struct Tagged<'a> {
     schema: &'static str,
     #[serde(flatten)]
-    value: &'a T,
+    value: &'a dyn erased_serde::Serialize,
 }
 
 /// Rows with headings. Each column is as wide as its widest cell, and all cells are printed completely.

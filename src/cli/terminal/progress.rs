@@ -25,6 +25,13 @@ pub fn with_spinner<T>(context: &Context, what: &str, work: impl FnOnce() -> T) 
     if !context.printer.may_draw() {
         return work();
     }
+    let mut result = None;
+    spin_during(what, Box::new(|| result = Some(work())));
+    result.expect("the work has run")
+}
+
+/// Not generic, so that the thread is compiled once.
+fn spin_during(what: &str, work: Box<dyn FnOnce() + '_>) {
     let (working, ended) = mpsc::channel::<()>();
     thread::scope(|scope| {
         // Without a thread, there is no spinner.
@@ -38,10 +45,9 @@ pub fn with_spinner<T>(context: &Context, what: &str, work: impl FnOnce() -> T) 
                 bar.finish_and_clear();
             }
         });
-        let result = work();
+        work();
         drop(working);
-        result
-    })
+    });
 }
 
 /// The progress of work that reads a known number of bytes.

@@ -5,14 +5,13 @@
 //! not such a word are written without quotes.
 
 use raftctl_inspect::text;
-use serde::Serialize;
 use serde_yaml::Value;
 
 /// Key under which `serde_yaml` gets the JSON text in a document, such as the answer of a program.
 const JSON_TEXT: &str = "$serde_json::private::RawValue";
 
 /// One document, which ends with a line end.
-pub fn to_yaml<T: Serialize>(value: &T) -> String {
+pub fn to_yaml(value: &dyn erased_serde::Serialize) -> String {
     let value = parse_json_text(serde_yaml::to_value(value).expect("documents are plain data"));
     let mut out = String::new();
     match is_block(&value) {
