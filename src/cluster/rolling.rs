@@ -158,7 +158,7 @@ pub fn wait_for_program(operator: &dyn Operator, node: &str, timeout: Duration) 
     if answers(&report) {
         return Ok(());
     }
-    if member(&report, &node).is_none_or(|own| !own.reachable) {
+    if member(&report, node).is_none_or(|own| !own.reachable) {
         return Err(WorkError::Behind { node: node.to_owned(), report: Box::new(report) });
     }
     let because = program(&report).and_then(|program| program.down);

@@ -232,7 +232,7 @@ pub enum Finished {
 /// # Errors
 /// Why it could not start, or why it had to stop by itself, for example because its disk failed (R60).
 pub fn run(options: &NodeOptions) -> Result<Finished, NodeError> {
-    run_serving(options, None, None)
+    run_serving(options, Hooks { serve: None, stop: None })
 }
 
 /// As `run`, and lets `serve` serve programs written for etcd, if `node.yaml` has an address for that.
@@ -240,19 +240,22 @@ pub fn run(options: &NodeOptions) -> Result<Finished, NodeError> {
 /// # Errors
 /// As `run`.
 pub fn run_with_etcd(options: &NodeOptions, serve: ServeEtcd) -> Result<Finished, NodeError> {
-    run_serving(options, Some(serve), None)
+    run_serving(options, Hooks { serve: Some(serve), stop: None })
 }
 
 /// As `run_with_etcd`, but a message on `stop` ends the node instead of a signal. Tests run nodes in their own process.
 pub fn run_until(options: &NodeOptions, serve: ServeEtcd, stop: mpsc::Receiver<()>) -> Result<Finished, NodeError> {
-    run_serving(options, Some(serve), Some(stop))
+    run_serving(options, Hooks { serve: Some(serve), stop: Some(stop) })
 }
 
-fn run_serving(
-    options: &NodeOptions,
+/// What the caller adds to a node.
+struct Hooks {
     serve: Option<ServeEtcd>,
+    /// Replaces the signals.
     stop: Option<mpsc::Receiver<()>>,
-) -> Result<Finished, NodeError> {
+}
+
+fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeError> {
     prepare_supervision(options)?;
     // Later, an upgrade may have replaced the executable.
     raftctl_system::build_id::own();
@@ -269,7 +272,7 @@ fn run_serving(
     if let Err(error) = open_files::raise_limit() {
         log.line(Level::Warn, &format!("cannot raise the open file limit: {error}"));
     }
-    let ended = open_and_run(options, &file, &log, serve, stop);
+    let ended = open_and_run(options, &file, &log, hooks);
     // Log and events belong to the node that runs already, so this process writes nothing there if a user has started
     // it and sees the error. A supervisor reads the log.
     if matches!(ended, Err(NodeError::Open(OpenError::Locked { .. }))) && options.supervision == Supervision::None {
@@ -290,13 +293,7 @@ fn run_serving(
     ended
 }
 
-fn open_and_run(
-    options: &NodeOptions,
-    file: &NodeFile,
-    log: &Arc<Log>,
-    serve: Option<ServeEtcd>,
-    stop: Option<mpsc::Receiver<()>>,
-) -> Result<Finished, NodeError> {
+fn open_and_run(options: &NodeOptions, file: &NodeFile, log: &Arc<Log>, hooks: Hooks) -> Result<Finished, NodeError> {
     if let Some(note) = layout::superseded(&options.dir).map_err(NodeError::RunFile)? {
         return Err(NodeError::Superseded(note));
     }
@@ -321,8 +318,7 @@ fn open_and_run(
         .map_err(|source| NodeError::System { what: "cannot watch the data directory", source })?;
     // Only now is it certain that these files do not belong to a node that runs.
     let identity = renew_with_own_key(&options.dir, identity, &hosts).map_err(NodeError::Identity)?;
-    let running =
-        run_until_stopped(options.clone(), file.clone(), journal, found, identity, Arc::clone(log), serve, stop);
+    let running = run_until_stopped(options.clone(), file.clone(), journal, found, identity, Arc::clone(log), hooks);
     // Spawned as a task: waking the future that `block_on` itself drives costs a system call each time.
     let ended = runtime.block_on(async { tokio::spawn(running).await });
     ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
@@ -396,8 +392,7 @@ async fn run_until_stopped(
     found: Recovered,
     identity: Identity,
     log: Arc<Log>,
-    serve: Option<ServeEtcd>,
-    stop: Option<mpsc::Receiver<()>>,
+    Hooks { serve, stop }: Hooks,
 ) -> Result<Finished, NodeError> {
     let system = |what| move |source| NodeError::System { what, source };
     let mut shutdown = match stop {

@@ -9,6 +9,7 @@ use raftctl_client::{Aim, Endpoint};
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::process;
 use raftctl_cluster::spec::MemberRole;
+use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_formation::{Admission, Presence, admission};
 use raftctl_inspect::stored_state;
@@ -16,7 +17,6 @@ use raftctl_kv::api::{MemberChange, RequestBody};
 use raftctl_raft::{NodeId, TrustChange};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_system::threads::Threads;
-use raftctl_cluster::waiting::Waiting;
 
 use crate::admin::{ANSWER_TIMEOUT, Session, as_admin, has_leader, runtime, status};
 use crate::group::{Question, Reply, Request};

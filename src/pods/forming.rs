@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::waiting::{CONFLICT_FIX, Waiting};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Decision, Formation, Presence};
 use raftctl_kv::codec::token::Token;
 use raftctl_node::wall_ms;
 use raftctl_storage::layout;
-use raftctl_cluster::waiting::{CONFLICT_FIX, Waiting};
 
 use crate::answers::IdlePresence;
 use crate::directory::{clear_former, forget_cluster, former, is_member, set_aside, why_unusable};

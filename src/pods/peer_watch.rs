@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 
 use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::failures::unusable;
+use raftctl_cluster::waiting::Conflict;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Presence, ordinal};
 use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::{Signal, getpid, kill_process};
-use raftctl_cluster::waiting::Conflict;
 
 use crate::admin::{as_admin, has_leader};
 use crate::group::{Group, POD_PORT, Question, Reply, ask};

@@ -5,17 +5,14 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
-use raftctl_cluster::atomic_file::{self, refuse_special};
-use raftctl_diagnostic::{Code, Failure};
-use rustix::fs::{Access, access};
-
-pub use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish, publish_new};
-pub use raftctl_cluster::file_failures::{AFTER_FAILED_READ, cannot_read, check_readable, unwritable};
+use raftctl_cluster::atomic_file::{self, TemporaryDirectory, refuse_special};
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::place;
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::{self, TextError};
 use raftctl_storage::disk;
-
-use crate::text::words::quoted_path;
+use rustix::fs::{Access, access};
 
 /// Checks whether a command can write this file, before it does any work.
 ///
@@ -165,6 +162,7 @@ pub fn private_temporary_dir(name: &str) -> Result<TemporaryDirectory, Failure> 
 mod tests {
     use std::os::unix::fs::{FileTypeExt as _, symlink};
 
+    use raftctl_cluster::atomic_file::publish;
     use rustix::fs::{CWD, Mode, mkfifoat};
 
     use super::*;

@@ -7,5 +7,3 @@ pub mod failure;
 pub(crate) mod files;
 pub(crate) mod input_lines;
 pub(crate) mod threads;
-
-pub(crate) use raftctl_cluster::private_file;

@@ -2,13 +2,14 @@
 //!
 //! This module has the commands; `contexts` has the files, and `selection` resolves a name for other commands.
 
+use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_transport::identity::Identity;
 
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::base::files::{TemporaryDirectory, private_temporary_dir};
+use crate::base::files::private_temporary_dir;
 use crate::targets::identity_secret;
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::selection::{self, Used};

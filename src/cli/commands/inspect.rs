@@ -2,20 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::file_failures::{AFTER_FAILED_READ, cannot_read};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::identify::{Finding, IdentifyError, identify};
 use raftctl_inspect::rescue::Sources;
+use raftctl_recovery::log_failures::{AFTER_DAMAGE, archive_failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::files::{AFTER_FAILED_READ, cannot_read};
-use crate::targets::log_source::AFTER_DAMAGE;
-use crate::targets::log_source::{archive_failure, without_link};
+use crate::targets::log_source::without_link;
 use crate::targets::selection;
 use crate::terminal::output::object;
 use crate::terminal::progress::with_spinner;
-use crate::text::words::quoted_path;
 
 mod details;
 mod summary;

@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::base::files::{check_output_file, unwritable};
+use crate::base::files::check_output_file;
 use crate::entry::help;
 use crate::terminal::output::object;
 

@@ -6,6 +6,7 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::entry::time_text;
@@ -21,8 +22,7 @@ use raftctl_storage::restore::ETCD_CLUSTER;
 
 use crate::Context;
 use crate::base::arguments::{bytes, node_name};
-use crate::base::facts;
-use crate::base::threads;
+use crate::base::{facts, threads};
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::rescued::read_with_warnings;
 use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_database};
@@ -32,7 +32,6 @@ use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::{object, printable};
-use crate::text::words::quoted_path;
 
 /// Restore keys to an earlier state, for example after an accidental deletion
 #[derive(Clone, Debug, clap::Args)]

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use raftctl_diagnostic::Failure;
 use raftctl_recovery::archives::{Archive, ArchiveKey};
-pub use raftctl_recovery::archives::{check_store, is_archive, unusable};
 use raftctl_storage::layout::BackupConfig;
 
 #[derive(Clone, Debug, Default, clap::Args)]

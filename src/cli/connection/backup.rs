@@ -2,13 +2,15 @@
 
 pub mod rescued;
 
-use std::io::IsTerminal as _;
-use std::io::Write as _;
+use std::io::{IsTerminal as _, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
 use raftctl_client::{Aim, Cause, Client, ClientError};
+use raftctl_cluster::file_failures::{cannot_read, unwritable};
 use raftctl_cluster::make::Backup;
+use raftctl_cluster::private_file;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
@@ -18,7 +20,7 @@ use raftctl_kv::codec::etcd_backup::EtcdBackupError;
 use raftctl_node::wall_ms;
 use raftctl_raft::{Index, NodeId, SnapshotId, SnapshotMeta};
 use raftctl_recovery::earlier_state::may_have_members;
-pub use raftctl_recovery::running_nodes::{STATUS_TIMEOUT, TIMEOUT};
+use raftctl_recovery::running_nodes::{STATUS_TIMEOUT, TIMEOUT};
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_storage::etcd_file::EtcdFile;
 use raftctl_storage::restore::ETCD_CLUSTER;
@@ -28,11 +30,8 @@ use raftctl_system::disk::sync;
 use raftctl_system::pipes::STDIN;
 
 use crate::Context;
-use crate::base::files::{cannot_read, unwritable};
-use crate::base::private_file;
 use crate::connection::remote;
 use crate::terminal::progress::{Progress, with_spinner};
-use crate::text::words::quoted_path;
 
 /// The first bytes of compressed files, with the programs that unpack them.
 const COMPRESSED_FORMATS: [(&[u8], &str); 4] =

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use raftctl_admin::invitations::INVITATION;
-pub use raftctl_admin::invitations::InvitationRequest;
+use raftctl_admin::invitations::{INVITATION, InvitationRequest};
 use raftctl_admin::members::View;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::codec::token::Token;

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::node_logs::{NodeLogs, NodeLogsError, rotated_by_others};
+use raftctl_recovery::log_failures::archive_failure;
 use raftctl_storage::layout;
 
-use crate::targets::log_source::archive_failure;
 use crate::terminal::context::Context;
-use crate::text::words::quoted_path;
 
 pub fn document_time(at_us: u64) -> String {
     format!("{:.6}", time(at_us))

@@ -1,7 +1,6 @@
 //! Reads and changes the configuration of the selected cluster.
 
-use raftctl_admin::members::LIST_REQUEST;
-pub use raftctl_admin::members::View;
+use raftctl_admin::members::{LIST_REQUEST, View};
 use raftctl_client::Client;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::MemberChange;

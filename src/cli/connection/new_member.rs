@@ -3,21 +3,23 @@
 //! A failure is undone: the node asks the cluster to remove it again, and the new files in its directory are deleted.
 //! If the node cannot reach the cluster, the cluster removes the absent member when the token expires.
 
-use std::fs;
-use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use raftctl_client::join::{JoinRefusal, JoiningNode, Member, RefusedToJoin, join};
 use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
 use raftctl_cluster::failures::unusable;
+use raftctl_cluster::joined::make_room;
 use raftctl_cluster::place;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{Config, NodeId, StorageId};
+use raftctl_recovery::running_nodes::TIMEOUT;
 use raftctl_storage::layout::{self, HTTP_DEFAULT, NodeFile, StorageSection};
 use raftctl_storage::{restore, snapshot_file};
 use raftctl_transport::free_port;
@@ -27,13 +29,12 @@ use rustix::process::Signal;
 use crate::Context;
 use crate::base::arguments::{advertised, are_on_one_machine};
 use crate::base::files::{is_free, refuse_used};
-use crate::connection::backup::{self, fetch_from, verify_received};
+use crate::connection::backup::{fetch_from, verify_received};
 use crate::connection::remote;
 use crate::connection::remote::clocks_differ;
 use crate::processes::signals::Signals;
-use crate::targets::{joined, selection};
+use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
-use crate::text::words::quoted_path;
 
 /// Default port of a node, if it is free.
 const PORT_DEFAULT: u16 = 7101;
@@ -136,7 +137,7 @@ pub fn prepare(context: &Context, token: &Token, place: &Place, timeout: Duratio
 fn check_place(context: &Context, prepared: &Prepared, member: &Member) -> Result<(), Failure> {
     let (home, directory) = (selection::home(&context.environment)?, &prepared.directory);
     let cluster_directory = home.join(&prepared.cluster);
-    let is_own_name = joined::make_room(&home, &prepared.cluster, member.cluster).unwrap_or(false);
+    let is_own_name = make_room(&home, &prepared.cluster, member.cluster).unwrap_or(false);
     let cause = if !is_free(directory) {
         format!("{} is not empty", directory.display())
     } else if directory.starts_with(&cluster_directory) && !is_own_name {
@@ -204,7 +205,7 @@ async fn make_directory(
     let file = staging_dir.join(SNAPSHOT_FILE);
     let mut client = remote::start(prepared.client.clone())?;
     // The leader takes a new snapshot first.
-    let timeout = context.timeout_or(backup::TIMEOUT);
+    let timeout = context.timeout_or(TIMEOUT);
     let fetched = fetch_from(context, &mut client, Aim::Leader, member.admitted.at, timeout, &file).await?;
     let key = if member.admitted.is_key_external { None } else { authority_key(&mut client).await };
     client.close().await;
@@ -273,7 +274,7 @@ fn delete_directory(context: &Context, directory: &Path) {
 fn record(context: &Context, prepared: &Prepared, member: &Member) {
     let Prepared { cluster, name, address, directory, .. } = prepared;
     let Ok(home) = selection::home(&context.environment) else { return };
-    match joined::record(&home, cluster, member.cluster, name, directory) {
+    match raftctl_cluster::joined::record(&home, cluster, member.cluster, name, directory) {
         Ok(true) => {}
         Ok(false) => context.printer.warning(format_args!(
             "this machine already has another cluster called {cluster}; to ask this one: raftctl status --endpoint {address} \

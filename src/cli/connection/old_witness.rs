@@ -17,5 +17,5 @@ pub fn close(witness: &NamedWitness) -> Result<(), String> {
 }
 
 fn not_asked(failure: Failure) -> String {
-    format!("could not be asked: {}", failure.to_string())
+    format!("could not be asked: {failure}")
 }

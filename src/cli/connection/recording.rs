@@ -5,6 +5,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use raftctl_client::story::Closeness;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_story::{Header, Record, Recorder, Story};
 use tokio::sync::oneshot;
@@ -14,7 +15,7 @@ use crate::Context;
 use crate::base::{files, threads};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::remote;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 /// Time for the nodes to report their past events.
 const PAST_TIMEOUT: Duration = Duration::from_secs(2);

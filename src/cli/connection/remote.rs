@@ -13,9 +13,11 @@ use raftctl_client::{
 };
 use raftctl_cluster::local::{LocalCluster, LocalNode, original};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::{check, place, process, renew, supervisor};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_hosts::tunnel::{AGENT, SavedHost};
 use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, RequestBody};
 use raftctl_kv::state_machine::{Command, Operation};
 use raftctl_pods::kubernetes::StatefulSet;
@@ -30,12 +32,11 @@ use crate::processes::interrupt::Interrupt;
 use crate::processes::signals::until_ctrl_c;
 use crate::targets::joined;
 use crate::targets::saved_contexts::{self, SavedContext};
-use crate::targets::saved_hosts::SavedHost;
 use crate::targets::selection::{self, Target};
 use crate::terminal::context::Context;
 use crate::text::hints::issue_options;
 use crate::text::typed_line::as_user;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 pub use raftctl_admin::REQUEST_TIMEOUT;
 pub use raftctl_admin::errors::{clocks_differ, failure, unexpected_answer};
@@ -62,9 +63,15 @@ const CERTIFICATE_NOTED_S: i64 = 14 * 24 * 3_600;
 
 /// Runs `work` on a runtime of its own. Tasks that it spawned end with it.
 pub fn block_on<'a, T: 'a>(work: impl Future<Output = Result<T, Failure>> + 'a) -> Result<T, Failure> {
-    // The future is boxed, because otherwise the runtime would be compiled again for each command.
-    let work: Pin<Box<dyn Future<Output = Result<T, Failure>> + 'a>> = Box::pin(work);
-    runtime()?.block_on(work)
+    let mut result = None;
+    run_to_end(Box::pin(async { result = Some(work.await) }))?;
+    result.expect("the work has ended")
+}
+
+/// Not generic, because otherwise the runtime would be compiled again for each command.
+fn run_to_end(work: Pin<Box<dyn Future<Output = ()> + '_>>) -> Result<(), Failure> {
+    runtime()?.block_on(work);
+    Ok(())
 }
 
 /// A runtime, for work that continues next to other work.
@@ -97,12 +104,18 @@ fn block_unless_interrupted<'a, T: 'a>(
     work: impl Future<Output = Result<T, Failure>> + 'a,
     interrupted: impl FnOnce() -> Failure + 'a,
 ) -> Result<T, Failure> {
-    block_on(async {
+    let mut result = None;
+    run_until_ctrl_c(Box::pin(async { result = Some(work.await) }))?;
+    result.unwrap_or_else(|| Err(interrupted()))
+}
+
+fn run_until_ctrl_c(work: Pin<Box<dyn Future<Output = ()> + '_>>) -> Result<(), Failure> {
+    run_to_end(Box::pin(async {
         tokio::select! {
-            result = work => result,
-            () = until_ctrl_c() => Err(interrupted()),
+            () = work => {}
+            () = until_ctrl_c() => {}
         }
-    })
+    }))
 }
 
 /// A client of the selected cluster. Must be called inside a runtime.
@@ -513,7 +526,7 @@ async fn identify_on_hosts(
         if let Ok(Ok(answering)) = tokio::time::timeout(DIRECT_TIMEOUT, identify_all(context, target, identity)).await {
             return Ok(answering);
         }
-        let gateways = saved.hosts()?.into_iter().map(|host| (host, tunnel::AGENT.to_owned())).collect();
+        let gateways = saved.hosts()?.into_iter().map(|host| (host, AGENT.to_owned())).collect();
         for SavedHost { node, destination, .. } in tunnel::open(context, identity.cluster(), gateways)? {
             context
                 .printer

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use raftctl_admin::settings::CHANGE;
 use raftctl_client::Client;
 use raftctl_cluster::shared_settings;
-pub use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_diagnostic::Failure;
 use raftctl_raft::LogId;
 
@@ -28,5 +27,5 @@ pub async fn shared_in_force(context: &Context, client: &mut Client) -> BTreeMap
 /// Refuses the witness of another cluster for a new one, before `--fresh` has deleted anything. The leader finds all other
 /// problems: it may have access where this command has none.
 pub(crate) fn refuse_taken_witness(address: &str) -> Result<(), Failure> {
-    remote::block_on_read("the witness test", async { Ok(raftctl_hosts::new_witness::refuse_taken(address).await?) })
+    remote::block_on_read("the witness test", async { raftctl_hosts::new_witness::refuse_taken(address).await })
 }

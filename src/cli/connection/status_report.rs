@@ -12,11 +12,12 @@ use raftctl_admin::{Admin, LocalFacts, WitnessCheck};
 use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
 use raftctl_diagnostic::advice::{Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
 use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 
@@ -26,7 +27,6 @@ use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
-use crate::text::words::quoted_path;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum WaitFor {

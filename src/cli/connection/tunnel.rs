@@ -1,12 +1,10 @@
 //! Opens the tunnel over SSH for a command, and prints its warnings.
 
-pub use raftctl_hosts::tunnel::{AGENT, Gateway};
-
 use raftctl_diagnostic::Failure;
+use raftctl_hosts::tunnel::{Gateway, SavedHost};
 use raftctl_raft::ClusterId;
 
 use crate::Context;
-use crate::targets::saved_hosts::SavedHost;
 
 /// Sends all later connections with this cluster through these hosts. Returns those that have not answered yet.
 ///
@@ -18,5 +16,5 @@ pub fn open(context: &Context, cluster: ClusterId, all: Vec<Gateway>) -> Result<
         let text = format!("{destination} has refused the SSH login, and this command does not try it again");
         context.printer.alert(text);
     };
-    Ok(raftctl_hosts::tunnel::open(cluster, all, on_refusal)?)
+    raftctl_hosts::tunnel::open(cluster, all, on_refusal)
 }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::path::Path;
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
@@ -11,7 +12,6 @@ use crate::entry::habits::{command_places, refusal_of, translated};
 use crate::entry::help;
 use crate::targets::selection;
 use crate::text::typed_line::TypedLine;
-use crate::text::words::quoted;
 
 /// What to type instead of this line, if it is a known mistake. The options that select a cluster are not in the line,
 /// but in `selection`, and the caller adds them to the advice.

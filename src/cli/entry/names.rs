@@ -38,11 +38,7 @@ impl Line {
         {
             // Some commands need no identity, and the others report its fault themselves.
             if let Err(failure) = visit::renew_identity(context, &saved) {
-                context.printer.alert(format_args!(
-                    "the identity for {} was not renewed: {}",
-                    saved.name,
-                    failure.to_string()
-                ));
+                context.printer.alert(format_args!("the identity for {} was not renewed: {}", saved.name, failure));
             }
         }
         match logs_of_leader(&self.matches).is_empty() {
@@ -72,9 +68,7 @@ impl Line {
             }
             Ok(_) => Ok(Some(spec.cluster)),
             Err(failure) if has_context => {
-                context
-                    .printer
-                    .alert(format_args!("the context was not compared with the hosts: {}", failure.to_string()));
+                context.printer.alert(format_args!("the context was not compared with the hosts: {failure}"));
                 Ok(None)
             }
             Err(failure) => Err(failure),

@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::make::read_record;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{self, Source};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -15,7 +16,6 @@ use crate::local::clusters::file_of;
 use crate::targets::joined::is_managed;
 use crate::targets::{saved_contexts, selection};
 use crate::text::typed_line::TypedLine;
-use crate::text::words::quoted_path;
 
 /// The file that `config init` writes, and that commands of docker compose use.
 const FILE: &str = "raftctl.yaml";

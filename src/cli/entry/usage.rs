@@ -7,6 +7,7 @@ use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 
@@ -15,7 +16,6 @@ use crate::base::facts::{self, Facts, Offer, Place};
 use crate::entry::{corrections, habits, help};
 use crate::text::hints::did_you_mean;
 use crate::text::typed_line::TypedLine;
-use crate::text::words::quoted;
 
 /// Commands that are planned, and that this version does not have.
 const PLANNED_COMMANDS: &[&[&str]] = &[&["chaos"]];

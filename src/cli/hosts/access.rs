@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::path::PathBuf;
 
+use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::plan::site::Site;
@@ -12,19 +13,18 @@ use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::fleet::{Fleet, on_own_host};
+use raftctl_hosts::protocol::{Request, Signed};
 use raftctl_hosts::scratch_directory;
+use raftctl_hosts::tunnel::{Gateway, SavedHost};
 use raftctl_raft::ClusterId;
 use raftctl_transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
 use raftctl_transport::tunnel::is_set as has_tunnel;
 
-use super::protocol::{Request, Signed};
 use super::wording::Words;
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
-use crate::base::files::TemporaryDirectory;
-use crate::connection::tunnel::{self, Gateway};
+use crate::connection::tunnel;
 use crate::targets::saved_contexts::{self, SavedContext};
-use crate::targets::saved_hosts::SavedHost;
 use crate::targets::selection::{self, About};
 
 /// Remaining lifetime below which an identity is replaced.

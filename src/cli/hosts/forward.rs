@@ -28,10 +28,7 @@ pub fn readable<'a>(
     let sites = named(&fleet.hosts, names).map_err(|refusal| Words::new(context, fleet).refusal(&refusal))?;
     let machines = sites.iter().map(|site| fleet.at(&site.route)).collect::<Result<_, _>>()?;
     let others = fleet.hosts.sites.iter().filter(|_| names.is_empty());
-    Ok((
-        machines,
-        others.filter_map(|site| fleet.at(&site.route).and_then(Machine::record).err()).map(Failure::from).collect(),
-    ))
+    Ok((machines, others.filter_map(|site| fleet.at(&site.route).and_then(Machine::record).err()).collect()))
 }
 
 /// A command for the node of this machine.

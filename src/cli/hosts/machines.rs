@@ -6,7 +6,10 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use raftctl_admin::invitations::InvitationRequest;
+use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish_new};
 use raftctl_cluster::drive::{Backend, Driver, Event, Halt, Round, quorum};
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::inventory::Placement;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::operator::Operator;
@@ -15,6 +18,7 @@ use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::plan::{Goal, Needs, Observed};
+use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::spec::{MemberRole, Spec};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
@@ -26,24 +30,23 @@ use raftctl_hosts::session::Agent;
 use raftctl_hosts::{readiness, scratch_directory};
 use raftctl_kv::api::problems::Severity;
 use raftctl_raft::ClusterId;
+use raftctl_recovery::archives::ArchiveEnd;
 use raftctl_storage::layout::BackupConfig;
 
 use super::access::{Access, saved_context};
 use super::visit::{self, LEADER_TIMEOUT};
 use super::wording::{self, Words};
 use crate::Context;
-use crate::base::files::{Temporary, TemporaryDirectory, check_output_file, publish_new, unwritable};
-use crate::connection::invitations::{InvitationRequest, invite};
+use crate::base::files::check_output_file;
+use crate::connection::invitations::invite;
 use crate::connection::{backup, leadership, remote};
 use crate::local::clusters::findings::{Findings, difference};
-use crate::local::clusters::losses::ArchiveEnd;
 use crate::local::clusters::{ClusterOperator, TOKEN_TTL, refuse_source_inside};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::saved_contexts;
 use crate::terminal::confirm::confirm_all;
 use crate::terminal::plan::{Finding, Plan};
 use crate::terminal::progress::with_spinner;
-use crate::text::words::quoted;
 
 /// What the user has typed, beside the goal.
 #[derive(Default)]
@@ -266,7 +269,7 @@ impl<'a> HostMachines<'a> {
     }
 
     fn save_from_host(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
-        Ok(self.on_hosts(action, Supplies { backup: Some(path), ..Supplies::default() })?)
+        self.on_hosts(action, Supplies { backup: Some(path), ..Supplies::default() })
     }
 
     fn save_old_data(&self, action: &SiteAction, route: &Route) {
@@ -279,10 +282,9 @@ impl<'a> HostMachines<'a> {
                 path.display(),
                 self.cluster.name
             ),
-            Err(failure) => format!(
-                "{route} has writes that the new cluster lacks, and only its host keeps them: {}",
-                failure.to_string()
-            ),
+            Err(failure) => {
+                format!("{route} has writes that the new cluster lacks, and only its host keeps them: {}", failure)
+            }
         };
         self.findings.add(self.context, Finding::warning("writes-lost", message));
     }

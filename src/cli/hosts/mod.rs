@@ -8,4 +8,3 @@ pub(crate) mod forward;
 pub(crate) mod machines;
 pub(crate) mod visit;
 pub(crate) mod wording;
-pub(crate) use raftctl_hosts::protocol;

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::text::words::quoted_path;
+use raftctl_cluster::quoting::quoted_path;
 
 /// Levels of a node's directory, as in `data/log/FILE`.
 const DEPTH_MAX: usize = 3;

@@ -3,5 +3,3 @@
 pub(crate) mod clusters;
 pub(crate) mod file_access;
 pub(crate) mod node_process;
-
-pub(crate) use raftctl_hosts::unit;

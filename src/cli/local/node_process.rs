@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use raftctl_cluster::process;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -20,7 +21,6 @@ use crate::local::file_access::access_advice;
 use crate::processes::child_process::child_step;
 use crate::processes::program_copy::own_command;
 use crate::targets::node_settings::{self, NodeFlags};
-use crate::text::words::quoted_path;
 
 /// Settings that the user gives for a node with an existing directory.
 #[derive(Clone, Copy, Debug)]

@@ -7,13 +7,13 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_system::parent::signal_after_parent;
 use raftctl_system::process::present_program;
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 
 use crate::Context;
-use crate::text::words::quoted;
 
 /// Longest time between the death of a command and the arrival of the SIGINT that this process has got with it.
 pub const SIGNAL_DELAY_MAX: Duration = Duration::from_millis(100);

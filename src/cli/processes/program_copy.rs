@@ -11,6 +11,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
+use raftctl_cluster::atomic_file::TemporaryDirectory;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
@@ -22,9 +24,7 @@ use rustix::io::{Errno, ioctl_fionbio};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::Context;
-use crate::base::files::TemporaryDirectory;
 use crate::processes::child_process::child_step;
-use crate::text::words::quoted_path;
 
 /// Longest time for an answer, unless the user sets --timeout.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);

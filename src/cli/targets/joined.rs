@@ -10,21 +10,19 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::check::user_name;
 use raftctl_cluster::joined::{HOST_RECORDS, PROCESSES_MAX, paths_in};
-use raftctl_diagnostic::advice::{Advice, raftctl};
-use raftctl_diagnostic::{Code, Failure};
-
-use crate::base::arguments::are_on_one_machine;
-pub use raftctl_cluster::joined::{make_room, managed_clusters, record};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::process;
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Member;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{CertificateFacts, Identity, read_certificates};
 
+use crate::base::arguments::are_on_one_machine;
 use crate::targets::disk_status;
 use crate::targets::local_clusters::Endpoint;
 use crate::text::typed_line::as_user;
-use crate::text::words::quoted_path;
 
 /// Whether the node of this cluster here is a service of `cluster up`. A local cluster with the same name is not.
 pub fn is_managed(cluster: &LocalCluster) -> bool {
@@ -225,6 +223,7 @@ fn data_dir_in(words: &[String]) -> Option<PathBuf> {
 mod tests {
     use std::io;
 
+    use raftctl_cluster::joined::record;
     use raftctl_kv::codec::Settings;
     use raftctl_raft::{ClusterId, Config, NodeId, StorageId};
     use raftctl_storage::bootstrap::{Bootstrap, bootstrap};

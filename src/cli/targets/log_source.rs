@@ -7,18 +7,16 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::file_failures::check_readable;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{self, Bundle};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::unreadable::is_unreadable;
-pub use raftctl_recovery::log_failures::{
-    AFTER_DAMAGE, archive_failure, damaged, logs_in_bundle, replay_failure, walk_failure,
-};
+use raftctl_recovery::log_failures::{archive_failure, damaged, logs_in_bundle};
 use raftctl_storage::reader::Damage;
 
 use crate::Context;
-use crate::base::files::check_readable;
 use crate::targets::selection;
 
 /// The logs that NODE|PATH arguments name: one with `/` or `.` is a path, others are nodes of the selected local

@@ -12,4 +12,3 @@ pub mod saved_contexts;
 pub(crate) mod saved_hosts;
 pub mod selection;
 pub(crate) mod worlds;
-

@@ -13,12 +13,12 @@ use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_node::program::lines::{Id, Line, json};
 use raftctl_raft::Index;
 use raftctl_recovery::earlier_state::PROGRAM_OFF;
+use raftctl_recovery::log_failures::{replay_failure, walk_failure};
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::snapshot_file::Loaded;
 
 use crate::Context;
 use crate::processes::program_copy::{ProgramCopy, command_of, place_for_copies};
-use crate::targets::log_source::{replay_failure, walk_failure};
 use crate::terminal::progress::Progress;
 
 /// Largest state that a program may save. Nodes have the same limit.

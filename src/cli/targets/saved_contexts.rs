@@ -9,11 +9,11 @@
 //!
 //! A context exists completely or not at all, and its name differs from those of all local clusters.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use etcetera::BaseStrategy as _;
+use raftctl_cluster::atomic_file::{TemporaryDirectory, publish};
 use raftctl_cluster::local;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -23,7 +23,7 @@ use raftctl_transport::identity::{self, Identity};
 use serde::{Deserialize, Serialize};
 
 use crate::base::arguments::{Environment, cluster_name, endpoint};
-use crate::base::files::{TemporaryDirectory, publish, write_file};
+use crate::base::files::write_file;
 use crate::targets::local_clusters;
 use crate::text::hints;
 

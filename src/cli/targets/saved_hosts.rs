@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use raftctl_cluster::place::is_scratch;
 use raftctl_diagnostic::Failure;
-pub use raftctl_hosts::tunnel::SavedHost;
+use raftctl_hosts::tunnel::SavedHost;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -12,9 +12,10 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::failures::unreadable;
+use raftctl_cluster::joined::managed_clusters;
+use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_cluster::waiting::Waiting;
 
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts::Place;
@@ -31,9 +32,10 @@ pub use crate::targets::local_clusters::{Endpoint, home};
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::terminal::context::Context;
 pub use crate::terminal::context::How;
+use raftctl_cluster::quoting::quoted_path;
+
 use crate::terminal::lines::Missing;
 use crate::text::hints;
-use crate::text::words::quoted_path;
 
 /// The nodes to ask, and the identity for them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -399,7 +401,7 @@ fn with_running_node(failure: Failure, home: &Path) -> Failure {
     let Some((way, running)) = joined::running_node().and_then(|node| Some((node.status_command()?, node.directory)))
     else {
         // On a host, a new local cluster would get the commands that are meant for the cluster there.
-        return match joined::managed_clusters().join(" ").as_str() {
+        return match managed_clusters().join(" ").as_str() {
             "" => failure.cause(empty).fix(raftctl("cluster up")),
             names => failure
                 .cause(format!("{empty}; this machine is a host of {names}, and no running node was found"))
@@ -409,7 +411,7 @@ fn with_running_node(failure: Failure, home: &Path) -> Failure {
     let failure =
         failure.cause(format!("{empty}; the node in {} is running, but is not recorded there", running.display()));
     // On a host, the command can only be meant for the cluster there.
-    match joined::as_owner(&running).filter(|_| !joined::managed_clusters().is_empty()) {
+    match joined::as_owner(&running).filter(|_| !managed_clusters().is_empty()) {
         Some(as_owner) => failure.fix(as_owner),
         None => failure.fix((format!("{way}; for a new cluster, "), raftctl("cluster up"))),
     }

@@ -1,9 +1,8 @@
 //! Parts of hints: the word that the user probably meant, the options that repeat an identity, and when to repeat a
 //! change.
 
+use raftctl_cluster::quoting::quoted;
 use strsim::osa_distance;
-
-use super::words::quoted;
 
 pub use raftctl_admin::errors::repeat_only_if_harmless;
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::text::words::quoted;
+use raftctl_cluster::quoting::quoted;
 
 /// Options that select a cluster, also those of other tools, each with the option that advice has for it.
 const SELECTING: &[(&str, &str)] = &[

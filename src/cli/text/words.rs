@@ -5,8 +5,6 @@ use std::ffi::OsString;
 use std::fmt::Display;
 use std::os::unix::ffi::OsStringExt as _;
 
-pub use raftctl_cluster::quoting::{in_quotes, is_plain, quoted, quoted_path};
-
 /// Why a line cannot be split into words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WordsError {
@@ -159,6 +157,8 @@ pub fn counted(count: impl Display, noun: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_cluster::quoting::quoted;
+
     use super::*;
 
     #[test]

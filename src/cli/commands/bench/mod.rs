@@ -23,6 +23,7 @@ use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
 use raftctl_client::ClientOptions;
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Consistency, KEY_SIZE_MAX};
@@ -35,7 +36,7 @@ use crate::local::clusters::temporary::LocalArgs;
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
 use crate::terminal::progress::{Progress, with_spinner};
-use crate::text::words::{counted, quoted};
+use crate::text::words::counted;
 use keys::{Distribution, Keys};
 use load::{Length, Load, Plan, Times};
 use meter::Meter;

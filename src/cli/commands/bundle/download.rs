@@ -7,11 +7,13 @@ use std::path::Path;
 use raftctl_client::Aim;
 use raftctl_client::story::Closeness;
 use raftctl_client::view::ClusterReport;
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Answer, RequestBody, SNAPSHOT_PART_BYTES_MAX};
 use raftctl_raft::NodeId;
 use raftctl_recovery::remote_log::RemoteLog;
+use raftctl_recovery::running_nodes::TIMEOUT;
 use raftctl_storage::disk::Disk as _;
 use raftctl_storage::reader::{self, Item};
 use raftctl_storage::segment::MARKER_BYTES;
@@ -20,9 +22,8 @@ use raftctl_story::Record;
 
 use crate::Context;
 use crate::base::arguments::node_name;
-use crate::base::files::unwritable;
 use crate::connection::live::LiveRecords;
-use crate::connection::{backup, events, remote, status_report};
+use crate::connection::{events, remote, status_report};
 use crate::targets::selection::LocalNode;
 use crate::terminal::progress::with_spinner;
 
@@ -79,7 +80,7 @@ pub(super) fn download(context: &Context, names: &[String], with_log: bool, to: 
 }
 
 fn download_node(context: &Context, node: &LocalNode, events: &[Record], with_log: bool) -> Result<(), Failure> {
-    let (runtime, timeout) = (remote::runtime()?, context.timeout_or(backup::TIMEOUT));
+    let (runtime, timeout) = (remote::runtime()?, context.timeout_or(TIMEOUT));
     let (id, client) = runtime.block_on(async {
         let options = remote::options(context, Some(&node.name)).await?;
         Ok::<(NodeId, _), Failure>((options.pinned.unwrap_or_default(), remote::start(options)?))

@@ -5,17 +5,17 @@ use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::fleet::Machine;
 use raftctl_hosts::parallel::at_once;
+use raftctl_hosts::protocol::Invocation;
 use raftctl_inspect::bundle::{MANIFEST_FILE, Manifest};
 use raftctl_storage::archive::Archive;
 use raftctl_storage::disk::RealDisk;
 
 use crate::Context;
-use crate::base::files::unwritable;
 use crate::hosts::forward::{self, invocation, readable};
-use crate::hosts::protocol::Invocation;
 use crate::hosts::visit::{fleet_to_read, warn_of_others};
 use crate::targets::saved_contexts::SavedContext;
 use crate::terminal::progress::with_spinner;

@@ -10,11 +10,14 @@ mod hosts;
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read as _, Seek as _, SeekFrom, Write as _};
-use std::ops::Range;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish};
+use raftctl_cluster::file_failures::unwritable;
+use raftctl_cluster::private_file;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::record::CLUSTER_FILE;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifest, STATUS_FILE};
@@ -24,9 +27,8 @@ use raftctl_inspect::redact::{RedactError, redact_log};
 use raftctl_observe::{LogLine, old_log_file};
 use raftctl_storage::archive::{BUNDLE_ROOT, MEMBERS_MAX};
 use raftctl_storage::disk::{DiskFile, read_past_errors};
-use raftctl_storage::in_use;
-use raftctl_storage::layout;
 use raftctl_storage::ustar::Writer;
+use raftctl_storage::{in_use, layout};
 use raftctl_system::disk::sync;
 use serde::Serialize;
 use serde_json::Value;
@@ -35,17 +37,14 @@ use self::download::log_end;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::files::{
-    Temporary, TemporaryDirectory, check_output_file, private_temporary_dir, publish, unwritable,
-};
-use crate::base::private_file;
+use crate::base::files::{check_output_file, private_temporary_dir};
 use crate::connection::logged_events::note_rotated;
 use crate::connection::status_report as status;
 use crate::targets::saved_contexts::SavedContext;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::{Progress, with_spinner};
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 /// Maximum number of bytes of `node.log` in the bundle, and of `node.log.1`. It contains the end of a longer file.
 const NODE_LOG_BYTES_MAX: u64 = 4 * 1024 * 1024;

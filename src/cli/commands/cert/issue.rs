@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_admin::certificates::{Earlier, Issued, Rights, Terms, load_authority, sign_here, unusable};
 use raftctl_client::{Aim, Client};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::RequestBody;
 use raftctl_kv::state_machine::Prefixes;
@@ -19,7 +20,6 @@ use crate::connection::{admin, remote};
 use crate::targets::identity_secret;
 use crate::terminal::output::object;
 use crate::text::hints::issue_options;
-use crate::text::words::quoted_path;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster()

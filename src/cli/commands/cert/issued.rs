@@ -3,18 +3,18 @@
 //! They are in `.issued/CLUSTER_ID` below the state directory, one per line. The cluster itself does not know them: a
 //! certificate is valid because of its signature.
 
-use std::fs;
-use std::io;
 use std::path::PathBuf;
+use std::{fs, io};
 
 use clap_complete::CompletionCandidate;
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_transport::identity::{Identity, LOCAL_ADMIN};
 
 use crate::base::arguments::Environment;
-use crate::base::files::{unreadable, unwritable, write_file};
+use crate::base::files::{unreadable, write_file};
 use crate::entry::completions::typed_context;
 use crate::targets::selection;
 use crate::text::hints;

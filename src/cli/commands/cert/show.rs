@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use raftctl_admin::certificates::unusable;
 use raftctl_client::{Aim, Client};
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::clients::KnownClient;
@@ -25,14 +26,11 @@ use super::issued;
 use crate::Context;
 use crate::base::arguments::{instant, timeout};
 use crate::base::facts;
-use crate::connection::admin;
-use crate::connection::remote;
-use crate::connection::status_report as status;
+use crate::connection::{admin, remote, status_report as status};
 use crate::targets::selection;
 use crate::targets::selection::LocalCluster;
 use crate::terminal::output::{Cell, Table};
 use crate::text::hints::issue_options;
-use crate::text::words::quoted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(alias = "list", add = facts::asks_cluster().reads().guess(&["certs"], "`cert` manages certificates", ""))]

@@ -56,6 +56,43 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if let Some((named, saved)) = on_hosts(context, &arguments)? {
         return super::over_ssh::down(&named, &saved, arguments.purge, arguments.yes);
     }
+    let clusters = local_clusters(context, &arguments)?;
+    if context.global.verbose && !arguments.purge {
+        context.printer.note("the data is kept: -v only prints details, and --purge deletes it");
+    }
+    let (mut outcomes, mut failed) = (Vec::new(), Vec::new());
+    for cluster in &clusters {
+        selection::advise_about(context, selection::About::Local(cluster.name.clone()));
+        match take_down(context, cluster, &arguments) {
+            Ok(nodes) => outcomes.push((cluster.name.clone(), nodes)),
+            Err(NotDown::Declined(failure)) => {
+                // The clusters before this one are already deleted.
+                if !outcomes.is_empty() {
+                    outcomes::print_all(context, outcomes)?;
+                }
+                return Err(failure);
+            }
+            Err(NotDown::Failed(failure)) if !arguments.all => return Err(failure),
+            Err(NotDown::Failed(failure)) => {
+                context.printer.warning(format_args!("{} was not stopped", cluster.name));
+                if context.printer.is_table() {
+                    context.printer.failure(&failure);
+                }
+                failed.push(format!("{}: {}", cluster.name, failure.what));
+            }
+        }
+    }
+    outcomes::print_all(context, outcomes)?;
+    if failed.is_empty() {
+        return Ok(Exit::Done);
+    }
+    Err(Failure::new(Code::SomeNotStopped, format!("{} of {} clusters were not stopped", failed.len(), clusters.len()))
+        .cause(failed.join("\n"))
+        .fix("fix the cause, then run the same command again"))
+}
+
+/// The local clusters that the arguments mean.
+fn local_clusters(context: &Context, arguments: &Args) -> Result<Vec<LocalCluster>, Failure> {
     let home = selection::home(&context.environment)?;
     // With another name, the same line would delete a cluster that the user has not meant.
     let without_guess = |failure: Failure| match arguments.purge && failure.code == Code::UnknownCluster {
@@ -90,38 +127,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if let ([chosen], None, false) = (&clusters[..], &arguments.name, arguments.all) {
         crate::entry::surroundings::note_unused_file(context, &chosen.name, "cluster down");
     }
-    if context.global.verbose && !arguments.purge {
-        context.printer.note("the data is kept: -v only prints details, and --purge deletes it");
-    }
-    let (mut outcomes, mut failed) = (Vec::new(), Vec::new());
-    for cluster in &clusters {
-        selection::advise_about(context, selection::About::Local(cluster.name.clone()));
-        match take_down(context, cluster, &arguments) {
-            Ok(nodes) => outcomes.push((cluster.name.clone(), nodes)),
-            Err(NotDown::Declined(failure)) => {
-                // The clusters before this one are already deleted.
-                if !outcomes.is_empty() {
-                    outcomes::print_all(context, outcomes)?;
-                }
-                return Err(failure);
-            }
-            Err(NotDown::Failed(failure)) if !arguments.all => return Err(failure),
-            Err(NotDown::Failed(failure)) => {
-                context.printer.warning(format_args!("{} was not stopped", cluster.name));
-                if context.printer.is_table() {
-                    context.printer.failure(&failure);
-                }
-                failed.push(format!("{}: {}", cluster.name, failure.what));
-            }
-        }
-    }
-    outcomes::print_all(context, outcomes)?;
-    if failed.is_empty() {
-        return Ok(Exit::Done);
-    }
-    Err(Failure::new(Code::SomeNotStopped, format!("{} of {} clusters were not stopped", failed.len(), clusters.len()))
-        .cause(failed.join("\n"))
-        .fix("fix the cause, then run the same command again"))
+    Ok(clusters)
 }
 
 /// The cluster on hosts that the arguments mean, with a context that selects it. `--all` means only local clusters.

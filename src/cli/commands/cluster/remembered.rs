@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_diagnostic::advice::raftctl;
@@ -11,7 +12,6 @@ use raftctl_storage::layout;
 use crate::Context;
 use crate::local::clusters::read_record;
 use crate::targets::selection::{self, LocalCluster};
-use crate::text::words::quoted_path;
 
 /// The description of a new cluster that replaces this one. It comes from the same file, or has as many nodes and the
 /// same options, and is changed by `set`. None if the cluster was not created on this machine.

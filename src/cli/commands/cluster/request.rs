@@ -3,26 +3,27 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::atomic_file::TemporaryDirectory;
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::witness::{NamedWitness, voter_sets};
 use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
 use raftctl_cluster::record::ClusterRecord;
+use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_kv::codec::Settings;
+use raftctl_recovery::archives::is_archive;
 use raftctl_storage::snapshot_file::write_backup;
 
 use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::base::files::{TemporaryDirectory, unwritable};
-use crate::connection::archives::is_archive;
 use crate::connection::earlier_state::backup_for_new;
-use crate::connection::shared_settings::{Shared, with_changes};
 use crate::hosts::access::saved_context;
 use crate::local::clusters::file_of;
 use crate::targets::saved_contexts;

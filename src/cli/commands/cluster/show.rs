@@ -7,6 +7,7 @@ use raftctl_cluster::drive::{Backend as _, Event, Round};
 use raftctl_cluster::plan::action::{Action, Start};
 use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::{Observed, Plan as ClusterPlan, has_created};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{NodeSpec, Spec, WITNESS};
 use raftctl_cluster::steps::{JoiningNode, Stage, Step, Steps};
 use raftctl_diagnostic::advice::raftctl;
@@ -24,7 +25,6 @@ use crate::targets::selection::{LocalCluster, LocalNode};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::plan::{self, Line, Plan, Refusal};
 use crate::text::setting::settings_of;
-use crate::text::words::quoted_path;
 
 /// Names what a start of an existing cluster would otherwise pass over in silence.
 pub(super) fn note_hidden_differences(context: &Context, request: &Request, observed: &Observed) {

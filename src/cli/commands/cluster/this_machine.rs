@@ -23,6 +23,7 @@ use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{applied, keep_running, make, newcomers, process};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_recovery::archives::{ArchiveEnd, check_store};
 
 use super::check::{check, check_backup_survives, not_for_this_cluster};
 use super::create::{create, describe_backup};
@@ -30,10 +31,9 @@ use super::observation::{add_members, add_remains};
 use super::request::Request;
 use super::supervision::Supervision;
 use crate::Context;
-use crate::connection::{archives, leadership, old_witness};
+use crate::connection::{leadership, old_witness};
 use crate::local::clusters::findings::{Findings, difference, general_refusal, general_warning};
-use crate::local::clusters::losses::{self, ArchiveEnd};
-use crate::local::clusters::{self, ClusterOperator, context_of, deletion, read_record, work_failure};
+use crate::local::clusters::{self, ClusterOperator, context_of, deletion, losses, read_record, work_failure};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
@@ -306,7 +306,7 @@ impl Backend for ThisMachine<'_> {
             Check::Store { continues, .. } => {
                 let record = if *continues { read_record(&self.cluster.directory)? } else { None };
                 let folder = record.map(|record| format!("{}-{}", record.cluster, record.cluster_id));
-                archives::check_store(&description.spec.backup(), folder)
+                check_store(&description.spec.backup(), folder)
             }
             Check::ArchiveNotNewer { cluster_id, last, .. } => {
                 let end = ArchiveEnd::read(&description.spec.backup(), &self.cluster.name, *cluster_id, *last);

@@ -8,6 +8,7 @@ use raftctl_cluster::drive::{Driver, Halt, Round};
 use raftctl_cluster::lock::Lock;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::{Goal, has_created};
+use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::steps::Step;
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::{Advice, raftctl};
@@ -23,7 +24,6 @@ use crate::base::threads;
 use crate::local::clusters::{self, wait_until_ready};
 use crate::targets::selection::LocalCluster;
 use crate::terminal::plan::Finding;
-use crate::text::words::quoted;
 
 /// Name of the operation in error messages.
 pub(super) const CHANGE: &str = "the change";
@@ -45,7 +45,7 @@ pub(super) fn run(
     let own_context = context.with(context.global.clone());
     let thread = threads::start(move || {
         let result = apply(&own_context, &request, driver, round, lock, Some(&main_thread));
-        let result = result.and_then(|exit| Ok(own_context.printer.flush().map(|()| exit)?));
+        let result = result.and_then(|exit| own_context.printer.flush().map(|()| exit));
         // An error means that the process is ending.
         let _ = main_thread.send(Message::Finished(result));
     })?;

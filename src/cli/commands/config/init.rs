@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::local::{LocalCluster, free_name};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{Source, starter};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -13,7 +14,6 @@ use crate::base::facts;
 use crate::local::clusters::file_of;
 use crate::targets::selection;
 use crate::terminal::generated_files::{Generated, OutArgs, deliver};
-use crate::text::words::quoted_path;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::chooses_no_cluster())]

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
+use raftctl_admin::members::View;
 use raftctl_admin::settings::CHANGE;
+use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::shared_settings::{Difference, Shared, differences, names_witness, with_changes};
 use raftctl_cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
 use raftctl_diagnostic::advice::{Advice, raftctl};
@@ -17,11 +19,9 @@ use serde::Serialize;
 use super::history::{self, settings_at};
 use crate::Context;
 use crate::base::facts;
-use crate::connection::members::{self, View};
-use crate::connection::remote;
 use crate::connection::shared_settings::bring_into_force;
+use crate::connection::{members, remote};
 use crate::targets::selection::{self, LocalCluster};
-use crate::text::words::quoted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]

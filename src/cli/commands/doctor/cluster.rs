@@ -5,6 +5,7 @@ use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, Client, Endpoint};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{ProblemKind, RequestBody};
@@ -18,7 +19,7 @@ use crate::Context;
 use crate::connection::remote;
 use crate::targets::selection::{self, LocalNode, Target};
 use crate::text::builds::Build;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 /// Time to wait for silent nodes.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -5,13 +5,13 @@ use std::ffi::OsString;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::parallel::at_once;
+use raftctl_hosts::protocol::Invocation;
 use raftctl_witness::WitnessAddress;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::SILENT;
 use crate::Context;
 use crate::hosts::forward::{self, invocation};
-use crate::hosts::protocol::Invocation;
 use crate::hosts::visit::{fleet_to_read, warn_of_others};
 use crate::targets::saved_contexts::SavedContext;
 use crate::terminal::output::{Cell, Table};
@@ -58,7 +58,7 @@ pub(super) fn run(context: &Context, saved: &SavedContext, witness: Option<&Witn
     let own = Build::own();
     let mut all = Report { version: own.version.to_owned(), build: own.id.map(str::to_owned), ..Report::default() };
     for (place, report) in
-        reports.chain(fleet.hosts.silent().map(|site| (&site.route, Err(fleet.failure(&site.route).into()))))
+        reports.chain(fleet.hosts.silent().map(|site| (&site.route, Err(fleet.failure(&site.route)))))
     {
         let report = report.unwrap_or_else(|failure| unchecked(context, failure));
         all.findings.extend(report.findings.into_iter().map(|finding| Finding { node: place.node.clone(), ..finding }));

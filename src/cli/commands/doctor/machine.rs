@@ -1,14 +1,14 @@
 //! The part of `doctor` that checks the machine: speed of disk syncs, sockets, network paths, clock, limits.
 
-use std::fmt;
 use std::fs::OpenOptions;
-use std::io;
 use std::net::{SocketAddr, ToSocketAddrs as _, UdpSocket};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
 use raftctl_client::SOCKET_BUFFER_BYTES;
+use raftctl_cluster::atomic_file::Temporary;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems;
 use raftctl_kv::codec::settings::Settings;
@@ -20,7 +20,6 @@ use rustix::process::{Resource, getrlimit};
 
 use super::Finding;
 use crate::Context;
-use crate::base::files::Temporary;
 use crate::base::threads;
 use crate::connection::remote;
 use crate::targets::selection;

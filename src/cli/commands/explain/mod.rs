@@ -7,6 +7,7 @@ mod votes;
 
 use std::path::PathBuf;
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
@@ -17,7 +18,6 @@ use crate::base::facts;
 use crate::terminal::output::{Cell, Table, object};
 use crate::text::catalogue::{self, Page, Rule, Word, rules};
 use crate::text::hints;
-use crate::text::words::quoted;
 use evidence::{Evidence, micros};
 
 /// Explain an error code or a rule of Raft

@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use raftctl_archive::access::Secrets;
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_diagnostic::{Exit, Failure};
+use raftctl_recovery::archives::unusable;
 use raftctl_storage::layout::EtcdAddress;
 
 use crate::Context;
 use crate::base::facts;
-use crate::connection::archives;
 use crate::terminal::generated_files::{Generated, OutArgs, deliver, deliver_with_secret};
 
 mod containers;
@@ -116,7 +116,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Systemd(arguments) => return systemd(context, arguments),
         Command::Compose(ComposeArgs { file, no_create, out }) => {
             let spec = read(context, &file, "in compose.override.yaml")?;
-            let secrets = Secrets::read(&spec.backup()).map_err(archives::unusable)?;
+            let secrets = Secrets::read(&spec.backup()).map_err(unusable)?;
             let backup_files = &secrets.files().collect::<Vec<_>>();
             let options =
                 containers::Options { secret: &secret(&out, containers::COMPOSE_FILE), no_create, backup_files };
@@ -170,7 +170,7 @@ fn systemd(context: &Context, arguments: systemd::Args) -> Result<Exit, Failure>
         return Ok(Exit::Done);
     };
     let unit = systemd::unit(directory, name)?;
-    crate::local::unit::warnings(directory).iter().for_each(|warning| context.printer.warning(warning));
+    raftctl_hosts::unit::warnings(directory).iter().for_each(|warning| context.printer.warning(warning));
     deliver(context, &[unit], arguments.out)?;
     Ok(Exit::Done)
 }

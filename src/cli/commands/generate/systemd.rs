@@ -4,12 +4,12 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_hosts::tunnel::AGENT;
+use raftctl_hosts::unit::text;
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::connection::tunnel::AGENT;
-use crate::local::unit::text;
 use crate::targets::disk_status;
 use crate::terminal::generated_files::{Generated, OutArgs};
 

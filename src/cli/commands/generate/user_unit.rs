@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_hosts::unit::{escaped, path_line, program};
 
 use crate::Context;
-use crate::local::unit::{escaped, path_line, program};
 use crate::targets::selection;
 use crate::terminal::generated_files::Generated;
 

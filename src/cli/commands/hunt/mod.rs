@@ -4,10 +4,10 @@
 mod remains;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::{Rule, Rules};
@@ -20,14 +20,12 @@ use serde::{Deserialize, Serialize};
 
 use self::remains::Remains;
 use crate::Context;
-use crate::base::facts;
-use crate::base::files;
+use crate::base::{facts, files};
 use crate::targets::selection;
 use crate::targets::worlds::script_failure;
 use crate::terminal::output::{Cell, Table, object};
 use crate::text::catalogue::{self, rules};
 use crate::text::hints;
-use crate::text::words::quoted_path;
 
 /// File in the state directory with the progress of the player.
 const PROGRESS_FILE: &str = "hunt.json";

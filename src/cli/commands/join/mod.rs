@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::TextReader;
@@ -23,7 +24,6 @@ use crate::connection::new_member::{Place, Prepared, check_joined, prepare};
 use crate::local::node_process::{self, Said, remember, save, start};
 use crate::targets::node_settings::NodeFlags;
 use crate::terminal::output::object;
-use crate::text::words::quoted_path;
 
 mod watch;
 

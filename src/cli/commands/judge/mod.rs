@@ -13,6 +13,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use serde::Serialize;
@@ -20,13 +21,11 @@ use serde::Serialize;
 use self::children::Children;
 use self::level::{FailingRun, LevelResults, Problem};
 use crate::Context;
-use crate::base::arguments;
-use crate::base::facts;
 use crate::base::files::{self, check_output_file};
+use crate::base::{arguments, facts};
 use crate::processes::child_process::{become_command, limit_open_files};
 use crate::processes::interrupt::Interrupt;
 use crate::terminal::output::{Cell, Table, object, printable};
-use crate::text::words::quoted;
 
 /// Template for a program.
 const SKELETON: &str = include_str!("../../../../examples/raft-in-python/skeleton.py");

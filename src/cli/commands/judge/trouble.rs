@@ -2,6 +2,7 @@
 
 use std::os::unix::process::ExitStatusExt as _;
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::judge::name;
 
@@ -9,7 +10,6 @@ use super::Args;
 use super::children::{Trouble, TroubleKind};
 use crate::Context;
 use crate::terminal::output::{printable, start_within};
-use crate::text::words::quoted;
 
 /// Maximum length of a line in the message, in columns.
 const SHOWN_MAX: usize = 300;

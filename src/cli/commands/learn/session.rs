@@ -3,6 +3,7 @@
 use std::io::{BufRead as _, IsTerminal as _};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Rule;
@@ -21,7 +22,6 @@ use crate::entry::help;
 use crate::processes::interrupt::Interrupt;
 use crate::text::catalogue;
 use crate::text::event_condition::Condition;
-use crate::text::words::quoted;
 
 const HELP: &str = "Enter continues, or runs the command that is shown. You can also type another command, such as \
     `status`. Words such as `quorum` or `2@2` are explained when you type them. `q` ends the lesson.";

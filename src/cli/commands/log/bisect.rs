@@ -10,6 +10,7 @@ use raftctl_inspect::entry::EntryView;
 use raftctl_inspect::log::{Source, StoredEntry};
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_raft::LogId;
+use raftctl_recovery::log_failures::replay_failure;
 use serde::Serialize;
 
 use super::answer_condition::{AnswerCondition, EXAMPLES};
@@ -17,7 +18,7 @@ use super::program::{AnswerView, AnsweredCall, ReadRequest, Run, answer_text};
 use super::state::effect;
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{replay_failure, source};
+use crate::targets::log_source::source;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
 use crate::terminal::values::view_of as view;

@@ -8,12 +8,13 @@ use raftctl_inspect::diff::{Diff, DiffError, Difference, LogEnds, Verdict, diff}
 use raftctl_inspect::log::Source;
 use raftctl_inspect::tails::Tail;
 use raftctl_inspect::votes::{Election, Outcome};
+use raftctl_recovery::log_failures::walk_failure;
 use raftctl_storage::reader::Damage;
 
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{damage_failure, sources, walk_failure};
+use crate::targets::log_source::{damage_failure, sources};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::Progress;
 

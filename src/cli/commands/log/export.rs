@@ -10,13 +10,14 @@ use raftctl_inspect::export::{
 use raftctl_inspect::log::{Source, StoredEntry};
 use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_raft::{ClusterId, Index, LogId, NodeId};
+use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::{Damage, Item};
 use raftctl_storage::segment::SegmentHeader;
 
 use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, range};
 use crate::base::facts;
-use crate::targets::log_source::{damaged, source, walk_failure};
+use crate::targets::log_source::source;
 use crate::terminal::progress::Progress;
 
 #[derive(Clone, Debug, clap::Args)]

@@ -3,19 +3,18 @@
 //! It checks the newest segments a few times a second, and reads them only if a file has changed. A truncated tail
 //! and a compaction each get a line of their own. An entry is shown only when it is completely written.
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::{Duration, Instant, SystemTime};
+use std::{fs, thread};
 
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::log::StoredEntry;
 use raftctl_raft::{Index, LogId, Term};
+use raftctl_recovery::log_failures::walk_failure;
 use raftctl_storage::reader::{self, Item};
 use raftctl_storage::segment::Cause;
 
 use super::listing::{Found, Show};
-use crate::targets::log_source::walk_failure;
 
 /// Interval between two checks of the files.
 const POLL: Duration = Duration::from_millis(100);

@@ -13,13 +13,13 @@ use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::{Source, StoredEntry, read_entry, watch};
 use raftctl_kv::codec::{Kind, RecordHeader};
 use raftctl_raft::{Index, LogId};
+use raftctl_recovery::log_failures::walk_failure;
 use raftctl_storage::reader::{Damage, Item};
 
 use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
 use super::outcomes::Outcomes;
 use crate::Context;
-use crate::targets::log_source::walk_failure;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
 

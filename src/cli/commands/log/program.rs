@@ -12,12 +12,12 @@ use raftctl_inspect::replay::{Begin, Replay, ReplayError};
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_node::program::lines::{Id, Line, as_json, json};
 use raftctl_raft::{Index, LogId};
+use raftctl_recovery::log_failures::{replay_failure, walk_failure};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::Context;
 use crate::processes::program_copy::{OPEN_MAX, ProgramCopy, Trouble, command_of};
-use crate::targets::log_source::{replay_failure, walk_failure};
 
 /// Maximum number of calls without an answer. A read request follows each of them.
 const CALLS_OPEN_MAX: usize = OPEN_MAX / 2 - 1;

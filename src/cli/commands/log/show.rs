@@ -10,13 +10,14 @@ use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::Source;
 use raftctl_kv::codec::Kind;
 use raftctl_kv::codec::settings::parse_size;
+use raftctl_recovery::log_failures::walk_failure;
 
 use super::listing::Show;
 use super::{follow, remote};
 use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, SpanEnd, range, span_end};
 use crate::base::facts;
-use crate::targets::log_source::{damage_failure, sources, walk_failure};
+use crate::targets::log_source::{damage_failure, sources};
 use crate::terminal::progress::Progress;
 
 #[derive(Clone, Debug, clap::Args)]

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::stat::{LogStat, stat};
+use raftctl_recovery::log_failures::walk_failure;
 
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{damage_failure, sources, walk_failure};
+use crate::targets::log_source::{damage_failure, sources};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;
 use crate::text::plot::{bar, plot};

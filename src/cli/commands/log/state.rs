@@ -14,6 +14,7 @@ use raftctl_kv::codec::Kind;
 use raftctl_kv::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
 use raftctl_raft::Index;
 use raftctl_recovery::earlier_state::index_in;
+use raftctl_recovery::log_failures::replay_failure;
 use serde::Serialize;
 
 use super::program::ReadRequest;
@@ -21,7 +22,7 @@ use super::{answers, preview, remote, warn_of_uncommitted};
 use crate::Context;
 use crate::base::facts;
 use crate::connection::earlier_state::moment;
-use crate::targets::log_source::{replay_failure, source};
+use crate::targets::log_source::source;
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::Progress;
 use crate::terminal::values::{self, ItemView};

@@ -5,12 +5,13 @@ use std::time::Instant;
 
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::verify::{DamageView, Verification, verify};
+use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::DamageKind;
 
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{damaged, sources, walk_failure, worst};
+use crate::targets::log_source::{sources, worst};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;
 use crate::text::words::counted;

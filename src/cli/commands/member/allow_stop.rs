@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use raftctl_admin::permit::{PermitRequest, Purpose};
+use raftctl_cluster::joined::managed_clusters;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
 use crate::connection::{members, remote, stop_permit};
-use crate::targets::{joined, selection};
+use crate::targets::selection;
 use crate::terminal::output::object;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -76,7 +77,7 @@ pub fn run(context: &Context, Args { node, ttl, cancel, dry_run }: &Args) -> Res
 
 /// A reboot stops the nodes of all clusters on a host, but a permit is that of one cluster.
 fn consider_other_clusters(context: &Context) -> Result<(), Failure> {
-    let clusters = joined::managed_clusters();
+    let clusters = managed_clusters();
     if clusters.len() < 2 {
         return Ok(());
     }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use raftctl_cluster::make::AUTHORITY_DIRECTORY;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{MemberRole, NodeSpec, Spec};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::Supervision;
@@ -16,7 +17,6 @@ use crate::local::node_process::{Said, run as run_node, save, save_other_hosts, 
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::terminal::output::object;
-use crate::text::words::quoted_path;
 
 mod group;
 mod pod;

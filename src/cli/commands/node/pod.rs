@@ -8,6 +8,7 @@ use raftctl_admin::LocalFacts;
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::place;
+use raftctl_cluster::waiting::DAMAGE_FIX;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::token::Token;
@@ -16,7 +17,6 @@ use raftctl_pods::directory::{restrict_keys, set_aside_if_unusable};
 use raftctl_pods::duties::Duties;
 use raftctl_pods::forming::{self, DataSource, REMINDER_INTERVAL, WaitingNote};
 use raftctl_pods::group::Group;
-use raftctl_cluster::waiting::DAMAGE_FIX;
 use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop};
 use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::Signal;
@@ -32,7 +32,7 @@ use crate::local::node_process::{self, remember_in, save_other_hosts};
 use crate::processes::signals::Signals;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
-use crate::targets::{joined, selection};
+use crate::targets::selection;
 
 /// Time for the cluster to admit the node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -108,7 +108,7 @@ fn record(context: &Context, group: &Group) -> Result<(), Failure> {
     let home = selection::home(&context.environment)?;
     // If the file is damaged, the start of the node reports that.
     let Ok(file) = NodeFile::read(&group.directory) else { return Ok(()) };
-    match joined::record(&home, &group.cluster, file.cluster_id, &group.name, &group.directory) {
+    match raftctl_cluster::joined::record(&home, &group.cluster, file.cluster_id, &group.name, &group.directory) {
         Ok(true) => Ok(()),
         Ok(false) => Err(Failure::new(Code::NameTaken, format!("{} has another cluster of that name", home.display()))),
         Err(error) => Err(unusable(&home, &error)),

@@ -10,6 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_kv::state_machine::calls::seed_of_call;
 use raftctl_node::program::lines::{Id, Line};
@@ -19,7 +20,6 @@ use super::copy::Surroundings;
 use super::difference::{CopyAnswer, Difference};
 use super::situation::Situation;
 use super::times::{Lines, TimedCall};
-use crate::base::files::TemporaryDirectory;
 use crate::processes::program_copy::{OPEN_MAX, ProgramCopy, Trouble};
 
 /// Longest time for the search for fewer calls.

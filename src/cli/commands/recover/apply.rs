@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::plan::finding::Question;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::recovery_plan::Plan;
@@ -16,11 +17,10 @@ use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::local::clusters::losses;
 use crate::targets::new_cluster::{creation_failure, exists};
-use crate::targets::saved_contexts;
-use crate::targets::selection;
+use crate::targets::{saved_contexts, selection};
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::chooses_no_cluster())]

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::recovery_plan::{Loss, Plan};
 use raftctl_recovery::manual;
@@ -15,7 +16,6 @@ use crate::base::facts;
 use crate::targets::log_source::source;
 use crate::targets::selection::{self, About};
 use crate::terminal::output::{Cell, Table};
-use crate::text::words::quoted_path;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::chooses_no_cluster())]

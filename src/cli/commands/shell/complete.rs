@@ -5,6 +5,8 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
 
+use raftctl_cluster::quoting::is_plain;
+
 use super::command;
 use crate::base::arguments::CONSISTENCIES;
 use crate::text::words;
@@ -41,7 +43,7 @@ pub(super) fn quoted(key: &str) -> Option<String> {
     if key.is_empty() || key.starts_with('-') {
         return None;
     }
-    if words::is_plain(key) {
+    if is_plain(key) {
         return Some(key.to_owned());
     }
     Some(match key.contains('\'') {

@@ -11,6 +11,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::sim::script::{SeededWorld, shortened};
 use raftctl_simulator::sim::shrink::shrink;
@@ -19,13 +20,12 @@ use serde::{Deserialize, Serialize};
 
 use super::report::RunView;
 use crate::Context;
-use crate::base::facts;
 use crate::base::files::{check_output_file, write_file};
-use crate::base::threads;
+use crate::base::{facts, threads};
 use crate::targets::worlds::{WorldOptions, failure, guarded, replay_command, run_guarded};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::values::millis;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 /// One in this number of seeds is run twice, to check that a seed always gives the same world.
 const TWICE_EVERY: u64 = 100;

@@ -1,6 +1,9 @@
 //! `raftctl snapshot save --at` and `--before`: makes a backup of an earlier state, from the logs of a running cluster or
 //! from directories of nodes.
 
+use raftctl_cluster::atomic_file::Temporary;
+use raftctl_cluster::file_failures::unwritable;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
@@ -10,12 +13,12 @@ use raftctl_storage::snapshot_file::write_backup;
 
 use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
-use crate::base::files::{Temporary, check_output_file, unwritable};
+use crate::base::files::check_output_file;
 use crate::connection::backup::add_label;
 use crate::connection::earlier_state::{in_cluster, print_doubts};
 use crate::terminal::output::object;
 use crate::terminal::progress::with_spinner;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Result<Exit, Failure> {
     let (to_stdout, place) = arguments.output();

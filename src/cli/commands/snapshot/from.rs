@@ -6,6 +6,10 @@
 use std::io::{self, Write};
 use std::path::Path;
 
+use raftctl_cluster::atomic_file::{Temporary, publish, publish_new};
+use raftctl_cluster::file_failures::unwritable;
+use raftctl_cluster::private_file;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::rescue::Report;
@@ -19,11 +23,10 @@ use serde::Serialize;
 
 use super::save::SaveArgs;
 use crate::Context;
-use crate::base::files::{Temporary, check_output_file, publish, publish_new, unwritable};
-use crate::base::private_file;
+use crate::base::files::check_output_file;
 use crate::connection::backup::rescued::{explain, members_at, read, verdict};
 use crate::terminal::progress::with_spinner;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 /// `raftctl.rescue/v1`
 #[derive(Serialize)]

@@ -5,12 +5,13 @@
 //! belongs to the same cluster; an unfinished file may also be empty. Several saves may run at the same time: each
 //! removes only backups that are older than its own, so the newest one always stays.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use raftctl_client::{Aim, Reply};
+use raftctl_cluster::atomic_file::{Temporary, publish_new};
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Answer, RequestBody};
 use raftctl_kv::codec::Settings;
@@ -20,7 +21,6 @@ use raftctl_storage::snapshot_file::{self, SnapshotError};
 use super::save::{SaveArgs, Saved, interrupted, report, unless_interrupted};
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::base::files::{Temporary, publish_new, unwritable};
 use crate::connection::backup::{fetch, not_as_announced, read_for_cluster};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;

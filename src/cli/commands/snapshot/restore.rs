@@ -7,9 +7,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::atomic_file::Temporary;
+use raftctl_cluster::file_failures::unwritable;
+use raftctl_cluster::joined::make_room;
 use raftctl_cluster::make::Backup;
-use raftctl_cluster::process;
 use raftctl_cluster::waiting::Waiting;
+use raftctl_cluster::{private_file, process};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_recovery::waiting_node::FirstNode;
@@ -17,11 +20,8 @@ use raftctl_recovery::waiting_node::FirstNode;
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
-use crate::base::files::{Temporary, unwritable};
-use crate::base::private_file;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
-use crate::targets::joined;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
@@ -115,7 +115,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     };
     if waiting.is_some() {
         // The state directory may have outlived the data. No cluster has the id 0.
-        if !joined::make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))? {
+        if !make_room(&home, cluster, ClusterId(0)).map_err(|error| unwritable(&home, &error))? {
             return Err(Failure::new(
                 Code::ClusterExists,
                 format!("{} still belongs to the old cluster", home.join(cluster).display()),

@@ -10,6 +10,8 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::atomic_file::{Temporary, publish, publish_new};
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::SnapshotId;
@@ -18,7 +20,7 @@ use serde::Serialize;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::files::{Temporary, check_output_file, publish, publish_new, unwritable};
+use crate::base::files::check_output_file;
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::fetch;
 use crate::connection::earlier_state::MomentArgs;

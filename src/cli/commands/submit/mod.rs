@@ -4,6 +4,7 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::Branch;
@@ -16,7 +17,6 @@ use crate::connection::requests::write::one::{intended_command, options_of, repo
 use crate::connection::requests::write::settle::{self, Settled, Ticket};
 use crate::targets::selection;
 use crate::terminal::output::object;
-use crate::text::words::quoted;
 
 mod key_order;
 mod line_ranges;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::learn::{RIDDLES, shipped};
 use raftctl_view::{Course, laboratory_page, laboratory_page_with, laboratory_script};
@@ -11,7 +12,6 @@ use super::rules;
 use crate::Context;
 use crate::base::files;
 use crate::text::catalogue;
-use crate::text::words::quoted_path;
 
 /// Variable by which `packaging/laboratory.sh` passes the module that it has built.
 const MODULE_VARIABLE: &str = "RAFTCTL_LABORATORY_MODULE";

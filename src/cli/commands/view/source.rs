@@ -7,10 +7,13 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use raftctl_cluster::atomic_file::Temporary;
+use raftctl_cluster::private_file;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::{bundle, node_logs};
 use raftctl_raft::Rules;
+use raftctl_recovery::log_failures::archive_failure;
 use raftctl_simulator::sim::script::record_script_story;
 use raftctl_simulator::sim::{RunOptions, record_seed};
 use raftctl_storage::archive::is_archive;
@@ -19,10 +22,8 @@ use raftctl_view::{EntrySource, StoryCommand, library};
 
 use super::{Args, entries};
 use crate::Context;
-use crate::base::files::{self, Temporary};
-use crate::base::private_file;
+use crate::base::files;
 use crate::connection::logged_events::{compressed_warning, document_time, logs_failure};
-use crate::targets::log_source::archive_failure;
 use crate::targets::worlds::{guarded, script_failure, warn_of_ignored, world_arguments};
 use crate::text::hints;
 

@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use raftctl_cluster::file_failures::check_readable;
 use raftctl_cluster::make::Backup;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source;
@@ -17,10 +19,9 @@ use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_storage::snapshot_file::Loaded;
 
 use crate::Context;
-use crate::base::files::check_readable;
 use crate::terminal::output::printable;
 use crate::terminal::progress::Progress;
-use crate::text::words::{counted, quoted_path};
+use crate::text::words::counted;
 
 /// Number of entries that are listed for people; JSON has more.
 const SHOWN_MAX: usize = 20;

@@ -6,10 +6,10 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::moment::{Numbering, Target};
 use raftctl_kv::api::RequestBody;
 use raftctl_kv::state_machine::StoreError;
+use raftctl_recovery::running_nodes::STATUS_TIMEOUT;
 
 use super::send;
 use crate::Context;
-use crate::connection::backup::STATUS_TIMEOUT;
 use crate::connection::remote;
 
 /// A moment that only the logs of the nodes show.

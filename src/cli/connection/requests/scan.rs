@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use raftctl_client::{Client, DataRequest, Done};
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_inspect::text;
@@ -15,14 +16,11 @@ use raftctl_recovery::earlier_state::ProgramUse;
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
 use crate::Context;
-use crate::base::arguments::refuse_options_as_values;
-use crate::base::arguments::{ReadOptions, bytes};
+use crate::base::arguments::{ReadOptions, bytes, refuse_options_as_values};
 use crate::base::facts;
 use crate::connection::earlier_state::{in_cluster, moment, print_doubts};
-use crate::connection::remote;
-use crate::connection::store;
+use crate::connection::{remote, store};
 use crate::terminal::output::{object, printable};
-use crate::text::words::quoted;
 
 /// List keys and values
 #[derive(Clone, Debug, clap::Args)]

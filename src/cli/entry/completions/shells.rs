@@ -10,12 +10,12 @@ use std::path::Path;
 use clap_complete::CompletionCandidate;
 use clap_complete::engine::{PathCompleter, ValueCompleter as _};
 use clap_complete::env::{self, EnvCompleter, Shells};
+use raftctl_cluster::quoting::in_quotes;
 use raftctl_inspect::text;
 
 use super::expansion::Expansion;
 use super::offers;
 use super::typed::{self, Typed, meaning};
-use crate::text::words::in_quotes;
 
 /// All supported shells.
 pub(super) const SHELLS: Shells<'static> =

@@ -3,8 +3,9 @@
 //! Keys may contain any text, and any client that may write chooses them. A completed value is always one word that
 //! stands for exactly that value: the shell runs, expands and cuts off nothing in it.
 
+use raftctl_cluster::quoting::in_quotes;
+
 use super::expansion::Expansion;
-use crate::text::words::in_quotes;
 
 /// A command line of bash up to the cursor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -6,6 +6,7 @@ use raftctl_cluster::plan::finding::{Refusal, Sickness};
 use raftctl_cluster::plan::readiness::PORT_MIN;
 use raftctl_cluster::plan::releases::{Phase, former_binary, phase};
 use raftctl_cluster::plan::site::{Node, Route, Site};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::site::no_node;
@@ -13,7 +14,6 @@ use raftctl_storage::layout::superseded_file;
 
 use super::{ETCD_ON_IPV6, Words, etcd_unreachable, listed, why_final};
 use crate::local::clusters::findings::general_refusal;
-use crate::text::words::quoted_path;
 
 /// A host cannot run its node.
 fn unsuitable(what: String) -> Failure {
@@ -68,7 +68,7 @@ raftctl("cluster status").with("FILE"),
                     .cause(format!("the nodes are: {}", names.join(" ")))
                     .fix("use one of these names")
             }
-            Refusal::NoNode(route) => hosts.at(route).map_or_else(|| self.fleet.failure(route), no_node).into(),
+            Refusal::NoNode(route) => hosts.at(route).map_or_else(|| self.fleet.failure(route), no_node),
             Refusal::NoCluster => conflict(format!("no host has a node of {cluster}")).fix(up()),
             Refusal::NoLeader(_) => self.start_failure.clone().or(self.leader_failure.clone()).unwrap_or_else(|| {
                 Failure::new(Code::NoEffect, format!("no node of {cluster} runs")).fix(raftctl("cluster start"))
@@ -155,7 +155,7 @@ raftctl("cluster status").with("FILE"),
 
             Refusal::NoBinary(route) => {
                 let platform = hosts.at(route).map_or("", |site| &site.host.platform);
-                self.fleet.binaries.none_fits(&route.to_string(), platform).into()
+                self.fleet.binaries.none_fits(&route.to_string(), platform)
             }
             Refusal::OtherVersion(route) => {
                 let cause = format!("the members have another version, or their upgrade is open: {}", self.who_runs_what());
@@ -288,10 +288,10 @@ raftctl("cluster status").with("FILE"),
             Some(Goal::File(_) | Goal::Upgraded | Goal::RolledBack { .. } | Goal::Finished) => {
                 "if that host is gone for good, take it out of the file, and apply that"
             }
-            _ => return error.into(),
+            _ => return error,
         };
         let fix = format!("{}\n{way_around}", error.fix_text());
-        error.fix(fix).into()
+        error.fix(fix)
     }
 
     fn two_clusters(&self) -> Failure {

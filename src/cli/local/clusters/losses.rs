@@ -3,7 +3,6 @@
 use raftctl_cluster::plan::finding::RestoreLoss;
 use raftctl_cluster::plan::remains::Remains;
 use raftctl_cluster::plan::witness::WitnessFinding;
-pub use raftctl_recovery::archives::ArchiveEnd;
 
 /// The question before a restore. `backup` describes its contents.
 pub fn restore(backup: &str, losses: &[RestoreLoss], remains: &Remains) -> String {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss, LostNode};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::{check, process};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Failure};
@@ -17,7 +18,6 @@ use super::{file_of, obstacle_advice, owner_advice};
 use crate::targets::disk_status;
 use crate::targets::joined::members_elsewhere;
 use crate::text::typed_line::as_user;
-use crate::text::words::quoted_path;
 
 /// The newest configuration on the disks of this machine.
 pub fn config_on_disks(here: &[(LocalNode, NodeFile)]) -> Option<Config> {

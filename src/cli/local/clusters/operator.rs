@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use raftctl_admin::invitations::InvitationRequest;
 use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_client::view::{ClusterReport, ClusterView};
 use raftctl_cluster::local::{LocalCluster, LocalNode};
@@ -18,7 +19,7 @@ use raftctl_raft::Config;
 
 use super::{ProgressPrinter, context_of, start_failure};
 use crate::Context;
-use crate::connection::invitations::{InvitationRequest, invite};
+use crate::connection::invitations::invite;
 use crate::connection::new_member::{Place, prepare};
 use crate::connection::shared_settings::change_shared;
 use crate::connection::{admin, leadership, members, status_report, stop_permit};

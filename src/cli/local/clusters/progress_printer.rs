@@ -9,10 +9,10 @@ use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use raftctl_cluster::local::LocalNode;
 use raftctl_cluster::process;
 use raftctl_cluster::progress::Progress;
+use raftctl_cluster::quoting::quoted_path;
 
 use crate::Context;
 use crate::base::threads;
-use crate::text::words::quoted_path;
 
 /// Time between two frames of a spinner.
 const FRAME_INTERVAL: Duration = Duration::from_millis(100);
