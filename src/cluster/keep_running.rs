@@ -10,6 +10,9 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::local::LocalNode;
+use crate::{process, supervisor};
+
 /// Options with which a wanted cluster runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeepRunning {
@@ -22,6 +25,13 @@ pub fn find(cluster: &Path) -> Option<KeepRunning> {
     let text = fs::read(file(cluster)).ok()?;
     // Even an incomplete file shows that the cluster is wanted.
     Some(serde_json::from_slice(&text).unwrap_or_default())
+}
+
+/// The nodes of a wanted cluster that are to run, and those that a user has stopped.
+pub fn split_wanted(cluster: &Path, nodes: Vec<LocalNode>) -> (Vec<LocalNode>, Vec<LocalNode>) {
+    nodes
+        .into_iter()
+        .partition(|node| process::is_held(&node.directory) || !supervisor::is_stopped(cluster, &node.name))
 }
 
 /// Notes that the cluster is wanted.

@@ -123,6 +123,11 @@ fn without_descriptors(program: &Path, descriptors: &[u32]) -> Command {
     command
 }
 
+/// Whether the node in `dir` runs this program now, in another process than `before`.
+pub fn has_restarted(dir: &Path, before: Option<&RunFile>) -> bool {
+    running(dir).filter(is_same_program).is_some_and(|now| Some(&now) != before)
+}
+
 /// The process that runs the node in `dir`; none if the node is down.
 pub fn running(dir: &Path) -> Option<RunFile> {
     // The lock is tested only if a process is known. The test takes the lock for a moment, which could make a node that

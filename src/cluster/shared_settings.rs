@@ -70,7 +70,7 @@ pub async fn bring_into_force(admin: &mut Admin<'_>, wanted: &[String]) -> Resul
 }
 
 /// Whether this `KEY=VALUE` is about the witness.
-pub fn names_witness(setting: &str) -> bool {
+fn names_witness(setting: &str) -> bool {
     setting.split_once('=').is_some_and(|(key, _)| key == WITNESS.key)
 }
 
@@ -89,4 +89,10 @@ pub fn differences(before: &BTreeMap<String, String>, after: &BTreeMap<String, S
         Some(Difference { key: key.clone(), from: from.clone(), to: to.clone() })
     });
     changed.collect()
+}
+
+/// Whether the cluster must be asked for the `wanted` settings. A cluster that has lost its witness gets it again if the
+/// user names it once more, although no value changes.
+pub fn needs_request(changes: &[Difference], wanted: &[String]) -> bool {
+    !changes.is_empty() || wanted.iter().any(|setting| names_witness(setting))
 }

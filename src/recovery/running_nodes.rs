@@ -232,3 +232,11 @@ fn search(
     let nobody = || Failure::new(Code::NoEffect, "no node answers").fix(raftctl("status"));
     Err(best.map_or_else(nobody, |(_, failure)| failure))
 }
+
+/// The node to ask for a backup: the follower with the highest applied index, or else the leader. None if no node answers.
+pub async fn choose_backup_node(client: &mut Client, timeout: Duration, tried: &[NodeId]) -> Option<NodeId> {
+    let statuses = client.status_of_all(&[], timeout.min(STATUS_TIMEOUT)).await;
+    let known = statuses.into_iter().filter_map(|(endpoint, status)| Some((endpoint.id, status.ok()?)));
+    let suitable = known.filter(|(id, status)| !tried.contains(id) && !status.disk_low);
+    suitable.max_by_key(|(_, status)| (status.node_state() == NodeState::Follower, status.applied)).map(|(id, _)| id)
+}

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::common::{STEADY_LEADER, TIMEOUT, end_nodes, wait_for, wait_until};
+use crate::common::{STEADY_LEADER, TIMEOUT, end_nodes, free_address, wait_for, wait_until};
 
 mod faults;
 mod slow;
@@ -168,6 +168,28 @@ fn nodes_end_with_a_foreground_supervisor_however_it_ends() {
     signal(&suspended, Signal::STOP);
     home.ok(&["cluster", "down"]);
     assert_eq!(wait(&mut suspended).code(), Some(0), "it continues to handle the signal");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_foreground_start_applies_an_edited_file_and_reports_the_new_addresses() {
+    let home = Home::new();
+    let file = home.file("demo.yaml", "cluster: demo\nnodes: [{name: n1}, {name: n2}, {name: n3}]\n");
+    home.ok(&["cluster", "up", "-d", &file]);
+    home.ok(&["cluster", "down"]);
+    let etcd = free_address();
+    home.file("demo.yaml", &format!("cluster: demo\nnodes: [{{name: n1, etcd: '{etcd}'}}, {{name: n2}}]\n"));
+
+    let mut command = home.prepare(binary());
+    command.args(["cluster", "up", &file, "--yes", "--purge", "-o", "json", "-v"]);
+    let mut supervisor = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("raftctl runs");
+    wait_until("n3 is removed", || !home.node("n3").exists());
+    home.ok(&["cluster", "down"]);
+    assert_eq!(wait(&mut supervisor).code(), Some(0));
+    let output = supervisor.wait_with_output().expect("it has ended");
+    let started: Value = serde_json::from_str(text(&output.stdout).lines().next().expect("a line")).expect("JSON");
+    assert!(started["nodes"][0]["etcd"].as_str().is_some_and(|url| url.ends_with(&etcd)), "{started}");
+    assert!(!text(&output.stderr).contains("did not start"), "{}", text(&output.stderr));
 }
 
 #[test]

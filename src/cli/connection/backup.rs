@@ -14,13 +14,13 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_kv::api::{Answer, Consistency, NodeState, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::EtcdBackupError;
 use raftctl_node::wall_ms;
-use raftctl_raft::{Index, NodeId, SnapshotId, SnapshotMeta};
+use raftctl_raft::{Index, SnapshotId, SnapshotMeta};
 use raftctl_recovery::earlier_state::may_have_members;
-use raftctl_recovery::running_nodes::{STATUS_TIMEOUT, TIMEOUT};
+use raftctl_recovery::running_nodes::{TIMEOUT, choose_backup_node};
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_storage::etcd_file::EtcdFile;
 use raftctl_storage::restore::ETCD_CLUSTER;
@@ -57,7 +57,11 @@ pub async fn fetch(
     let mut failed: Option<(Failure, bool)> = None;
     loop {
         let is_named = node.is_some();
-        let chosen = if is_named { None } else { choose(context, &mut client, &tried).await };
+        let chosen = if is_named {
+            None
+        } else {
+            choose_backup_node(&mut client, context.timeout_or(remote::REQUEST_TIMEOUT), &tried).await
+        };
         if let Some((failure, has_refused)) = failed.take() {
             // The node has refused, and there is no other one.
             if has_refused && chosen.is_none() {
@@ -122,15 +126,6 @@ pub fn read_label(file: &Path) -> Result<Option<BackupLabel>, Failure> {
         Some(_) => Ok(None),
         None => label::read(&RealDisk, file).map_err(|error| refused(&error)),
     }
-}
-
-/// The follower with the highest applied index, or else the leader. None if no node answers; the request then goes to
-/// any member.
-async fn choose(context: &Context, client: &mut Client, tried: &[NodeId]) -> Option<NodeId> {
-    let statuses = client.status_of_all(&[], context.timeout_or(remote::REQUEST_TIMEOUT).min(STATUS_TIMEOUT)).await;
-    let known = statuses.into_iter().filter_map(|(endpoint, status)| Some((endpoint.id, status.ok()?)));
-    let suitable = known.filter(|(id, status)| !tried.contains(id) && !status.disk_low);
-    suitable.max_by_key(|(_, status)| (status.node_state() == NodeState::Follower, status.applied)).map(|(id, _)| id)
 }
 
 /// Copies a snapshot that covers `at_least` from the node that `aim` selects into the file at `path`. Returns the id of

@@ -12,7 +12,7 @@ use raftctl_diagnostic::Failure;
 
 use crate::inventory::Placement;
 use crate::operator::Operator;
-use crate::plan::action::{Action, Check, SiteAction, WorkstationAction};
+use crate::plan::action::{Action, Change, Check, SiteAction, WorkstationAction};
 use crate::plan::finding::{Question, Refusal, Warning};
 use crate::plan::site::Route;
 use crate::plan::witness::{NamedWitness, ReadWitness, WitnessContents};
@@ -219,7 +219,7 @@ impl Driver {
     fn act(&mut self, backend: &dyn Backend, actions: &[Action]) -> Result<Option<Round>, Halt> {
         for action in actions {
             let failed = |error| Halt::Failed { action: Box::new(action.clone()), error: Box::new(error) };
-            if backend.is_interrupted() {
+            if backend.is_interrupted() && !self.completes_removal(action) {
                 return Err(failed(WorkError::Interrupted));
             }
             backend.begin(action).map_err(|failure| failed(failure.into()))?;
@@ -246,6 +246,12 @@ impl Driver {
             }
         }
         Ok(None)
+    }
+
+    /// A local node that has left is in no later plan, so only this action can retire its directory.
+    fn completes_removal(&self, action: &Action) -> bool {
+        let has_removed = matches!(self.done.last(), Some(Action::Change { change: Change::Remove(_), .. }));
+        has_removed && matches!(action, Action::Site(SiteAction::Retire { .. }))
     }
 
     fn is_binary_bad(&self, round: &Round, halt: &Halt) -> bool {

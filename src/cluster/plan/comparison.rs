@@ -12,7 +12,7 @@ use super::steps::{Steps, changes};
 use crate::host_record::AppliedFiles;
 use crate::present::{CurrentMember, PresentState};
 use crate::record::FlatSettings;
-use crate::spec::{NodeConfig, NodeSpec, OF_NODE, Spec};
+use crate::spec::{MemberRole, NodeConfig, NodeSpec, OF_NODE, Spec};
 
 const ETCD_NAME: &str = "etcd_name";
 
@@ -216,4 +216,30 @@ pub(super) fn written_config(files: &AppliedFiles, site: &Site, compared: &NodeC
         config.etcd_names.clone_from(&node.config.etcd_names);
     }
     addresses::with_host_name(&site.route, config)
+}
+
+/// A way in which the members differ from a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MemberDifference<'a> {
+    Missing { name: &'a str, role: MemberRole },
+    LacksVote(&'a str),
+    HasVote(&'a str),
+    Unlisted(&'a str),
+}
+
+/// The differences for a cluster whose nodes are managed by hand, in the order of the file. No plan can start such nodes.
+pub fn member_differences<'a>(config: &'a Config, file: &'a Spec) -> Vec<MemberDifference<'a>> {
+    let mut found = Vec::new();
+    for node in &file.nodes {
+        let is_voter = config.member_named(&node.name).map(|member| config.is_voter(member.id));
+        match (is_voter, node.role) {
+            (None, role) => found.push(MemberDifference::Missing { name: &node.name, role }),
+            (Some(false), MemberRole::Voter) => found.push(MemberDifference::LacksVote(&node.name)),
+            (Some(true), MemberRole::Learner) => found.push(MemberDifference::HasVote(&node.name)),
+            (Some(true), MemberRole::Voter) | (Some(false), MemberRole::Learner) => {}
+        }
+    }
+    let unlisted = config.members.iter().filter(|member| file.nodes.iter().all(|node| node.name != member.name));
+    found.extend(unlisted.map(|member| MemberDifference::Unlisted(&member.name)));
+    found
 }

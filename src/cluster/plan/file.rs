@@ -37,6 +37,10 @@ pub(super) fn plan(goal: &FileGoal, observed: &Observed, done: &[Action]) -> Res
     }
     let new_path = new_path(goal, observed)?;
     let mut plan = apply(&spec, goal.purge, observed, done)?;
+    if new_path.is_some() && plan.actions.contains(&Action::Observe) {
+        // A change that fails halfway already belongs to the new file.
+        plan.actions.insert(0, WorkstationAction::SaveContext.into());
+    }
     plan.steps.new_path = new_path;
     if goal.description.is_fresh || goal.backup.is_some() {
         plan.warnings.push(Warning::CreationResumed);

@@ -185,6 +185,16 @@ impl Observed {
         self.nodes().any(|(_, node)| node.id == id)
     }
 
+    /// The learners that have used an invitation, and have no directory here. Each has joined from another machine, or
+    /// else its joining was interrupted.
+    pub fn newcomers_without_site<'a>(&self, config: &'a Config) -> Vec<&'a Member> {
+        let was_invited = |id: NodeId| {
+            config.trust.invitations.iter().any(|invitation| invitation.taken.is_some_and(|taken| taken.by == id))
+        };
+        let is_newcomer = |id: NodeId| !self.has_member(id) && !config.is_voter(id) && was_invited(id);
+        config.members.iter().filter(|member| is_newcomer(member.id)).collect()
+    }
+
     /// The newest note about applied files.
     pub fn files(&self) -> AppliedFiles {
         if let Some(directory) = &self.directory {

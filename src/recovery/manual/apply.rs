@@ -173,8 +173,25 @@ impl<'a> Recovery<'a> {
         dropped
     }
 
-    /// Marks the old nodes as superseded, and creates the new cluster. `explain` words a failed creation.
-    pub fn create(&self, node: &NewNode, explain: impl FnOnce(MakeError) -> Failure) -> Result<(), Failure> {
+    /// Replaces the old cluster, and returns whether its witnesses are closed. `explain` words a failed creation.
+    pub fn carry_out(
+        &self,
+        node: &NewNode,
+        explain: impl FnOnce(MakeError) -> Failure,
+        on_open_witness: impl Fn(&str, &str),
+    ) -> Result<bool, Failure> {
+        self.create(node, explain)?;
+        // Last, so that a recovery that fails leaves the witness as it is. The new node does not run yet.
+        Ok(self.close_witnesses(on_open_witness))
+    }
+
+    /// Repeats the last step for `ExistingCluster::OfSamePlan`, because the earlier run may have ended before it.
+    pub fn finish_earlier_run(&self, on_open_witness: impl Fn(&str, &str)) {
+        self.close_witnesses(on_open_witness);
+    }
+
+    /// Marks the old nodes as superseded, and creates the new cluster.
+    fn create(&self, node: &NewNode, explain: impl FnOnce(MakeError) -> Failure) -> Result<(), Failure> {
         // The notes are written first: no user may run both clusters. A node must be able to read one of root.
         for directory in &self.old_directories {
             let file = layout::superseded_file(directory);
@@ -193,7 +210,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Closes the witnesses that were read, and returns whether none is open now. `on_failure` gets an address and a cause.
-    pub fn close_witnesses(&self, on_failure: impl Fn(&str, &str)) -> bool {
+    fn close_witnesses(&self, on_failure: impl Fn(&str, &str)) -> bool {
         let is_left_open = |question: &Question| matches!(question, Question::LeaveWitnessOpen { .. });
         let mut are_closed = !self.questions().iter().any(is_left_open);
         for action in &self.consequences.actions {

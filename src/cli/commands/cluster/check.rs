@@ -7,6 +7,7 @@ use raftctl_cluster::drive::Round;
 use raftctl_cluster::local::free_name;
 use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::make;
+use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::Observed;
 use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::ports::{self, PortError};
@@ -28,8 +29,7 @@ use crate::text::typed_line::TypedLine;
 pub(super) fn not_for_this_cluster(Request { cluster, backup, .. }: &Request, refusal: &Refusal) -> Option<Failure> {
     let name = &cluster.name;
     if let (Refusal::BackupForExisting, Some(backup)) = (refusal, backup) {
-        let fix = format!("{}\nwith --fresh instead, the backup replaces all data of {name}", as_second(cluster));
-        return Some(exists(name, &cluster.directory, backup).fix(fix));
+        return Some(backup_for_existing(cluster, backup));
     }
     let Refusal::OtherFile { known, given } = refusal else { return None };
     let adopt = format!("to apply this file to {name}: {}", TypedLine::of_this_process().with(&["--adopt"]));
@@ -50,11 +50,15 @@ pub(super) fn not_for_this_cluster(Request { cluster, backup, .. }: &Request, re
 /// Refuses an existing cluster that the options do not fit, or of which no node can run here.
 pub(super) fn refuse_existing(
     context: &Context,
-    Request { cluster, arguments, .. }: &Request,
+    Request { cluster, description, backup, arguments, .. }: &Request,
     observed: &Observed,
     lost: &[LostNode],
 ) -> Result<(), Failure> {
     let name = &cluster.name;
+    // Without a description, the goal is only to start the nodes, so the planner has not seen the backup.
+    if let (None, Some(backup)) = (description, backup) {
+        return Err(backup_for_existing(cluster, backup));
+    }
     if arguments.external_ca {
         return Err(Failure::new(
             Code::Unchangeable,
@@ -69,6 +73,12 @@ pub(super) fn refuse_existing(
         return Ok(());
     }
     Err(if lost.is_empty() { no_nodes(cluster)? } else { lost_failure(cluster, lost, false) })
+}
+
+fn backup_for_existing(cluster: &LocalCluster, backup: &Backup) -> Failure {
+    let name = &cluster.name;
+    let fix = format!("{}\nwith --fresh instead, the backup replaces all data of {name}", as_second(cluster));
+    exists(name, &cluster.directory, backup).fix(fix)
 }
 
 /// Advice to repeat the command under a name that is free.

@@ -8,7 +8,7 @@ use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::{Observed, Patience};
 use raftctl_diagnostic::Failure;
-use raftctl_raft::{Config, Member, NodeId};
+use raftctl_raft::{Config, Member};
 use raftctl_transport::identity::Identity;
 
 use crate::Context;
@@ -95,12 +95,7 @@ fn ask_elsewhere(context: &Context, cluster: &LocalCluster, config: &Config, obs
 }
 
 fn add_leader(context: &Context, leader: Leader, observed: &mut Observed) -> Result<(), Failure> {
-    let config = &leader.config;
-    let was_invited = |id: NodeId| {
-        config.trust.invitations.iter().any(|invitation| invitation.taken.is_some_and(|taken| taken.by == id))
-    };
-    let is_newcomer = |id: NodeId| !observed.has_member(id) && !config.is_voter(id) && was_invited(id);
-    let mut newcomers: Vec<&Member> = config.members.iter().filter(|member| is_newcomer(member.id)).collect();
+    let mut newcomers = observed.newcomers_without_site(&leader.config);
     if !newcomers.is_empty() {
         let report = remote::block_on(status_report::view_now(context, remote::REQUEST_TIMEOUT))?;
         newcomers.retain(|new| !report.members.iter().any(|member| member.name == new.name && member.reachable));

@@ -88,11 +88,8 @@ fn restarted(nodes: &[LocalNode], is_rolling: bool) -> Goal {
 fn restart(context: &Context, cluster: &LocalCluster, nodes: &[LocalNode]) -> Result<(), Failure> {
     let before: Vec<Option<RunFile>> = nodes.iter().map(|node| process::running(&node.directory)).collect();
     let (_restarting, _) = lock_restarts(&ClusterOperator::new(context, cluster, &|| false))?;
-    let is_new = |(node, before): &(&LocalNode, &Option<RunFile>)| {
-        let now = process::running(&node.directory).filter(process::is_same_program);
-        now.is_some() && now != **before
-    };
-    let (new, old): (Vec<_>, Vec<_>) = nodes.iter().zip(&before).partition(is_new);
+    let (new, old): (Vec<_>, Vec<_>) =
+        nodes.iter().zip(&before).partition(|(node, before)| process::has_restarted(&node.directory, before.as_ref()));
     for (node, _) in new {
         context.printer.note(format_args!("{}: restarted by another command", node.name));
     }

@@ -29,7 +29,7 @@ use crate::terminal::plan::Finding;
 pub(super) enum Message {
     /// Start these nodes, answer, and become their supervisor.
     Start(Vec<LocalNode>, Sender<()>),
-    /// The loop waits for the cluster now, which may take long.
+    /// The loop needs the supervisor now, or waits for the cluster, which may take long.
     Waiting,
     Finished(Result<Exit, Failure>),
 }
@@ -81,12 +81,12 @@ impl<'a> Supervision<'a> {
     }
 
     /// Chooses the supervisor before the first action that needs processes.
-    pub fn begin(&self, action: &Action, findings: &Findings) -> Result<(), Failure> {
-        let waits = matches!(action, Action::Await(_));
-        if waits || !action.starts().is_empty() {
-            self.choose(findings)?;
+    pub fn begin(&self, action: &Action) -> Result<(), Failure> {
+        if !matches!(action, Action::Await(_)) && action.starts().is_empty() {
+            return Ok(());
         }
-        if let Some(main_thread) = self.main_thread.filter(|_| waits && self.is_in_foreground()) {
+        self.choose()?;
+        if let Some(main_thread) = self.main_thread.filter(|_| self.is_in_foreground()) {
             // An error means that the process is ending.
             let _ = main_thread.send(Message::Waiting);
         }
@@ -94,7 +94,7 @@ impl<'a> Supervision<'a> {
     }
 
     /// Only the first call chooses.
-    pub fn choose(&self, findings: &Findings) -> Result<&Choice, Failure> {
+    pub fn choose(&self) -> Result<&Choice, Failure> {
         if let Some(choice) = self.choice.get() {
             return Ok(choice);
         }
@@ -113,10 +113,6 @@ impl<'a> Supervision<'a> {
         let mut choice = Choice { running, stopped, lost, interrupt: None };
         if self.main_thread.is_some() && choice.running.is_empty() && supervisor.is_none() {
             choice.lost.iter().for_each(|failure| context.printer.failure(failure));
-            if !context.printer.is_table() {
-                context.printer.item(UP_SCHEMA, &self.document(&choice, None, findings)?)?;
-                context.printer.flush()?;
-            }
         } else {
             if arguments.restart_nodes {
                 background::ensure(context, cluster)?;
@@ -128,15 +124,29 @@ impl<'a> Supervision<'a> {
 
     /// Makes the main thread the supervisor of these nodes, if it is to be one and is none yet. Later starts reach it
     /// like those of any other command.
-    pub fn start_in_foreground(&self, nodes: &[LocalNode]) -> Option<Result<(), Failure>> {
-        let main_thread = self.main_thread.filter(|_| self.choice.get().is_some_and(Choice::is_foreground))?;
-        if self.has_started.replace(true) {
-            return None;
+    pub fn start_in_foreground(&self, nodes: &[LocalNode], findings: &Findings) -> Option<Result<(), Failure>> {
+        let choice = self.choice.get().filter(|choice| choice.is_foreground() && !self.has_started.get())?;
+        Some(self.hand_over(self.main_thread?, choice, nodes, findings))
+    }
+
+    fn hand_over(
+        &self,
+        main_thread: &Sender<Message>,
+        choice: &Choice,
+        nodes: &[LocalNode],
+        findings: &Findings,
+    ) -> Result<(), Failure> {
+        // The document names the addresses of the nodes, so it comes after their new settings are written.
+        let printer = &self.context.printer;
+        if !printer.is_table() {
+            printer.item(UP_SCHEMA, &self.document(choice, None, findings)?)?;
+            printer.flush()?;
         }
+        self.has_started.set(true);
         let (started, answer) = mpsc::channel();
         let has_started = main_thread.send(Message::Start(nodes.to_vec(), started)).is_ok() && answer.recv().is_ok();
         // The main thread reports its own failure, so this one is silent.
-        Some(if has_started { Ok(()) } else { Err(Failure::closed_output()) })
+        if has_started { Ok(()) } else { Err(Failure::closed_output()) }
     }
 
     /// `leader`: none if the command did not wait for one.

@@ -198,7 +198,8 @@ impl<'a> ThisMachine<'a> {
     }
 
     fn start(&self, nodes: &[LocalNode]) -> Result<(), Failure> {
-        let in_foreground = self.supervision.and_then(|supervision| supervision.start_in_foreground(nodes));
+        let in_foreground =
+            self.supervision.and_then(|supervision| supervision.start_in_foreground(nodes, &self.findings));
         in_foreground.unwrap_or_else(|| clusters::start(self.context, &self.cluster.directory, nodes))
     }
 
@@ -321,7 +322,7 @@ impl Backend for ThisMachine<'_> {
 
     fn begin(&self, action: &Action) -> Result<(), Failure> {
         if let Some(supervision) = self.supervision {
-            supervision.begin(action, &self.findings)?;
+            supervision.begin(action)?;
         }
         if let Some(step) = self.step(action).filter(|_| self.goal.description().is_some()) {
             self.context.printer.note(format_args!("{}: {}", self.cluster.name, step.text()));

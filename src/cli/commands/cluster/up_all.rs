@@ -10,7 +10,7 @@ use raftctl_cluster::keep_running::{self, KeepRunning};
 use raftctl_cluster::local::{link_target, original};
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::present::NodesHere;
-use raftctl_cluster::{process, supervisor};
+use raftctl_cluster::supervisor;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use serde::Serialize;
@@ -20,7 +20,7 @@ use super::this_machine::ThisMachine;
 use super::up_args::Args;
 use crate::Context;
 use crate::local::clusters::{lock, lost_failure, wait_until_ready};
-use crate::targets::selection::{self, LocalCluster, LocalNode};
+use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::output::object;
 
 /// The result for one cluster.
@@ -90,10 +90,7 @@ fn start(context: &Context, home: &Path, arguments: &Args, cluster: &LocalCluste
         return Ok(Outcome::Stopped);
     };
     let _lock = lock(home, &cluster.name, "cluster up")?;
-    let is_stopped =
-        |node: &LocalNode| !process::is_held(&node.directory) && supervisor::is_stopped(&cluster.directory, &node.name);
-    let (stopped, wanted): (Vec<LocalNode>, Vec<LocalNode>) =
-        selection::nodes(cluster)?.into_iter().partition(is_stopped);
+    let (wanted, stopped) = keep_running::split_wanted(&cluster.directory, selection::nodes(cluster)?);
     if wanted.is_empty() {
         return Ok(Outcome::Stopped);
     }

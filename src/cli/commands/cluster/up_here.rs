@@ -78,10 +78,10 @@ fn apply(
         Err(failure) if supervision.is_in_foreground() => context.printer.failure(&failure),
         Err(failure) => return Err(failure),
     }
-    let choice = supervision.choose(&machine.findings)?;
+    let choice = supervision.choose()?;
     drop(lock);
     if choice.is_foreground() {
-        return supervision.start_in_foreground(&[]).unwrap_or(Ok(())).map(|()| Exit::Done);
+        return supervision.start_in_foreground(&[], &machine.findings).unwrap_or(Ok(())).map(|()| Exit::Done);
     }
     let is_interrupted = || supervision.is_interrupted();
     let ready =

@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
 use raftctl_admin::members::View;
 use raftctl_admin::settings::CHANGE;
+use raftctl_cluster::plan::comparison::{MemberDifference, member_differences};
 use raftctl_cluster::quoting::quoted;
-use raftctl_cluster::shared_settings::{Difference, Shared, differences, names_witness, with_changes};
+use raftctl_cluster::shared_settings::{Difference, Shared, differences, needs_request, with_changes};
 use raftctl_cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -272,11 +273,10 @@ fn change(
         let left = member_commands(&view);
         let shared = Shared::of(&before);
         let changes = differences(&shared.facts(), &with_changes(&shared, &wanted)?.facts());
-        // The cluster may have lost its witness, and gets it again if the user names it once more.
-        let is_nothing = changes.is_empty() && !wanted.iter().any(|one| names_witness(one));
-        let at = match is_dry || is_nothing {
-            true => before.at,
-            false => bring_into_force(context, client, &wanted).await?,
+        let at = if is_dry || !needs_request(&changes, &wanted) {
+            before.at
+        } else {
+            bring_into_force(context, client, &wanted).await?
         };
         is_renewed = changes.is_empty() && at.index > before.at.index;
         Ok(Changed { index: at.index.0, changes, left: command_lines(context, left) })
@@ -319,24 +319,17 @@ fn command_lines(context: &Context, commands: Vec<Advice>) -> Vec<String> {
 
 /// Commands that the user has to run so that the members match the file.
 fn member_commands(view: &View, wanted: &Spec) -> Vec<Advice> {
-    let config = &view.config;
-    let mut left = Vec::new();
-    for node in &wanted.nodes {
-        match config.member_named(&node.name) {
-            None => {
-                let role = if node.role == MemberRole::Learner { " --learner" } else { "" };
-                let create = raftctl("token create").with(format_args!("--name {}{role}", node.name));
-                left.push((create, "   # then, on its machine: ", raftctl("join").with("-")).into());
-            }
-            Some(member) if config.is_voter(member.id) == (node.role == MemberRole::Voter) => {}
-            Some(_) if node.role == MemberRole::Voter => left.push(raftctl("member promote").with(&node.name).into()),
-            Some(_) => left.push(raftctl("member demote").with(&node.name).into()),
+    let command = |difference| match difference {
+        MemberDifference::Missing { name, role } => {
+            let role = if role == MemberRole::Learner { " --learner" } else { "" };
+            let create = raftctl("token create").with(format_args!("--name {name}{role}"));
+            (create, "   # then, on its machine: ", raftctl("join").with("-")).into()
         }
-    }
-    let is_unlisted = |name: &String| wanted.nodes.iter().all(|node| node.name != *name);
-    let unlisted = config.members.iter().map(|member| &member.name).filter(|name| is_unlisted(name));
-    left.extend(unlisted.map(|name| Advice::from(raftctl("member remove").with(name))));
-    left
+        MemberDifference::LacksVote(name) => raftctl("member promote").with(name).into(),
+        MemberDifference::HasVote(name) => raftctl("member demote").with(name).into(),
+        MemberDifference::Unlisted(name) => raftctl("member remove").with(name).into(),
+    };
+    member_differences(&view.config, wanted).into_iter().map(command).collect()
 }
 
 #[cfg(test)]

@@ -84,11 +84,11 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         program: arguments.program.as_deref(),
     };
     let recovery = Recovery::new(context, request, survivor)?;
+    let on_open_witness = |address: &str, cause: &str| warn_of_open_witness(context, address, cause);
     match recovery.existing_cluster() {
         Some(ExistingCluster::OfSamePlan) => {
             if !arguments.dry_run {
-                // The earlier run may have ended before its last step.
-                close_witnesses(context, &recovery);
+                recovery.finish_earlier_run(on_open_witness);
             }
             return Err(applied_before(&cluster, &plan));
         }
@@ -107,9 +107,7 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     let mut are_closed = false;
     if !arguments.dry_run {
         confirm(context, arguments.yes, &question(&plan, !closing.is_empty(), dropped))?;
-        recovery.create(&new_node, |error| creation_failure(&cluster, &error))?;
-        // Last, so that a recovery that fails leaves the witness as it is. The new node does not run yet.
-        are_closed = close_witnesses(context, &recovery);
+        are_closed = recovery.carry_out(&new_node, |error| creation_failure(&cluster, &error), on_open_witness)?;
     }
     let witness_closed = recovery.questions().first().map(|_| are_closed);
     report(context, arguments, &cluster, &new_node.directory, &recovery.survivor, (&steps, witness_closed))
@@ -129,10 +127,6 @@ fn warn_of_witnesses(context: &Context, questions: &[Question]) -> Vec<String> {
         }
     }
     steps
-}
-
-fn close_witnesses(context: &Context, recovery: &Recovery<'_>) -> bool {
-    recovery.close_witnesses(|address, cause| warn_of_open_witness(context, address, cause))
 }
 
 fn warn_of_open_witness(context: &Context, address: &str, cause: &str) {

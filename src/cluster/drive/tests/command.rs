@@ -67,6 +67,8 @@ pub(super) struct Command<'a> {
     pub typed: &'a Typed,
     pub has_faults: bool,
     is_killed: Cell<bool>,
+    /// Whether the user has pressed Ctrl-C by now.
+    pub has_interrupted: fn(&World) -> bool,
     /// The cluster to which requests go.
     pub cluster: Cell<Option<usize>>,
     seen: RefCell<Observed>,
@@ -88,6 +90,7 @@ impl<'a> Command<'a> {
             typed,
             has_faults,
             is_killed: Cell::new(false),
+            has_interrupted: |_| false,
             cluster: Cell::new(None),
             seen: RefCell::new(Observed::new("prod", run.placement)),
             staged: RefCell::default(),
@@ -678,7 +681,7 @@ impl Backend for Command<'_> {
     }
 
     fn is_interrupted(&self) -> bool {
-        false
+        (self.has_interrupted)(&self.run.world.borrow())
     }
 
     fn confirm(&self, questions: &[Question]) -> Result<(), Failure> {

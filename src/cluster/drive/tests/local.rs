@@ -6,9 +6,10 @@ use raftctl_raft::NodeId;
 use super::command::{Command, Error, Typed, admit, log_of, write_node};
 use super::world::{self, Machine, OLD, World, binary, cluster_id, host_of};
 use super::{COMMANDS, File, Rule, Run, TEMPLATES};
+use crate::drive::Driver;
 use crate::host_record::{AppliedFiles, Release};
 use crate::inventory::Placement;
-use crate::plan::action::{NewNode, Origin, SiteAction, Start};
+use crate::plan::action::{NewNode, Origin, SiteAction, Start, WorkstationAction};
 use crate::plan::comparison::needs_stored_config;
 use crate::plan::finding::Question;
 use crate::plan::observed::{ClusterDirectory, NoLeader};
@@ -244,4 +245,35 @@ impl Run {
             }
         }
     }
+}
+
+#[test]
+fn an_interruption_does_not_leave_the_directory_of_a_removed_node_behind() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = Run::new(0, directory.path(), false);
+    let typed = |goal| Typed { operator: 0, goal, file: None, binary: OLD };
+    let mut file = File { template: 0, nodes: (0..3).map(|host| (host + 1, host, MemberRole::Voter)).collect() };
+    run.command(&typed(run.local_goal(&mut file, 0)), false).unwrap();
+
+    let scale = typed(Goal::Voters { count: 1, purge: true });
+    let mut command = Command::new(&run, &scale, false);
+    command.has_interrupted = |world| world.clusters[0].config.members.len() < 3;
+    assert!(Driver::new(scale.goal.clone()).reach(&command).is_err());
+    assert_eq!(run.world.borrow().machines.iter().filter_map(site).count(), 2);
+}
+
+#[test]
+fn a_new_file_is_recorded_before_its_changes_begin() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = Run::new(0, directory.path(), false);
+    let typed = |goal| Typed { operator: 0, goal, file: None, binary: OLD };
+    let mut file = File { template: 0, nodes: vec![(1, 0, MemberRole::Voter)] };
+    run.command(&typed(run.local_goal(&mut file, 0)), false).unwrap();
+
+    file.nodes.push((2, 1, MemberRole::Voter));
+    let mut description = run.description(&file);
+    description.file = Some("new.yaml".into());
+    let up = typed(Goal::File(Box::new(FileGoal { description, purge: false, adopts: true, backup: None })));
+    let round = Driver::new(up.goal.clone()).look(&Command::new(&run, &up, false)).unwrap();
+    assert_eq!(round.plan.actions[0], WorkstationAction::SaveContext.into());
 }

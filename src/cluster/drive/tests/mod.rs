@@ -517,8 +517,8 @@ impl Run {
         }
     }
 
-    fn play(seed: u64, directory: &Path, tells: bool) -> Run {
-        let run = Run {
+    fn new(seed: u64, directory: &Path, tells: bool) -> Run {
+        Run {
             placement: placement_of(seed),
             has_rival: seed / 4 % 3 == 2,
             reboot: Cell::new(None),
@@ -530,7 +530,11 @@ impl Run {
             broken: Cell::new(None),
             story: tells.then(RefCell::default),
             reached: RefCell::default(),
-        };
+        }
+    }
+
+    fn play(seed: u64, directory: &Path, tells: bool) -> Run {
+        let run = Run::new(seed, directory, tells);
         let nodes = (0..[1, 2, 2, 3, 3, 3, 5][run.below(7)]).map(|host| (host + 1, host, MemberRole::Voter)).collect();
         let file = File { template: run.below(TEMPLATES.len()), nodes };
         match run.placement {
