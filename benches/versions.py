@@ -31,7 +31,7 @@ LAYERS = {
     "QUIC": "quinn",
     "TLS": r"rustls|ring_core|\bring::|aes|gcm",
     "HTTP/2": r"\b(h2|hyper|hyper_util|http)::",
-    "raftctl's client": r"raftctl\w*::(router|client|etcd::writes|transport::local)::",
+    "raftctl's client": r"raftctl\w*(::|_)(router|client|etcd::writes|transport::local)::",
     "raftctl": "raftctl|imbl|prost|crc32",
     "tokio": "tokio|mio::|futures",
     "memory": "alloc|free|memcpy|memmove|memset|bytes::",

@@ -7,7 +7,7 @@ between its body and changed copies of it, by the number in MUTANT:
     match crate::mutant(17) { n if !(17..=18).contains(&n) => { a < b }  17 => { a <= b }  18 => { a == b }  … }
 
     run.py weave -f src/storage -- -p raftctl-storage --lib   writes and compiles the copy
-    run.py run storage:: [TEST…]                                            runs the mutants against these tests
+    run.py run [TEST…]                                        runs the mutants against these tests
 
 Further tests can be given to later calls of `run`: it only runs what has survived so far. docs/internals/testing.md, "Mutants".
 """
