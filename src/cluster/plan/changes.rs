@@ -55,8 +55,12 @@ pub(super) fn reorder(steps: &mut Steps, observed: &Observed, is_creating: bool)
 
 impl Changes<'_> {
     pub fn add_to(&self, plan: &mut Plan) -> Result<(), Refusal> {
+        self.add_some(plan, |_| true)
+    }
+
+    pub fn add_some(&self, plan: &mut Plan, is_wanted: impl Fn(&Step) -> bool) -> Result<(), Refusal> {
         let change = |change: Change| Action::Change { change, leaving: self.steps.leaving() };
-        for step in &self.steps.changes {
+        for step in self.steps.changes.iter().filter(|step| is_wanted(step)) {
             match step.clone() {
                 Step::Add => {
                     let node = self.next_voter(plan);

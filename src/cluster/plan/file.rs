@@ -12,7 +12,7 @@ use super::observed::{Leader, NoLeader, Observed};
 use super::order::NodeUpdate;
 use super::readiness::{self, PlannedNode, Readiness};
 use super::site::{Node, Service, Site, routes};
-use super::steps::Risk;
+use super::steps::{Risk, Step};
 use super::{FileGoal, Plan, addresses, creation, has_created, has_waited, old_nodes, releases};
 use crate::spec::Spec;
 
@@ -166,9 +166,17 @@ impl Changes<'_> {
             plan.push(observed.save_files(self.begun.finished(&spec.facts()), |_| true));
             return Ok(());
         }
-        plan.actions.extend([Action::Await(Condition::Writable), Action::Observe]);
+        plan.push(Action::Await(Condition::Writable));
+        self.add_some(plan, |step| self.is_begun_replacement(step))?;
+        plan.push(Action::Observe);
         plan.unknowns.extend(observed.leader.is_err().then_some(Warning::NotCompared));
-        self.add_to(plan)
+        self.add_some(plan, |step| !self.is_begun_replacement(step))
+    }
+
+    /// The cluster completes such a step by itself once the new node runs. The next plan would then not retire the old one.
+    fn is_begun_replacement(&self, step: &Step) -> bool {
+        let (Step::Join(node), Some(config)) = (step, self.observed.config()) else { return false };
+        node.replaces.is_some() && self.observed.site(&node.name).is_ok_and(|site| site.is_member(Some(config)))
     }
 
     /// Starts all services of a cluster without a leader, also those that will leave. It may need them for a majority.

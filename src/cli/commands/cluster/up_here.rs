@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, Sender};
 use raftctl_client::view::ClusterView;
 use raftctl_cluster::drive::{Driver, Halt, Round};
 use raftctl_cluster::lock::Lock;
-use raftctl_cluster::plan::action::{Action, SiteAction};
+use raftctl_cluster::plan::action::{Action, Condition, SiteAction};
 use raftctl_cluster::plan::{Goal, has_created};
 use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::steps::Step;
@@ -119,7 +119,7 @@ fn explained(cluster: &LocalCluster, machine: &ThisMachine<'_>, driver: &Driver,
         Halt::Failed { action, error } => (Some(&**action), Some(&**error)),
         _ => (None, None),
     };
-    let is_change = driver.done.contains(&Action::Observe) && action.is_some();
+    let is_change = driver.done.contains(&Action::Await(Condition::Writable)) && action.is_some();
     let (is_start, is_needed) = (
         matches!(action, Some(Action::Site(SiteAction::Start(_)))),
         matches!(error, Some(WorkError::NodeNeeded { .. })),

@@ -305,12 +305,14 @@ impl<'a> Command<'a> {
         settings.insert("witness".to_owned(), "off".to_owned());
         let kept = self.replace(world, source.as_ref());
         let witness = Witness::default();
+        let next_id_of_source = source.as_ref().map(|disk| world.clusters[disk.cluster].config.next_id);
         world.clusters.push(Cluster {
             config,
             settings,
             leader: None,
             index: 0,
             source,
+            next_id_of_source,
             kept,
             witness,
             permit: Default::default(),

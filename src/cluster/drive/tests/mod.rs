@@ -32,7 +32,7 @@ use self::permit::Reboot;
 use self::world::{BAD, HOSTS, Machine, NEW, OLD, World, cluster_id, host_of};
 use super::{Driver, Halt};
 use crate::local::LocalCluster;
-use crate::plan::action::{Action, SiteAction, WorkstationAction};
+use crate::plan::action::{Action, Change, SiteAction, WorkstationAction};
 use crate::plan::finding::{Refusal, Warning};
 use crate::plan::observed::Observed;
 use crate::plan::site::{Route, Site};
@@ -351,6 +351,17 @@ impl Run {
             format!("operator {}: {} [{}] with {}", typed.operator, word(&typed.goal), file.join(", "), typed.binary)
         });
         let (command, mut driver) = (Command::new(self, typed, has_faults), Driver::new(typed.goal.clone()));
+        let retired = self.retired_hosts();
+        // A host that only an outdated record names may not be found again, which is harmless if its node is retired.
+        let effects = |actions: &[Action]| {
+            let has_effect = |action: &&Action| match action {
+                Action::Site(SiteAction::Retire { routes, purge: false }) if self.placement == Placement::Hosts => {
+                    routes.iter().any(|route| route.is_listed || !retired.contains(&host_of(route)))
+                }
+                _ => true,
+            };
+            actions.iter().filter(has_effect).filter_map(effect).collect::<Vec<_>>()
+        };
         let result = driver.look(&command).and_then(|round| {
             let is_open = |unknown: &Warning| {
                 matches!(unknown, Warning::NotCompared | Warning::SettingsUnknown | Warning::OldNodesUnvisited)
@@ -378,6 +389,13 @@ impl Run {
         result.map(drop)
     }
 
+    fn retired_hosts(&self) -> Vec<usize> {
+        let machines = &self.world.borrow().machines;
+        let is_retired =
+            |machine: &Machine| machine.record.is_none() && machine.disk.as_ref().is_some_and(|disk| disk.is_removed);
+        (0..machines.len()).filter(|host| is_retired(&machines[*host])).collect()
+    }
+
     /// Whether the state of the hosts explains why a command without faults has stopped.
     fn is_justified(&self, halt: &Halt, typed: &Typed, cluster: Option<usize>) -> bool {
         let world = self.world.borrow();
@@ -386,12 +404,26 @@ impl Run {
         };
         let is_down =
             |at: usize| world.clusters[at].config.members.iter().any(|member| world.process(at, member.id).is_none());
+        let has_left = |error: &WorkError| match (error, cluster) {
+            (WorkError::Behind { node, .. }, Some(at)) => world.clusters[at].config.member_named(node).is_none(),
+            _ => false,
+        };
         match halt {
             Halt::Refused(refusal) => !matches!(**refusal, Refusal::NotSettling | Refusal::Overridden(_)),
             _ if world.machines.iter().any(is_broken) => true,
             // Nothing repairs a local directory or a pod, and only `cluster up` starts the others.
             _ if self.placement != Placement::Hosts && cluster.is_some_and(is_down) => {
                 typed.goal.description().is_none() || world.machines.iter().any(|machine| machine.is_off)
+            }
+            // A command was killed between a removal and the retirement, and the node has now learnt of its removal.
+            Halt::Failed { error, .. } if self.placement == Placement::Local && has_left(error) => true,
+            // `cluster scale` has removed the other voters of the file, and the leader keeps its last one.
+            Halt::Failed { action, .. }
+                if self.placement == Placement::Local
+                    && matches!(**action, Action::Change { change: Change::Remove(_) | Change::Demote(_), .. })
+                    && cluster.is_some_and(|at| world.clusters[at].config.voters.len() == 1) =>
+            {
+                matches!(typed.goal, Goal::File(_))
             }
             // After an interrupted replacement, a pair cannot spare a voter until it gets a new witness.
             Halt::Failed { .. } if cluster.is_some_and(|at| world.clusters[at].witness.is_closed) => true,
@@ -425,6 +457,10 @@ impl Run {
                 self.note(|| format!("  left: {:?} {:?}", effects(&round.plan.actions), round.plan.steps.differences));
                 !round.plan.actions.iter().any(is_left) && self.has_file(typed, &round)
             }
+            // The start of a local node may complete a replacement, and then another node of the command has left.
+            Err(Halt::Refused(refusal)) if self.placement == Placement::Local => {
+                matches!((&typed.goal, *refusal), (Goal::Running(_), Refusal::NoNode(_)))
+            }
             Err(Halt::Refused(refusal)) => {
                 matches!(*refusal, Refusal::NoUpgrade | Refusal::HasMajority | Refusal::FileOfOtherHosts(_))
             }
@@ -450,8 +486,11 @@ impl Run {
         let at = (0..world.clusters.len()).find(|at| hosts.cluster_id() == Some(cluster_id(*at)));
         let Some(source) = at.and_then(|at| world.clusters[at].source.as_ref()) else { return true };
         let id = cluster_id(source.cluster);
+        let next_id = at.and_then(|at| world.clusters[at].next_id_of_source);
+        let has_joined_before = |machine: &&Machine| machine.disk.as_ref().map(|disk| disk.id) < next_id;
         source.members.iter().all(|(_, address)| {
-            let Some(machine) = world.runs_at(id, address) else { return true };
+            // The recovery cannot know of a node that has joined the old cluster since.
+            let Some(machine) = world.runs_at(id, address).filter(has_joined_before) else { return true };
             let mut named = listed.iter().filter(|old| old.cluster_id == id && old.address == *address);
             named.any(|old| machine.is_silent || machine.is_renamed || old.host.is_none())
         })
@@ -634,6 +673,15 @@ fn a_clone_of_a_lost_machine_does_not_end_the_search_for_its_node() {
     let directory = tempfile::tempdir().unwrap();
     let run = Run::play(4_183, directory.path(), true);
     assert!(run.story.unwrap().take().contains(&"host 0 is cloned".to_owned()), "this seed tells another story now");
+    assert_eq!(run.broken.get(), None);
+}
+
+#[test]
+fn a_resumed_local_replacement_retires_the_old_node() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = Run::play(2_560, directory.path(), true);
+    let story = run.story.unwrap().take();
+    assert!(story.iter().any(|line| line.contains("Replace {")), "this seed tells another story now");
     assert_eq!(run.broken.get(), None);
 }
 

@@ -165,10 +165,12 @@ impl Run {
         };
         let others = world.clusters[cluster].permit.grants.iter().filter(|grant| is_unused(&world, cluster, grant));
         // Whoever may stop a node does not count on its vote.
-        let (shared, competing): (Vec<_>, Vec<_>) =
-            others.partition(|grant| purpose == Purpose::Leave && grant.node == node);
-        self.expect(competing.is_empty(), Rule::Permit);
-        let is_own = shared.is_empty();
+        let mut competing = others.filter(|grant| purpose != Purpose::Leave || grant.node != node);
+        self.expect(competing.next().is_none(), Rule::Permit);
+        // Such a change relies on the permit of that caller, and writes none.
+        let stored = world.clusters[cluster].permit.stored.as_ref();
+        let is_written = stored.is_some_and(|stored| String::from_utf8_lossy(&stored.value).contains(holder));
+        let is_own = purpose != Purpose::Leave || is_written;
         self.expect(purpose == Purpose::Leave || world.works_without(cluster, node), Rule::Permit);
         let starts = world.starts(cluster, node);
         world.clusters[cluster].permit.grants.extend(is_own.then_some(Grant { holder, node, starts }));

@@ -74,6 +74,8 @@ pub(super) struct Cluster {
     pub index: u64,
     /// The survivor from which it was recovered.
     pub source: Option<Disk>,
+    /// The first id that the cluster of that survivor had not given to a node at that time.
+    pub next_id_of_source: Option<NodeId>,
     /// For each cluster that it has replaced, the last write that it has of that.
     pub kept: BTreeMap<usize, u64>,
     /// It is used only while the configuration names it.
