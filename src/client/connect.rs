@@ -80,18 +80,23 @@ async fn find_members(
     let mut failures = Vec::new();
     while let Some((address, answer)) = attempts.next().await {
         match answer {
-            Ok((answering, members)) => return Ok(with_working_address(answering, members.unwrap_or_default())),
+            Ok((answering, members)) => {
+                return Ok(with_addresses_of(vec![answering], members.filter(|members| !members.is_empty())));
+            }
             Err(error) => failures.push((address.to_owned(), error)),
         }
     }
     Err(ConnectError::NoNode(failures))
 }
 
-/// The address at which a node has answered replaces the one that it advertises, which may not work from here.
-fn with_working_address(answering: Endpoint, mut members: Vec<Endpoint>) -> Vec<Endpoint> {
-    match members.iter_mut().find(|member| member.id == answering.id) {
-        Some(member) => member.address = answering.address,
-        None => members.push(answering),
+/// The members, each with the address at which it has answered, if it has. The one that it advertises may not work here.
+#[doc(hidden)]
+pub fn with_addresses_of(answering: Vec<Endpoint>, members: Option<Vec<Endpoint>>) -> Vec<Endpoint> {
+    let Some(mut members) = members else { return answering };
+    for member in &mut members {
+        if let Some(answered) = answering.iter().find(|endpoint| endpoint.id == member.id) {
+            member.address.clone_from(&answered.address);
+        }
     }
     members
 }

@@ -58,7 +58,7 @@ use link::Connector;
 use routes::Routes;
 
 pub use calls::{Answered, Read, Written, encode, encode_request};
-pub use connect::ConnectError;
+pub use connect::{ConnectError, with_addresses_of};
 pub use data::{DataReply, DataRequest, Done, NotDone, ReplyKind};
 pub use initial::Initial;
 pub use lock::{LOCK_TTL_MIN, Lock, LockError, LockOptions, random_lease_id};

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use raftctl_client::{Endpoint, IdentifyError};
-use raftctl_raft::NodeId;
 use raftctl_transport::identity::Identity;
 
 /// Time for an endpoint to say which node it is.
@@ -28,11 +27,4 @@ pub(super) async fn identify_until(
         }
         tokio::time::sleep(IDENTIFY_PAUSE).await;
     }
-}
-
-/// The members, each with the address at which it has answered, if it has.
-pub(super) fn with_addresses_of(answering: Vec<Endpoint>, members: Option<Vec<Endpoint>>) -> Vec<Endpoint> {
-    let Some(members) = members else { return answering };
-    let address_of = |id: NodeId| answering.iter().find(|one| one.id == id).map(|one| one.address.clone());
-    members.into_iter().map(|one| Endpoint { address: address_of(one.id).unwrap_or(one.address), ..one }).collect()
 }

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use raftctl_admin::errors::{OPEN_THE_PORT, new_identity, not_accepted, repeat_only_if_harmless, wait_for_writes};
 use raftctl_client::{
     Aim, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, Reply,
+    with_addresses_of,
 };
 use raftctl_cluster::local::{LocalCluster, LocalNode, original};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
@@ -26,7 +27,7 @@ use raftctl_system::sockets::is_udp_address_used;
 use raftctl_transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
 use tokio::runtime::Runtime;
 
-use crate::connection::first_contact::{IDENTIFY_TIMEOUT, identify_until, with_addresses_of};
+use crate::connection::first_contact::{IDENTIFY_TIMEOUT, identify_until};
 use crate::connection::{renewal, tunnel};
 use crate::processes::interrupt::Interrupt;
 use crate::processes::signals::until_ctrl_c;

@@ -94,7 +94,7 @@ pub(super) fn present_state(observed: &Observed, files: &AppliedFiles, spec: Opt
 /// Whether the directories of a stopped cluster show too little for a comparison with this description, so that its
 /// logs must be read: the file was edited, or lists other nodes.
 pub fn needs_stored_config(spec: &Spec, observed: &Observed) -> bool {
-    let is_usable = |name: &str| observed.site(name).is_ok_and(|site| site.is_running() || site.is_startable());
+    let is_usable = |name: &str| observed.site(name).is_ok_and(Site::is_usable);
     is_edited(spec, &observed.files()) || spec.nodes.iter().any(|node| !is_usable(&node.name))
 }
 

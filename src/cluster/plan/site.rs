@@ -201,6 +201,11 @@ impl Site {
         self.node().is_some_and(|node| config.is_none_or(|config| config.is_member(node.id)))
     }
 
+    /// Whether its node runs, or can start.
+    pub fn is_usable(&self) -> bool {
+        self.is_running() || self.is_startable()
+    }
+
     pub fn is_running(&self) -> bool {
         self.node().is_some_and(|node| node.process.is_some())
     }

@@ -69,7 +69,7 @@ pub(super) fn refuse_existing(
     }
     selection::advise_about(context, selection::About::Local(name.clone()));
     refuse_copy(cluster)?;
-    if observed.sites.iter().any(|site| site.is_running() || site.is_startable()) {
+    if observed.sites.iter().any(|site| site.is_usable()) {
         return Ok(());
     }
     Err(if lost.is_empty() { no_nodes(cluster)? } else { lost_failure(cluster, lost, false) })
@@ -109,7 +109,7 @@ pub(super) fn check(cluster: &LocalCluster, description: &Description, round: &R
             .map_err(|error| creation_failure(&cluster.name, &error));
     }
     ports::check(&round.observed, steps).map_err(|error| port_failure(description, error))?;
-    let usable = round.observed.sites.iter().filter(|site| site.is_running() || site.is_startable());
+    let usable = round.observed.sites.iter().filter(|site| site.is_usable());
     let restarted = usable.filter(|site| steps.updates().any(|update| update.name == site.route.node));
     check_restart(&restarted.map(|site| cluster.node(&site.route.node)).collect::<Vec<_>>())
 }
