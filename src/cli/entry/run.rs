@@ -66,7 +66,7 @@ fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {
             let outcome = match exit {
                 Exit::Done => context.printer.line(text.trim_end()).map(|()| exit),
                 _ => {
-                    context.printer.usage(text.trim_end());
+                    context.printer.message(text.trim_end());
                     Ok(exit)
                 }
             };

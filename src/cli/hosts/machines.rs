@@ -46,7 +46,7 @@ use crate::processes::interrupt::Interrupt;
 use crate::targets::saved_contexts;
 use crate::terminal::confirm::confirm_all;
 use crate::terminal::plan::{Finding, Plan};
-use crate::terminal::progress::with_spinner;
+use crate::terminal::progress::{Progress, with_spinner};
 
 /// What the user has typed, beside the goal.
 #[derive(Default)]
@@ -449,6 +449,11 @@ impl Backend for HostMachines<'_> {
 
     fn prompts(&self) -> bool {
         !self.options.yes
+    }
+
+    fn show_progress(&self, action_count: usize) -> Box<dyn Fn()> {
+        let progress = Progress::of_steps(self.context, &self.cluster.name, action_count);
+        Box::new(move || progress.advance(1))
     }
 
     fn report(&self, event: Event<'_>) {

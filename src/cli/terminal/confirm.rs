@@ -7,6 +7,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 
 use crate::Context;
+use crate::terminal::bars::without_bars;
 use crate::terminal::plan::Line;
 
 /// Asks the user to confirm, unless `yes` is set. Then it prints what is confirmed with that.
@@ -25,6 +26,10 @@ pub fn confirm(context: &Context, yes: bool, question: &str) -> Result<(), Failu
     }
     let prompt = if question.contains('\n') { "\ncontinue?" } else { "" };
     context.printer.question(format_args!("{question}{prompt} [y/N]"));
+    without_bars(|| read_answer(question))
+}
+
+fn read_answer(question: &str) -> Result<(), Failure> {
     let mut stdin = std::io::stdin().lock();
     // If an earlier request has installed a handler for Ctrl-C, only `poll` returns after that signal: `read_line`
     // would continue to wait.

@@ -26,6 +26,7 @@ use crate::base::failure::{to_json, to_text};
 pub use raftctl_inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
 use raftctl_system::terminal::is_reader_gone;
 
+use crate::terminal::bars::without_bars;
 use crate::terminal::lines::Lines;
 use crate::text::yaml::to_yaml;
 
@@ -127,9 +128,10 @@ impl Printer {
         self.stdout_is_terminal
     }
 
-    /// Whether progress may be drawn: stderr is a terminal, and the user asked neither for silence nor for JSON errors.
+    /// Whether progress may be drawn: stderr is a terminal, and the user has not asked for silence. A program that reads
+    /// JSON from a terminal gets both streams in one, so then stdout must go elsewhere.
     pub fn may_draw(&self) -> bool {
-        !self.quiet && self.is_table() && io::stderr().is_terminal()
+        !self.quiet && (self.is_table() || !self.stdout_is_terminal) && io::stderr().is_terminal()
     }
 
     /// The colours of stderr, for callers that write to it themselves.
@@ -265,8 +267,8 @@ impl Printer {
         self.write_stderr(&format!("{}\n", as_warning(text)));
     }
 
-    /// Prints the usage of an incomplete command, even with `--quiet`.
-    pub fn usage(&self, text: impl Display) {
+    /// Prints a text for people in any output format, and even with `--quiet`.
+    pub fn message(&self, text: impl Display) {
         self.write_stderr(&format!("{text}\n"));
     }
 
@@ -333,7 +335,7 @@ impl Printer {
         // reports the error; a broken stderr cannot be reported anywhere.
         let _ = self.lock().flush();
         let mut stderr = AutoStream::new(io::stderr(), self.stderr_colors);
-        let _ = stderr.write_all(text.as_bytes());
+        let _ = without_bars(|| stderr.write_all(text.as_bytes()));
     }
 
     fn lock(&self) -> MutexGuard<'_, BufWriter<io::Stdout>> {

@@ -155,6 +155,16 @@ pub fn counted(count: impl Display, noun: &str) -> String {
     }
 }
 
+/// `counted` for numbers that can be large: `1,000,000 keys`.
+pub fn counted_in_groups(count: u64, noun: &str) -> String {
+    counted(indicatif::HumanCount(count), noun)
+}
+
+/// ` in 2.5 s`, for the sentence at the end of long work. Work of less than a second needs no time.
+pub fn took(span: std::time::Duration) -> String {
+    if span.as_secs() == 0 { String::new() } else { format!(" in {:.1} s", span.as_secs_f64()) }
+}
+
 #[cfg(test)]
 mod tests {
     use raftctl_cluster::quoting::quoted;

@@ -63,6 +63,11 @@ pub trait Backend {
     }
 
     fn report(&self, event: Event<'_>);
+
+    /// Shows the progress of this many actions, until the result is dropped. Each call of it counts one as done.
+    fn show_progress(&self, _action_count: usize) -> Box<dyn Fn()> {
+        Box::new(|| {})
+    }
 }
 
 pub enum Event<'a> {
@@ -217,6 +222,8 @@ impl Driver {
 
     /// Does the actions up to the first `Observe`, and returns the round that begins there.
     fn act(&mut self, backend: &dyn Backend, actions: &[Action]) -> Result<Option<Round>, Halt> {
+        let action_count = actions.iter().take_while(|action| **action != Action::Observe).count();
+        let count_action = backend.show_progress(action_count);
         for action in actions {
             let failed = |error| Halt::Failed { action: Box::new(action.clone()), error: Box::new(error) };
             if backend.is_interrupted() && !self.completes_removal(action) {
@@ -241,6 +248,7 @@ impl Driver {
             };
             result.map_err(failed)?;
             self.done.push(action.clone());
+            count_action();
             if *action == Action::Observe {
                 return self.look(backend).map(Some);
             }

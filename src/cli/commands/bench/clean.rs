@@ -10,6 +10,7 @@ use super::keys::DIGITS;
 use super::mix::KINDS;
 use super::requests::Workload;
 use crate::connection::remote;
+use crate::terminal::progress::Progress;
 
 /// Number of keys per request.
 const PAGE_KEYS: u32 = 1_000;
@@ -18,19 +19,29 @@ const PAGE_KEYS: u32 = 1_000;
 ///
 /// # Errors
 /// A request was not acknowledged; keys may be left.
-pub(super) async fn remove_keys(client: &mut Client, workload: &Workload, timeout: Duration) -> Result<u64, Failure> {
+pub(super) async fn remove_keys(
+    client: &mut Client,
+    workload: &Workload,
+    timeout: Duration,
+    progress: &Progress,
+) -> Result<u64, Failure> {
     // Kinds of requests with the same family share their keys.
     let mut families: Vec<u8> = KINDS.iter().map(|row| row.family).collect();
     families.sort_unstable();
     families.dedup();
     let mut removed = 0;
     for family in families {
-        removed += remove_below(client, &workload.family_prefix(family), timeout).await?;
+        removed += remove_below(client, &workload.family_prefix(family), timeout, progress).await?;
     }
     Ok(removed)
 }
 
-async fn remove_below(client: &mut Client, prefix: &[u8], timeout: Duration) -> Result<u64, Failure> {
+async fn remove_below(
+    client: &mut Client,
+    prefix: &[u8],
+    timeout: Duration,
+    progress: &Progress,
+) -> Result<u64, Failure> {
     let mut removed = 0;
     let mut after = None;
     loop {
@@ -40,7 +51,9 @@ async fn remove_below(client: &mut Client, prefix: &[u8], timeout: Duration) -> 
             .map_err(|error| remote::failure("the scan for keys to remove", &error))?;
         after = page.items.last().map(|item| item.key.clone());
         let keys = page.items.into_iter().map(|item| item.key).filter(|key| is_ours(key, prefix));
-        removed += remote::delete_keys(client, keys, timeout).await?;
+        let count = remote::delete_keys(client, keys, timeout).await?;
+        progress.advance(count);
+        removed += count;
         if !page.more {
             return Ok(removed);
         }

@@ -10,6 +10,7 @@ use super::tally::{Latencies, Tally};
 use super::usage::{self, NodeUsage, Usage};
 use crate::Context;
 use crate::targets::selection::LocalCluster;
+use crate::terminal::bars;
 use crate::terminal::values::millis;
 
 /// The resource usage of all processes up to one time.
@@ -149,7 +150,9 @@ fn bar(plan: &Plan) -> ProgressBar {
         Length::Requests(count) => (count, "[{bar:30}] {pos} of {len}, {msg}"),
     };
     let style = ProgressStyle::with_template(template).expect("the template is a constant").progress_chars("=> ");
-    ProgressBar::new(length).with_style(style).with_message("starting")
+    let bar = bars::show(ProgressBar::hidden().with_style(style).with_message("starting"));
+    bar.set_length(length);
+    bar
 }
 
 fn sample(cluster: Option<&LocalCluster>) -> Sample {

@@ -312,7 +312,9 @@ fn clean(context: &Context, plan: &Plan) -> Result<(), Failure> {
         let mut client = remote::start(plan.options.clone())?;
         client.open_session();
         let timeout = plan.timeout.max(remote::REQUEST_TIMEOUT);
-        let removed = clean::remove_keys(&mut client, &plan.workload, timeout).await;
+        let progress = Progress::of_items(context, "deleting", "keys", None);
+        let removed = clean::remove_keys(&mut client, &plan.workload, timeout, &progress).await;
+        drop(progress);
         client.close().await;
         context.printer.note(format_args!("{} deleted", counted(removed?, "key")));
         Ok(())

@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use indicatif::ProgressBar;
 use raftctl_client::ClientOptions;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::Consistency;
@@ -29,7 +28,7 @@ use crate::connection::remote;
 use crate::local::clusters::temporary::{LocalArgs, TemporaryCluster};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
-use crate::terminal::progress::with_spinner;
+use crate::terminal::progress::{self, with_spinner};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]
@@ -294,6 +293,12 @@ fn drive(
     breaker: &mut Breaker<'_>,
     interrupt: &Interrupt,
 ) -> Result<(Vec<Operation>, Option<Failure>), Failure> {
+    let began = Instant::now();
+    let duration = plan.duration;
+    let bar = match duration {
+        Some(duration) => progress::Progress::of_items(context, "recording", "seconds", Some(duration.as_secs())),
+        None => progress::Progress::of_items(context, "recording", "operations", Some(plan.count)),
+    };
     let progress = Arc::new(Progress::default());
     let (sender, ended) = channel();
     let (shared, own_interrupt) = (progress.clone(), interrupt.clone());
@@ -302,7 +307,6 @@ fn drive(
         .name("clients".to_owned())
         .spawn(move || drop(sender.send(workload::run(plan, own_interrupt, shared))))
         .map_err(|error| Failure::new(Code::ClientFailed, "cannot start a thread").because(&error))?;
-    let bar = if context.printer.may_draw() { ProgressBar::new_spinner() } else { ProgressBar::hidden() };
     let mut trouble = None;
     let history = loop {
         let due = breaker.next_time().map(|time| time.saturating_duration_since(Instant::now()));
@@ -311,16 +315,15 @@ fn drive(
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => panic!("the thread of the clients has panicked"),
         }
-        let (operations, unknown) =
-            (progress.operations.load(Ordering::Relaxed), progress.unknown.load(Ordering::Relaxed));
-        bar.set_message(format!("{operations} operations, {unknown} unknown"));
-        bar.tick();
+        bar.set_done(
+            duration.map_or_else(|| progress.operations.load(Ordering::Relaxed), |_| began.elapsed().as_secs()),
+        );
         if trouble.is_none() && !interrupt.is_over() {
-            trouble = bar.suspend(|| breaker.on_time(Instant::now())).err();
+            trouble = breaker.on_time(Instant::now()).err();
             progress.is_stopping.store(trouble.is_some(), Ordering::Relaxed);
         }
     };
-    bar.finish_and_clear();
+    drop(bar);
     // An interrupt may have stopped a fault half-way. That is no error, and the node is healed in any case.
     let trouble = trouble.filter(|_| !interrupt.is_over());
     let trouble = context.printer.combined(trouble.map_or(Ok(()), Err), breaker.heal().err()).err();

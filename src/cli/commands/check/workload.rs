@@ -84,7 +84,6 @@ pub(super) struct Plan {
 #[derive(Default)]
 pub(super) struct Progress {
     pub operations: AtomicU64,
-    pub unknown: AtomicU64,
     /// Set by the main thread to end the run: clients finish their current operations.
     pub is_stopping: AtomicBool,
 }
@@ -158,9 +157,6 @@ impl Shared {
 
     fn record(&self, operation: Operation) {
         self.progress.operations.fetch_add(1, Ordering::Relaxed);
-        if matches!(operation.ended, Ended::Unknown { .. }) {
-            self.progress.unknown.fetch_add(1, Ordering::Relaxed);
-        }
         self.history.borrow_mut().push(operation);
     }
 }

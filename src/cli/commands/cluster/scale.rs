@@ -19,12 +19,11 @@ use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{context_of, lock, print_kept_data};
 use crate::targets::selection;
 use crate::terminal::plan::{self, Plan};
+use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::handles_nodes()
-    .guess(&["scale"], "`cluster scale` changes the size of a local cluster", "N")
-    .guess(&["cluster add"], "`cluster scale` adds nodes to a local cluster", "N"))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster scale 5
@@ -85,7 +84,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if purge {
         print_kept_data(context, &cluster)?;
     }
-    context.printer.note(format_args!("{}: scaled to {count}", cluster.name));
+    context.printer.note(format_args!("{} has {} now", cluster.name, counted(count, "voter")));
     let joined = driver.done.iter().filter_map(Action::joining_node).map(|node| NodeOutcome::new(&node.name, "joined"));
     let outcomes = joined.chain(removed.iter().map(|name| NodeOutcome::new(name, "removed"))).collect();
     outcomes::print(context, &cluster.name, outcomes).map(|()| Exit::Done)

@@ -39,6 +39,7 @@ use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::confirm::confirm_all;
 use crate::terminal::plan::{Finding, Line};
+use crate::terminal::progress::Progress;
 
 pub(super) struct ThisMachine<'a> {
     context: &'a Context,
@@ -401,6 +402,15 @@ impl Backend for ThisMachine<'_> {
             self.findings.add_confirmed(self.context, questions);
         }
         confirm_all(self.context, self.yes, &self.title, &self.questions(questions)?)
+    }
+
+    fn show_progress(&self, action_count: usize) -> Box<dyn Fn()> {
+        // Nodes in the foreground write to the same terminal.
+        if self.request.is_some_and(|request| !request.arguments.detach) {
+            return Box::new(|| {});
+        }
+        let progress = Progress::of_steps(self.context, &self.cluster.name, action_count);
+        Box::new(move || progress.advance(1))
     }
 
     fn report(&self, event: Event<'_>) {

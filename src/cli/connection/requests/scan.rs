@@ -1,6 +1,7 @@
 //! `raftctl scan`: prints keys and values in order.
 
 use std::ffi::OsString;
+use std::time::Instant;
 
 use raftctl_client::{Client, DataRequest, Done};
 use raftctl_cluster::quoting::quoted;
@@ -12,6 +13,7 @@ use raftctl_kv::codec::text::values::{self, ItemView};
 use raftctl_kv::state_machine::{Order, RangeQuery};
 use raftctl_raft::Index;
 use raftctl_recovery::earlier_state::ProgramUse;
+use rustix::fs::FileType;
 
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
@@ -21,13 +23,13 @@ use crate::base::facts;
 use crate::connection::earlier_state::{in_cluster, moment, print_doubts};
 use crate::connection::{remote, store};
 use crate::terminal::output::{object, printable};
+use crate::terminal::progress::Progress;
+use crate::text::words::{counted_in_groups, took};
 
 /// List keys and values
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Read and write"))]
-#[command(add = facts::asks_cluster().reads()
-    .guess(&["keys"], "`scan` lists keys and values", "--keys-only")
-    .guess(&["submit scan"], "reads do not go through the log, so `submit` does not take them", "PREFIX"))]
+#[command(add = facts::asks_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl scan
@@ -39,6 +41,7 @@ Examples:
   raftctl scan --sum                                        the largest prefixes
   raftctl scan user/ --at 120                               as it was at revision 120
   raftctl scan user/ --at 14:02Z                            as it was at that time today (UTC)
+  raftctl scan user/ -o json > users.jsonl                  export keys, for `submit -f`
   raftctl scan user/ --puts | raftctl submit --cluster other -")]
 pub struct Args {
     /// List only keys with this prefix [default: all]
@@ -115,7 +118,9 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
     let at_least = Index(arguments.reading.at_least.unwrap_or(0));
     let mut left = arguments.limit.unwrap_or(u64::MAX);
     let mut after = None;
+    let mut export = Export::new(context);
     while left > 0 {
+        let is_first_page = after.is_none();
         let limit = u32::try_from(left.min(u64::from(PAGE_ITEMS))).expect("a page is small");
         let request = DataRequest::page(prefix.clone(), after.take(), limit, arguments.keys_only)
             .reading(arguments.reading.consistency, at_least);
@@ -125,12 +130,64 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
         for item in &page.items {
             print(context, arguments, item)?;
         }
+        export.add(page.items.len());
         match page.items.last() {
             Some(last) if page.more => after = Some(last.key.clone()),
             _ => break,
         }
+        if is_first_page && !export.progress.is_hidden() {
+            // Without a total, the bar only counts.
+            let total = count_keys(context, arguments, client).await;
+            total.into_iter().for_each(|total| export.progress.set_total(total));
+        }
     }
+    if export.key_count == 0 && prefix.contains(&b'*') {
+        context.printer.note("no key begins with that; the prefix is plain text, so leave out the `*`");
+    }
+    export.finish(context);
     Ok(Exit::Done)
+}
+
+/// The progress of a scan into a file. On a terminal, the keys themselves show it.
+struct Export {
+    progress: Progress,
+    began: Instant,
+    key_count: u64,
+}
+
+impl Export {
+    fn new(context: &Context) -> Export {
+        // The next program in a pipe may draw on the same terminal, as `submit -` and `less` do.
+        let is_file = rustix::fs::fstat(std::io::stdout())
+            .is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::RegularFile);
+        let progress =
+            if is_file { Progress::of_items(context, "exporting", "keys", None) } else { Progress::hidden() };
+        Export { progress, began: Instant::now(), key_count: 0 }
+    }
+
+    fn add(&mut self, key_count: usize) {
+        self.key_count += key_count as u64;
+        self.progress.set_done(self.key_count);
+    }
+
+    fn finish(self, context: &Context) {
+        let was_shown = !self.progress.is_hidden();
+        drop(self.progress);
+        if was_shown {
+            let keys = counted_in_groups(self.key_count, "key");
+            context.printer.message(format_args!("Exported {keys}{}.", took(self.began.elapsed())));
+        }
+    }
+}
+
+/// The number of keys that the scan will print, unless the node cannot count them.
+async fn count_keys(context: &Context, arguments: &Args, client: &mut Client) -> Option<u64> {
+    let mut query = arguments.query().ok()?;
+    query.count_only = true;
+    let request = DataRequest::range(query, 0).reading(arguments.reading.consistency, Index(0));
+    let reply = send(context, client, "the count", &request).await.ok()?;
+    let Ok(Done::Items { count, .. }) = reply.result else { return None };
+    Some(count?.min(arguments.limit.unwrap_or(u64::MAX)))
 }
 
 fn puts_in_document() -> Failure {
@@ -173,6 +230,7 @@ async fn print_range(context: &Context, arguments: &Args, client: &mut Client) -
     query.revision = arguments.at.map(revision_in_memory).transpose()?.unwrap_or(0);
     let at_least = Index(reading.at_least.unwrap_or(0));
     let (mut skip, wanted) = (0, arguments.limit.unwrap_or(u64::MAX));
+    let mut export = Export::new(context);
     while skip < wanted {
         query.limit = arguments.limit.map_or(0, |limit| limit - skip);
         let request = DataRequest::range(query.clone(), skip).reading(reading.consistency, at_least);
@@ -189,11 +247,16 @@ async fn print_range(context: &Context, arguments: &Args, client: &mut Client) -
         for item in &items {
             print(context, arguments, item)?;
         }
+        if let Some(count) = count.filter(|_| skip == 0) {
+            export.progress.set_total(count.min(wanted));
+        }
+        export.add(items.len());
         skip += items.len() as u64;
         if !more || items.is_empty() {
             break;
         }
     }
+    export.finish(context);
     Ok(Exit::Done)
 }
 

@@ -3,9 +3,8 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
+use indicatif::{ProgressBar, ProgressStyle};
 use raftctl_cluster::local::LocalNode;
 use raftctl_cluster::process;
 use raftctl_cluster::progress::Progress;
@@ -13,9 +12,8 @@ use raftctl_cluster::quoting::quoted_path;
 
 use crate::Context;
 use crate::base::threads;
-
-/// Time between two frames of a spinner.
-const FRAME_INTERVAL: Duration = Duration::from_millis(100);
+use crate::terminal::bars;
+use crate::terminal::progress::FRAME_INTERVAL;
 
 /// Prints the events of the work on a cluster.
 pub struct ProgressPrinter<'a> {
@@ -25,7 +23,6 @@ pub struct ProgressPrinter<'a> {
 
 /// The spinners of nodes that are starting.
 struct Spinners {
-    all: MultiProgress,
     bars: Vec<(String, ProgressBar)>,
     /// The nodes whose start has ended, by its outcome.
     outcomes: BTreeMap<&'static str, Vec<String>>,
@@ -122,10 +119,9 @@ impl<'a> ProgressPrinter<'a> {
 
 impl Spinners {
     fn new(nodes: &[LocalNode]) -> Spinners {
-        let all = MultiProgress::new();
         let style = ProgressStyle::with_template("{spinner} {prefix} {msg}").expect("the template is a constant");
         let bar = |node: &LocalNode| {
-            let bar = all.add(ProgressBar::new_spinner().with_style(style.clone()));
+            let bar = bars::show(ProgressBar::hidden().with_style(style.clone()));
             bar.set_prefix(node.name.clone());
             bar.set_message("starting");
             (node.name.clone(), bar)
@@ -139,7 +135,7 @@ impl Spinners {
                 std::thread::sleep(FRAME_INTERVAL);
             }
         });
-        Spinners { all, bars, outcomes: BTreeMap::new() }
+        Spinners { bars, outcomes: BTreeMap::new() }
     }
 
     /// Removes the spinners, and returns what they have shown last.
@@ -153,7 +149,5 @@ impl Drop for Spinners {
     fn drop(&mut self) {
         // A bar that is only finished would be drawn again by a late tick.
         self.bars.iter().for_each(|(_, bar)| bar.finish_and_clear());
-        // This fails only if the terminal is closed.
-        let _ = self.all.clear();
     }
 }
