@@ -123,7 +123,7 @@ fn nodes_that_are_stopped_are_not_reported_as_killed() {
 fn top_prints_one_picture_where_there_is_no_terminal() {
     let home = Home::alone(&[]);
     let lines: Vec<String> = home.ok(&["top"]).stdout.lines().map(str::to_owned).collect();
-    assert!(lines[0].starts_with("demo   n1 leads term ") && lines[0].contains("takes writes"), "{lines:#?}");
+    assert!(lines[0].starts_with("demo   leader n1   term ") && lines[0].contains("writable: yes"), "{lines:#?}");
     let node = lines.iter().find(|line| line.starts_with("n1 ")).expect("it has a line");
     assert!(node.contains("leader") && node.contains('━') && node.contains('|'), "{node}");
     assert!(lines.iter().any(|line| line.ends_with("n1    became leader in term 2 with 1 vote")), "{lines:#?}");

@@ -111,7 +111,7 @@ fn writes_are_shown_as_they_were_typed_and_json_keeps_its_wording() {
 }
 
 #[test]
-fn status_says_once_that_a_node_is_down_and_a_start_says_what_it_did() {
+fn status_has_one_line_of_advice_for_a_node_that_is_down_and_a_start_says_what_it_did() {
     let home = Home::up(&[]);
     assert_eq!(home.ok(&["cluster", "up", "-d"]).stderr.matches("already running").count(), 1);
     home.ok(&["snapshot", "save", &home.0.path().join("saved.snap").display().to_string()]);
@@ -124,8 +124,8 @@ fn status_says_once_that_a_node_is_down_and_a_start_says_what_it_did() {
         let text = crate::common::wait_for("the others take writes", || {
             Some(home.ok(&["status"]).stdout).filter(|text| text.contains("writable: yes") && text.contains(state))
         });
-        assert_eq!(text.matches(state).count(), 1, "{text}");
-        assert!(text.contains(&format!("try: raftctl cluster {repair} {node}")), "{text}");
+        assert_eq!(text.matches(state).count(), 2, "{text}");
+        assert!(text.contains(&format!("{node} is {state}; try: raftctl cluster {repair} {node}")), "{text}");
         assert!(home.ok(&["status", "-v"]).stdout.contains(&format!("error: {node} is {state}")));
     }
     let lines = on_screen(&home, &format!("cluster start {node}"));

@@ -211,7 +211,7 @@ pub fn print(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
     printer.flush()
 }
 
-/// A problem that would only repeat a row of the table is reduced to its code and its advice.
+/// A problem that only repeats a row of the table gets one line.
 fn print_problems(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
     let printer = &context.printer;
     let repeats_row = |problem: &&Problem| {
@@ -231,7 +231,9 @@ fn print_problems(context: &Context, report: &ClusterReport) -> Result<(), Failu
         return Ok(());
     }
     printer.line("")?;
-    in_table.iter().try_for_each(|problem| printer.line(format_args!("{} try: {}", problem.code, problem.fix)))
+    in_table.iter().try_for_each(|problem| {
+        printer.line(format_args!("{} {}; try: {}", problem.code, problem.message, problem.fix))
+    })
 }
 
 /// Whether `node` has a problem of one of these kinds.
@@ -268,23 +270,29 @@ fn missing_voters(report: &ClusterReport, has_details: bool) -> Vec<String> {
         .collect()
 }
 
-/// The summary in short lines, which fit a narrow terminal.
-fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
-    let (view, judgement) = (&report.view, &report.judgement);
-    let name = view.cluster.as_deref().unwrap_or("–");
-    let term = view.term.map_or_else(|| "–".to_owned(), |term| term.to_string());
-    let leader = view.leader.as_deref().unwrap_or("none");
-    let lease = view.lease_ms.map_or_else(String::new, |lease_ms| format!("   lease reads: {lease_ms} ms"));
-    let writes = match judgement.takes_writes {
+/// `leader n1   term 2`
+pub fn leader_and_term(report: &ClusterReport) -> String {
+    let term = report.term.map_or_else(|| "–".to_owned(), |term| term.to_string());
+    format!("leader {}   term {term}", report.leader.as_deref().unwrap_or("none"))
+}
+
+/// `writable: yes   failure tolerance: 1`
+pub fn availability(report: &ClusterReport) -> String {
+    let writes = match report.judgement.takes_writes {
         Some(true) => "yes",
         Some(false) => "no",
         None => "unknown",
     };
-    let can_lose = judgement.can_lose.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
-    let mut lines = vec![
-        format!("cluster {name}   leader {leader}   term {term}{lease}"),
-        format!("writable: {writes}   failure tolerance: {can_lose}"),
-    ];
+    let can_lose = report.judgement.can_lose.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
+    format!("writable: {writes}   failure tolerance: {can_lose}")
+}
+
+/// The summary in short lines, which fit a narrow terminal.
+fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
+    let (view, judgement) = (&report.view, &report.judgement);
+    let name = view.cluster.as_deref().unwrap_or("–");
+    let lease = view.lease_ms.map_or_else(String::new, |lease_ms| format!("   lease reads: {lease_ms} ms"));
+    let mut lines = vec![format!("cluster {name}   {}{lease}", leader_and_term(report)), availability(report)];
     if view.leader.is_some() {
         lines.push(format!("voters keeping up: {} of {}", view.voters_reachable, judgement.voters.len()));
         lines.extend(missing_voters(report, has_details));

@@ -190,7 +190,7 @@ impl Picture {
         let (bold, dim) = (Style::new().bold(), Style::new().dimmed());
         let past = self.past_event();
         let (nodes, time) = past.map_or((&self.nodes, time), |event| (&event.nodes, event.time.as_str()));
-        let summary = past.map_or_else(|| self.summary.clone(), |_| format!("{} then", former_leader(nodes)));
+        let summary = past.map_or_else(|| self.summary.clone(), |_| format!("then: {}", former_leader(nodes)));
         let title = format!("{}   {summary}", self.title);
         let gap = width.saturating_sub(title.chars().count() + time.len()).max(2);
         let mut lines = vec![Line::default().and(bold, title).and(dim, format!("{}{time}", " ".repeat(gap)))];
@@ -246,8 +246,8 @@ impl Picture {
 fn former_leader(nodes: &[Node]) -> String {
     let is_leader = |node: &&Node| node.state.up == Some(true) && node.state.is_leader();
     match nodes.iter().filter(is_leader).max_by_key(|node| node.state.term) {
-        Some(node) => format!("{} led term {}", node.name, node.state.term.unwrap_or(0)),
-        None => "nobody led".to_owned(),
+        Some(node) => format!("leader {}   term {}", node.name, node.state.term.unwrap_or(0)),
+        None => "leader none".to_owned(),
     }
 }
 
@@ -258,7 +258,7 @@ fn past_width(width: usize) -> usize {
 fn heading(width: usize, name_width: usize) -> String {
     let more = if width < WIDE { "" } else { "    HEARD  DISK FREE" };
     let past = past_width(width);
-    format!("{:name_width$}  ROLE           TERM   COMMIT   LAG  SYNC MS{more}  {:past$}  LOG", "NODE", "LAST 60 s")
+    format!("{:name_width$}  STATE          TERM   COMMIT   LAG  SYNC MS{more}  {:past$}  LOG", "NODE", "LAST 60 s")
 }
 
 impl Node {
@@ -387,13 +387,16 @@ mod tests {
         assert!(now[4].contains("down") && now[5].contains("leader") && now[0].ends_with("00:42:09"), "{now:#?}");
         picture.go_back();
         let killed = lines(&picture);
-        assert!(killed[0].starts_with("lab   nobody led then") && killed[0].ends_with("00:42:07"), "{killed:#?}");
+        assert!(killed[0].starts_with("lab   then: leader none") && killed[0].ends_with("00:42:07"), "{killed:#?}");
         assert!(killed[4].contains("down") && killed[5].contains("paused") && killed[7].ends_with("was killed"));
         take(&mut picture, fault("n2", "pause", "was paused"), "00:42:10");
         assert_eq!(lines(&picture)[7], killed[7], "what happens meanwhile moves nothing");
         (0..9).for_each(|_| picture.go_back());
         let first = lines(&picture);
-        assert!(first[0].starts_with("lab   n1 led term 7 then") && first[7].ends_with("was paused"), "{first:#?}");
+        assert!(
+            first[0].starts_with("lab   then: leader n1   term 7") && first[7].ends_with("was paused"),
+            "{first:#?}"
+        );
         (0..9).for_each(|_| picture.go_forward());
         assert!(lines(&picture)[7].starts_with("00:42:10"));
     }

@@ -234,13 +234,7 @@ fn take(picture: &mut Picture, records: &[Record]) {
 
 /// Adds the facts that come from the status of the nodes, not from their events.
 fn report(picture: &mut Picture, report: &ClusterReport) {
-    let who = match (&report.leader, report.term) {
-        (Some(leader), Some(term)) => format!("{leader} leads term {term}"),
-        _ => "nobody leads".to_owned(),
-    };
-    let writes = if report.writable { "takes writes" } else { "not writable" };
-    let can_lose = report.judgement.can_lose.map_or_else(String::new, |count| format!("   can lose {count} more"));
-    picture.summary = format!("{who}   {writes}{can_lose}");
+    picture.summary = format!("{}   {}", status::leader_and_term(report), status::availability(report));
     picture.problems = report.problems.iter().map(|problem| format!("{} {}", problem.code, problem.message)).collect();
     for node in &mut picture.nodes {
         if let Some(member) = report.members.iter().find(|member| member.name == node.name) {
