@@ -156,6 +156,7 @@ codes! {
     MemoryFull = "E0522", Unavailable;
     CallFailed = "E0523", Condition;
     CallSkipped = "E0524", Condition;
+    InvalidRow = "E0525", Usage;
 
     // a node's own process
     NoNodeDirectory = "E0601", Usage;

@@ -38,6 +38,7 @@ mod forwarded;
 mod habits;
 mod hosts;
 mod hunt;
+mod imports;
 mod judge;
 mod judgement;
 mod learn;

@@ -119,14 +119,14 @@ fn text_in_quotes_is_never_run_whatever_becomes_of_it() {
         path.display().to_string()
     };
     let lines = file(format!("put a 1\nput notice '{notice}'\nincr n\n"));
-    assert!(home.ok(&["submit", "-f", &lines]).stdout.starts_with("applied 3 failed 0"));
+    assert!(home.ok(&["submit", "-f", &lines]).stdout.starts_with("Applied 3 commands"));
     let within = home.run(&["submit", "-f", &lines, "--from-line", "3", "--keep-going"]);
     survives(&within);
     assert!(within.exit != 0 && within.stderr.contains("resume with --from-line 2"), "{within:?}");
     let broken = file(format!("put a 'b' c'\n{notice}'\nput notice '{notice}\n"));
     let refused = home.run(&["submit", "-f", &broken, "--keep-going"]);
     survives(&refused);
-    assert!(refused.exit != 0 && refused.stdout.starts_with("applied 0"), "{refused:?}");
+    assert!(refused.exit != 0 && refused.stdout.starts_with("Applied 0 commands"), "{refused:?}");
 }
 
 #[test]

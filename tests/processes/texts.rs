@@ -44,7 +44,7 @@ fn every_text_means_the_same_however_it_was_saved() {
 
     for (form, bytes) in saved(&format!("# lines\nput lines '{value}'\nput FORM x\n").replace("FORM", "form")) {
         let ran = fed(&home, &["submit", "-"], &bytes);
-        assert_eq!((ran.exit, ran.stdout.contains("applied 2 failed 0")), (0, true), "{form}: {ran:?}");
+        assert_eq!((ran.exit, ran.stdout.contains("Applied 2 commands")), (0, true), "{form}: {ran:?}");
         assert_eq!(get("lines"), value, "{form}");
         home.ok(&["delete", "lines"]);
     }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::atomic_file::{self, TemporaryDirectory, refuse_special};
@@ -146,6 +147,13 @@ pub fn refuse_used(directory: &Path) -> Result<(), Failure> {
     Err(Failure::new(Code::ClusterExists, format!("{shown} is not empty"))
         .cause(format!("a new node needs an empty directory, and this one contains {}", place::listed(&names)))
         .fix(fix))
+}
+
+/// A private temporary file without a name, so that it disappears however the process ends.
+pub fn unnamed_temporary_file() -> io::Result<fs::File> {
+    let path = std::env::temp_dir().join(format!("raftctl-{:016x}", rand::random::<u64>()));
+    let file = fs::File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
+    fs::remove_file(&path).map(|()| file)
 }
 
 /// A private directory among the system's temporary files.

@@ -46,7 +46,7 @@ pub fn read_lines(source: Box<dyn Read + Send>, line_bytes_max: usize) -> Result
 }
 
 /// Waits for input even if the parent process has made the descriptor non-blocking.
-struct Blocking<R>(R);
+pub struct Blocking<R>(pub R);
 
 impl<R: Read> Read for Blocking<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {

@@ -5,20 +5,19 @@
 //! the open lines, so that the result of every line that was read is known.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::fmt;
 use std::io::Read;
 use std::time::{Duration, Instant};
 
-use indicatif::{HumanCount, ProgressBar, ProgressState, ProgressStyle};
+use indicatif::HumanCount;
 use raftctl_client::{Call, Client, ClientError, Completion};
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::{self, TextError};
 use tokio::sync::mpsc;
 
-use super::LinesArgs;
 use super::key_order::KeyOrder;
 use super::line_ranges::LineRanges;
+use super::{LinesArgs, WRITE_TIMEOUT};
 use crate::Context;
 use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
 use crate::base::files;
@@ -29,10 +28,8 @@ use crate::connection::requests::write::parse::{LINE_BYTES_MAX, parse};
 use crate::connection::requests::write::settle::Ticket;
 use crate::processes::interrupt::ctrl_c;
 use crate::terminal::output::object;
-use crate::text::words::{DROPPED_TEXT, counted, drops_text};
-
-/// Default number of lines in flight.
-const IN_FLIGHT: u32 = 1_024;
+use crate::terminal::progress::Progress;
+use crate::text::words::{DROPPED_TEXT, counted, counted_in_groups, drops_text, took};
 
 /// Maximum number of different causes that are reported.
 const CAUSES_MAX: usize = 20;
@@ -40,28 +37,28 @@ const CAUSES_MAX: usize = 20;
 /// Maximum number of separate ranges of failed lines that are remembered; a run with more of them ends early.
 const RANGES_MAX: usize = 100_000;
 
-/// Default time limit for the answer to a write; `--timeout` changes it.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
-
-pub(super) fn run(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure> {
-    let source: Box<dyn Read + Send> = match arguments.file.as_deref() {
-        Some(path) if path.as_os_str() != "-" => {
-            let file = std::fs::File::open(path).map_err(|error| {
-                Failure::new(Code::LinesUnreadable, format!("cannot read {}", path.display())).because(&error)
-            })?;
-            Box::new(file)
-        }
-        _ => Box::new(std::io::stdin()),
-    };
+/// `size_bytes` is known for a regular file.
+pub(super) fn run(
+    context: &Context,
+    arguments: &LinesArgs,
+    source: Box<dyn Read + Send>,
+    size_bytes: Option<u64>,
+) -> Result<Exit, Failure> {
     let mut lines = read_lines(source, LINE_BYTES_MAX)?;
     let mut run = Run::new(context, arguments);
-    let progress = run.progress();
+    let what = if arguments.dry_run { "checking the commands" } else { "running the commands" };
+    let progress = Progress::of_bytes(context, what, size_bytes);
+    if arguments.dry_run {
+        remote::block_on_read("the check", run.check_all(&mut lines, &progress))?;
+        drop(progress);
+        return run.report_check();
+    }
     let ticket = remote::block_on(remote::with_client(context, None, async |client| {
         client.open_session();
         run.send_all(client, &mut lines, &progress).await?;
         Ok(Ticket::of_all_writes(client).expect("the session was opened above"))
     }))?;
-    progress.finish_and_clear();
+    drop(progress);
     run.report(ticket)
 }
 
@@ -69,6 +66,10 @@ struct Run<'a> {
     context: &'a Context,
     /// Lines that were read and not yet parsed.
     input: VecDeque<Input>,
+    /// Size of the lines that were taken from the input.
+    taken_bytes: u64,
+    began: Instant,
+    is_dry_run: bool,
     in_flight: usize,
     keep_going: bool,
     from_line: u64,
@@ -104,6 +105,8 @@ struct Run<'a> {
 
 #[derive(Default)]
 struct Tally {
+    /// In a dry run: the commands that would be sent.
+    valid: u64,
     applied: u64,
     failed: u64,
     unknown: u64,
@@ -123,7 +126,10 @@ impl<'a> Run<'a> {
         Run {
             context,
             input: VecDeque::new(),
-            in_flight: arguments.in_flight.unwrap_or(IN_FLIGHT) as usize,
+            taken_bytes: 0,
+            began: Instant::now(),
+            is_dry_run: arguments.dry_run,
+            in_flight: arguments.in_flight(),
             keep_going: arguments.keep_going,
             from_line: arguments.from_line.unwrap_or(1),
             timeout: context.timeout_or(WRITE_TIMEOUT),
@@ -146,25 +152,24 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn progress(&self) -> ProgressBar {
-        if !self.context.printer.may_draw() {
-            return ProgressBar::hidden();
+    /// Parses all lines, and sends none.
+    async fn check_all(&mut self, lines: &mut mpsc::Receiver<Vec<Input>>, progress: &Progress) -> Result<(), Failure> {
+        while !self.ended {
+            match lines.recv().await {
+                Some(batch) => self.input.extend(batch),
+                None => self.end_input(),
+            }
+            assert!(self.fill().is_empty(), "a dry run makes no calls");
+            progress.set_done(self.taken_bytes);
         }
-        let rate = |state: &ProgressState, out: &mut dyn fmt::Write| {
-            // A failure to draw the bar cannot be reported anywhere.
-            let _ = write!(out, "{}/s", HumanCount(state.per_sec() as u64));
-        };
-        let style = ProgressStyle::with_template("{spinner} {pos} lines applied, {rate}")
-            .expect("the template is a constant that parses")
-            .with_key("rate", rate);
-        ProgressBar::no_length().with_style(style)
+        Ok(())
     }
 
     async fn send_all(
         &mut self,
         client: &mut Client,
         lines: &mut mpsc::Receiver<Vec<Input>>,
-        progress: &ProgressBar,
+        progress: &Progress,
     ) -> Result<(), Failure> {
         let mut interrupt = ctrl_c()?;
         let mut done = Vec::new();
@@ -190,7 +195,7 @@ impl<'a> Run<'a> {
                     None => self.end_input(),
                 },
             }
-            progress.set_position(self.tally.applied);
+            progress.set_done(self.taken_bytes);
         }
     }
 
@@ -200,6 +205,9 @@ impl<'a> Run<'a> {
         while !self.ended && self.range_line.is_none() && self.open.len() + self.waiting.len() < self.in_flight {
             let Some(input) = self.input.pop_front() else { break };
             self.line += 1;
+            if let Input::Line(text) = &input {
+                self.taken_bytes += text.len() as u64;
+            }
             let command = match self.command_in(input) {
                 Ok(Some(command)) => command,
                 Ok(None) => continue,
@@ -210,6 +218,7 @@ impl<'a> Run<'a> {
             };
             let line = command.first_line;
             match self.write_in(&command) {
+                Ok(Some(_)) if self.is_dry_run => self.tally.valid += 1,
                 Ok(Some(write)) if write.keys.is_empty() => {
                     self.range_line = Some(line);
                     self.waiting.insert(line, write);
@@ -384,11 +393,27 @@ impl<'a> Run<'a> {
         (!self.reached_end).then_some(next.max(self.from_line))
     }
 
-    fn report(self, ticket: Ticket) -> Result<Exit, Failure> {
-        let Tally { applied, failed, unknown } = self.tally;
+    fn report_check(self) -> Result<Exit, Failure> {
+        self.print_warnings();
+        if let Some((line, failure)) = self.first_failure {
+            let what = format!("line {line} would fail: {}", failure.what);
+            return Err(Failure { what, ..failure }.fix("correct the line, and check the file again"));
+        }
         let printer = &self.context.printer;
-        // The error below says everything about a single failure.
-        let is_repeated = failed + unknown == 1 && self.first_failure.is_some() && !self.interrupted;
+        if printer.is_table() {
+            let commands = counted_in_groups(self.tally.valid, "command");
+            printer.line(format_args!("This would run {commands}. Nothing was written."))?;
+        } else {
+            printer.document("raftctl.checked-commands/v1", &object! { commands: self.tally.valid })?;
+        }
+        Ok(Exit::Done)
+    }
+
+    fn print_warnings(&self) {
+        let printer = &self.context.printer;
+        // The error of the run says everything about a single failure.
+        let is_repeated =
+            self.tally.failed + self.tally.unknown == 1 && self.first_failure.is_some() && !self.interrupted;
         for (cause, lines) in self.causes.iter().filter(|_| !is_repeated) {
             printer.warning(format_args!("{}: {cause}", lines.to_sentence()));
         }
@@ -402,12 +427,33 @@ impl<'a> Run<'a> {
             let others = counted(count - 1, "more line");
             printer.alert(format_args!("quotes or backslashes were also removed in {others} after line {first}"));
         }
+    }
+
+    /// `first_unconfirmed` is the first line that was not applied, or not read.
+    fn summary(&self, first_unconfirmed: Option<u64>) -> String {
+        let Tally { applied, failed, unknown, .. } = self.tally;
+        let commands = counted_in_groups(applied, "command");
+        let Some(first) = first_unconfirmed else {
+            return format!("Applied {commands}{}.", took(self.began.elapsed()));
+        };
+        let mut text = format!("Applied {commands}");
+        if failed > 0 {
+            text = format!("{text}; {} failed", HumanCount(failed));
+        }
+        if unknown > 0 {
+            text = format!("{text}; the outcome of {} is unknown", HumanCount(unknown));
+        }
+        format!("{text}. Line {first} is the first that is not confirmed.")
+    }
+
+    fn report(self, ticket: Ticket) -> Result<Exit, Failure> {
+        let Tally { applied, failed, unknown, .. } = self.tally;
+        let printer = &self.context.printer;
+        self.print_warnings();
         let next = self.next();
         let first = self.results.unconfirmed.first().or(next);
         if printer.is_table() {
-            let first = first.map_or_else(|| "–".to_owned(), |line| line.to_string());
-            printer
-                .line(format_args!("applied {applied} failed {failed} unknown {unknown} first_unconfirmed {first}"))?;
+            printer.line(self.summary(first))?;
         } else {
             printer.document(
                 "raftctl.submitted/v1",
@@ -512,7 +558,7 @@ mod tests {
     #[test]
     fn a_run_that_ends_among_the_lines_to_skip_resumes_where_it_was_to_begin() {
         let context = Context::new(GlobalArguments::default(), Environment::default());
-        let arguments = LinesArgs { stdin: None, file: None, in_flight: None, keep_going: false, from_line: Some(100) };
+        let arguments = LinesArgs { from_line: Some(100), ..LinesArgs::default() };
         let skipped = |last: Input| {
             let mut run = Run::new(&context, &arguments);
             run.input = [Input::Line(b"put a 1".to_vec()), Input::TooLong, last].into();

@@ -1,23 +1,29 @@
-//! `raftctl submit`: writes, one by one or many lines at once.
+//! `raftctl submit`: one write, a file of commands, or a file of data.
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use clap::ValueEnum as _;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::Branch;
 
+use self::import::{DataArgs, DataFile};
+use self::input::{Input, Source};
 use crate::Context;
-use crate::base::facts;
+use crate::base::{facts, threads};
 use crate::connection::remote;
 use crate::connection::requests::write;
 use crate::connection::requests::write::one::{intended_command, options_of, report, write_of};
 use crate::connection::requests::write::settle::{self, Settled, Ticket};
+use crate::processes::interrupt::ctrl_c;
 use crate::targets::selection;
 use crate::terminal::output::object;
 
+mod import;
+mod input;
 mod key_order;
 mod line_ranges;
 mod lines;
@@ -26,7 +32,13 @@ pub use crate::connection::requests::write::{
     AppendArgs, CasArgs, DeleteArgs, IncrArgs, LeaseArgs, Operation, PutArgs, TxnArgs, ValueArgs, WriteOptions,
 };
 
-/// Write data: put, delete, append, incr, cas, txn, lease, or many commands from a file
+/// Default number of writes in flight.
+const IN_FLIGHT: u32 = 1_024;
+
+/// Default time limit for the answer to one of many writes; `--timeout` changes it.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Write data: put, delete, append, incr, cas, txn, lease, or import a file
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Read and write"), add = facts::asks_cluster())]
 // `run` refuses options for many writes beside a single one. With `args_conflicts_with_subcommands`, the parser would
@@ -38,21 +50,28 @@ Examples:
   raftctl submit put colour green
   raftctl submit incr visits 5
   raftctl submit cas colour blue --expect green
-  seq 1000 | sed 's/.*/put key-& &/' | raftctl submit -
+  raftctl submit -f users.csv --prefix users/ --dry-run      check a file, and show its first keys
+  raftctl submit -f users.csv --prefix users/
+  raftctl scan users/ -o json > users.jsonl                  export keys
+  raftctl submit -f users.jsonl                              import them again
+  seq 1000 | sed 's/.*/put key-& &/' | raftctl submit -      run many commands
 
-Each line contains the words that follow `submit`, with quotes and # for comments. Text in single quotes is literal.
-In double quotes, only \\\" and \\\\ are escapes. Nothing is expanded, not even $'…'.
+A file of data is CSV, JSON, JSON Lines, a .env file, or the output of `scan`. Every row is checked before the first write,
+and an interrupted import can be repeated. See docs/develop/import-and-export.md.
+
+In a file of commands, each line contains the words that follow `submit`, with quotes and # for comments. Text in single
+quotes is literal. In double quotes, only \\\" and \\\\ are escapes. Nothing is expanded, not even $'…'.
 Put JSON in single quotes, or it loses its double quotes. Lines that affect the same key are applied in order.")]
 pub struct Args {
     #[command(subcommand)]
     pub operation: Option<Operation>,
 
-    #[command(flatten)]
-    pub lines: LinesArgs,
-
     /// Make an unknown outcome final, and print it; the error of the write has the ticket
     #[arg(long, value_name = "TICKET", conflicts_with_all = ["stdin", "file", "in_flight", "keep_going", "from_line"])]
     pub settle: Option<Ticket>,
+
+    #[command(flatten)]
+    pub lines: LinesArgs,
 }
 
 impl Args {
@@ -62,28 +81,73 @@ impl Args {
     }
 }
 
-/// Many commands, one per line.
+/// A file of commands or data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 pub struct LinesArgs {
     /// Short for `-f -`
     #[arg(value_name = "-", value_parser = ["-"], conflicts_with = "file", hide_possible_values = true)]
     pub stdin: Option<String>,
 
-    /// File with one command per line; `-` is stdin
+    /// File of data (CSV, JSON, JSON Lines, .env), or with one command per line; `-` is stdin
     #[arg(short, long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub file: Option<PathBuf>,
+
+    /// Format of the file [default: detected from its content]
+    #[arg(long, value_name = "FORMAT")]
+    pub input_format: Option<InputFormat>,
+
+    /// Check the file without writing anything
+    #[arg(long, conflicts_with = "settle")]
+    pub dry_run: bool,
 
     /// Maximum requests in flight [default: 1024]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=65_536))]
     pub in_flight: Option<u32>,
 
     /// Continue after a line that failed
-    #[arg(long)]
+    #[arg(long, help_heading = "Files of commands")]
     pub keep_going: bool,
 
     /// Skip the lines before this one, to resume an earlier run [default: 1]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(help_heading = "Files of commands")]
     pub from_line: Option<u64>,
+
+    #[command(flatten)]
+    pub data: DataArgs,
+}
+
+impl LinesArgs {
+    fn in_flight(&self) -> usize {
+        self.in_flight.unwrap_or(IN_FLIGHT) as usize
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum InputFormat {
+    /// A table, separated by commas, semicolons, tabs or vertical bars
+    #[value(alias = "tsv")]
+    Csv,
+    /// An object of keys and values, or a list of objects
+    Json,
+    /// One object in each line, as `scan -o json` prints them
+    #[value(alias = "ndjson")]
+    Jsonl,
+    /// NAME=value in each line
+    #[value(alias = "dotenv")]
+    Env,
+    /// The output of `scan`
+    Scan,
+    /// The output of `scan -o yaml`
+    Yaml,
+    /// One command in each line
+    Commands,
+}
+
+impl InputFormat {
+    fn word(self) -> String {
+        self.to_possible_value().expect("no format is hidden").get_name().to_owned()
+    }
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
@@ -102,7 +166,39 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     match &arguments.operation {
         Some(Operation::Delete(delete)) if delete.dry_run => write::ranges::plan_deletion(context, delete),
         Some(operation) => write_one(context, operation),
-        None => lines::run(context, &arguments.lines),
+        None => submit_file(context, &arguments.lines),
+    }
+}
+
+fn submit_file(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure> {
+    let source = Source::open(arguments.file.as_deref())?;
+    let name = source.name.clone();
+    let named_format = arguments.input_format;
+    let skips_lines = arguments.keep_going || arguments.from_line.is_some();
+    let input = remote::block_on(async {
+        if !arguments.dry_run {
+            // The input may be a terminal, so a missing cluster is reported before anything is read.
+            remote::options(context, None).await?;
+        }
+        let mut interrupt = ctrl_c()?;
+        let (sender, recognized) = tokio::sync::oneshot::channel();
+        // A read of stdin cannot be interrupted, only abandoned.
+        threads::start(move || drop(sender.send(source.recognize(named_format, skips_lines))))?;
+        tokio::select! {
+            input = recognized => input.expect("the thread sends its result"),
+            _ = interrupt.next() => Err(Failure::new(Code::Interrupted, "interrupted").cause("nothing was written")),
+        }
+    })?;
+    match input {
+        Input::Data { file, format } => {
+            import::run(context, arguments, DataFile { name, file, format, arguments: arguments.data.clone() })
+        }
+        Input::Commands { .. } if arguments.data != DataArgs::default() => {
+            Err(Failure::new(Code::Usage, format!("options for files of data cannot be used with {name}"))
+                .cause("it is read as commands, because its first line does not look like CSV, JSON or NAME=value")
+                .fix("omit those options; if the file has data, name its format, such as --input-format csv"))
+        }
+        Input::Commands { bytes, size_bytes } => lines::run(context, arguments, bytes, size_bytes),
     }
 }
 

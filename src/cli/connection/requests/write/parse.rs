@@ -15,6 +15,9 @@ use crate::text::{hints, words};
 /// Longest line, in bytes.
 pub const LINE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
+/// The words with which a line can begin.
+pub const OPERATIONS: [&str; 7] = ["put", "delete", "append", "incr", "cas", "txn", "lease"];
+
 thread_local! {
     /// The parser is created once, because that takes longer than to parse a line.
     static PARSER: RefCell<clap::Command> = RefCell::new(
@@ -45,10 +48,6 @@ pub fn parse(line: &[u8]) -> Result<Option<Write>, Failure> {
         failure.cause(match (typographic_character(line), operation_meant(&first)) {
             (Some(sign), _) => format!("{cause}; {sign}"),
             (None, Some(near)) => format!("{cause}; did you mean `{near}`?"),
-            // A line with a key, a tab and a value.
-            (None, None) if line.contains(&b'\t') => {
-                format!("{cause}; `raftctl scan --puts` prints lines in the right format")
-            }
             (None, None) => cause,
         })
     })?;
@@ -84,7 +83,6 @@ fn without_options(words: &[OsString]) -> Option<Write> {
 
 /// The operation that the user most likely meant with an unknown first word.
 fn operation_meant(first: &OsStr) -> Option<&'static str> {
-    const OPERATIONS: [&str; 7] = ["put", "delete", "append", "incr", "cas", "txn", "lease"];
     let first = first.to_str().filter(|first| !OPERATIONS.contains(first))?;
     hints::did_you_mean(&first.to_lowercase(), OPERATIONS)
 }
@@ -178,7 +176,6 @@ mod tests {
         assert_eq!(parse(b"put 'open").unwrap_err().code, Code::InvalidLine);
         assert!(parse(b"PUT colour green").unwrap_err().cause.unwrap().ends_with("did you mean `put`?"));
         assert!(failure.cause.unwrap().contains("VALUE"), "the missing argument is named");
-        assert!(parse(b"user/1\tgreen").unwrap_err().cause.unwrap().contains("scan --puts"));
     }
 
     #[test]

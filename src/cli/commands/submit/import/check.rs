@@ -1,0 +1,97 @@
+//! Reads all rows once before the first write, so that a mistake in a file changes nothing.
+
+use raftctl_cluster::spec::size_text;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::text::printable;
+use raftctl_kv::api::KEY_SIZE_MAX;
+
+use super::data_file::{DataFile, same_command_with};
+use super::duplicates::{Duplicate, SeenKeys};
+use super::rows::{ReadError, Reading, Row};
+use crate::terminal::progress::Progress;
+use crate::text::words::counted;
+
+/// Number of rows that a dry run shows.
+const PREVIEW_ROWS: usize = 5;
+
+/// A file whose rows are all valid.
+pub struct Checked {
+    pub reading: Reading,
+    pub row_count: u64,
+    /// Number of rows whose key an earlier row has.
+    pub repeated_count: u64,
+    pub first_rows: Vec<Row>,
+    /// The size of the largest value, and its line.
+    largest_value: (u64, u64),
+}
+
+/// `is_cancelled` ends the check early.
+pub fn check(data: &DataFile, progress: &Progress, is_cancelled: &dyn Fn() -> bool) -> Result<Checked, Failure> {
+    let mut seen = SeenKeys::default();
+    let mut sort_error = None;
+    let mut row_count = 0;
+    let mut first_rows = Vec::new();
+    let mut largest_value = (0, 0);
+    let read = data.read(&|offset| progress.set_done(offset), &mut |row| {
+        if row.key.len() > KEY_SIZE_MAX {
+            let cause = format!("the key has {} bytes, and the limit is {KEY_SIZE_MAX}", row.key.len());
+            return Err(ReadError::invalid(row.line, cause));
+        }
+        sort_error = seen.add(&row.key, row.line).err();
+        if sort_error.is_some() || is_cancelled() {
+            return Err(ReadError::Cancelled);
+        }
+        row_count += 1;
+        if row.value.len() as u64 > largest_value.0 {
+            largest_value = (row.value.len() as u64, row.line);
+        }
+        if first_rows.len() < PREVIEW_ROWS {
+            first_rows.push(row);
+        }
+        Ok(())
+    });
+    if let Some(error) = sort_error {
+        return Err(cannot_sort(&error));
+    }
+    let reading = read.map_err(|error| data.failure(error))?;
+    let duplicates = seen.into_duplicates().map_err(|error| cannot_sort(&error))?;
+    if let Some(first) = duplicates.first.filter(|_| !data.arguments.last_wins) {
+        return Err(repeated_key(data, &reading, first, duplicates.count));
+    }
+    Ok(Checked { reading, row_count, repeated_count: duplicates.count, first_rows, largest_value })
+}
+
+impl Checked {
+    /// `limit_bytes` is the cluster's `limits.max_value_size`.
+    pub fn check_value_sizes(&self, data: &DataFile, limit_bytes: u64) -> Result<(), Failure> {
+        let (size_bytes, line) = self.largest_value;
+        if size_bytes <= limit_bytes {
+            return Ok(());
+        }
+        let raise = raftctl("config set").with("limits.max_value_size=4MiB");
+        Err(Failure::new(Code::TooLarge, format!("the value in line {line} of {} is too large", data.name))
+            .cause(format!("it has {size_bytes} bytes, and the cluster's limit is {}", size_text(limit_bytes)))
+            .fix(("split the value, or raise the limit to at most 4 MiB: ", raise)))
+    }
+}
+
+fn cannot_sort(error: &std::io::Error) -> Failure {
+    Failure::new(Code::Unwritable, "cannot compare the keys in a temporary file")
+        .because(error)
+        .fix("set TMPDIR to a directory with 24 bytes of space for each row")
+}
+
+fn repeated_key(data: &DataFile, reading: &Reading, duplicate: Duplicate, count: u64) -> Failure {
+    // Only the hash was kept, so the key is read again.
+    let mut key = None;
+    let _cancelled = data.read(&|_| {}, &mut |row| {
+        key = duplicate.has_key(&row.key).then(|| format!(" `{}`", printable(&row.key, true)));
+        if key.is_some() { Err(ReadError::Cancelled) } else { Ok(()) }
+    });
+    let others = if count > 1 { format!(", and {} repeat a key", counted(count, "row")) } else { String::new() };
+    let other_column = if reading.columns.is_some() { "\nfor another key, add --key-column NAME" } else { "" };
+    Failure::new(Code::InvalidRow, format!("line {} of {} repeats a key", duplicate.line, data.name))
+        .cause(format!("the key{} is also in line {}{others}", key.unwrap_or_default(), duplicate.first_line))
+        .fix(format!("to keep the last value of each key: {}{other_column}", same_command_with("--last-wins")))
+}

@@ -1,0 +1,111 @@
+//! A file of data with the options that say how to read it. The check, the dry run and the import all get their rows
+//! here, so they cannot differ.
+
+use std::fs::File;
+use std::io::{self, BufReader, Read};
+use std::os::unix::fs::FileExt as _;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::codec::text::TextReader;
+
+use super::rows::{NamedColumns, ReadError, Reading, Row, Sink};
+use super::{DataArgs, csv, dotenv, export, json};
+use crate::base::files;
+use crate::commands::submit::InputFormat;
+use crate::text::typed_line::TypedLine;
+
+const BUFFER_BYTES: usize = 64 * 1024;
+
+pub struct DataFile {
+    /// Its name in messages.
+    pub name: String,
+    pub file: File,
+    pub format: InputFormat,
+    pub arguments: DataArgs,
+}
+
+/// Reads a file from its beginning, whatever other readers of it do.
+struct FromStart<'a> {
+    file: &'a File,
+    offset: u64,
+    report_offset: &'a dyn Fn(u64),
+}
+
+impl Read for FromStart<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.file.read_at(buffer, self.offset)?;
+        self.offset += count as u64;
+        (self.report_offset)(self.offset);
+        Ok(count)
+    }
+}
+
+impl DataFile {
+    /// Gives each row to `sink` as it is to be written: decoded, and with the prefix.
+    pub fn read(&self, report_offset: &dyn Fn(u64), sink: &mut Sink<'_>) -> Result<Reading, ReadError> {
+        let arguments = &self.arguments;
+        let open = || {
+            let bytes = FromStart { file: &self.file, offset: 0, report_offset };
+            Ok(BufReader::with_capacity(BUFFER_BYTES, TextReader::new(bytes)))
+        };
+        let prefix = arguments.prefix.as_deref().unwrap_or_default().as_encoded_bytes();
+        let sink = &mut |mut row: Row| {
+            if row.is_base64 || arguments.base64 {
+                row.key = decoded(row.line, "key", &row.key)?;
+                row.value = decoded(row.line, "value", &row.value)?;
+            }
+            row.key.splice(..0, prefix.iter().copied());
+            sink(row)
+        };
+        let columns = NamedColumns { key: arguments.key_column.as_deref(), value: arguments.value_column.as_deref() };
+        let options = csv::Options { columns, delimiter: arguments.delimiter, has_no_header: arguments.no_header };
+        match self.format {
+            InputFormat::Csv => csv::read(&open, options, sink),
+            InputFormat::Json => json::read(&open, columns, false, sink),
+            InputFormat::Jsonl => json::read(&open, columns, true, sink),
+            InputFormat::Env => dotenv::read(open()?, sink),
+            InputFormat::Scan => export::read_table(open()?, sink),
+            InputFormat::Yaml => export::read_yaml(open()?, sink),
+            InputFormat::Commands => unreachable!("commands are not data"),
+        }
+    }
+
+    /// The error for a file that could not be read to its end.
+    pub fn failure(&self, error: ReadError) -> Failure {
+        let name = &self.name;
+        match error {
+            ReadError::Invalid { line, cause } => {
+                Failure::new(Code::InvalidRow, format!("line {line} of {name} is invalid"))
+                    .cause(cause)
+                    .fix("correct the line, and run the same command again")
+            }
+            ReadError::Ambiguous { line, cause, choices } => {
+                let choice = |(case, options): &(&str, String)| format!("for {case}: {}", same_command_with(options));
+                Failure::new(Code::InvalidRow, format!("it is not clear how to read {name}"))
+                    .cause(format!("line {line}: {cause}"))
+                    .fix(choices.iter().map(choice).collect::<Vec<_>>().join("\n"))
+            }
+            ReadError::Unsupported { cause, fix } => {
+                Failure::new(Code::InvalidRow, format!("cannot import {name}")).cause(cause).fix(fix)
+            }
+            ReadError::Unreadable(error) => files::unreadable(Code::LinesUnreadable, name, &error),
+            ReadError::Cancelled => Failure::new(Code::Interrupted, "the import was interrupted"),
+        }
+    }
+}
+
+/// The user's command with one more option. It is a dry run, because the option is only a suggestion.
+pub fn same_command_with(option: &str) -> String {
+    let mut line = TypedLine::of_this_process();
+    if let Some((name, _)) = option.split_once(' ') {
+        line = line.omit(name);
+    }
+    line.0.retain(|word| word != "--dry-run");
+    format!("{line} {option} --dry-run")
+}
+
+fn decoded(line: u64, part: &str, text: &[u8]) -> Result<Vec<u8>, ReadError> {
+    STANDARD.decode(text).map_err(|_| ReadError::invalid(line, format!("the {part} is not base64")))
+}

@@ -1,0 +1,364 @@
+//! Reads JSON without holding the file in memory: one object of keys and values, a list of records, or JSON Lines.
+//!
+//! A string becomes its text. Any other value stays JSON, and its numbers keep every digit.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io::{self, BufRead, Read};
+
+use raftctl_cluster::quoting::quoted;
+use raftctl_kv::codec::text::plain_words;
+use serde::Deserializer as _;
+use serde::de::{Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
+
+use super::rows::{Columns, Lines, NamedColumns, ROW_BYTES_MAX, ReadError, Reading, Row, Sink, without_mark};
+
+/// Fields that `scan -o json` and `get -o json` print beside the key and the value.
+const EXPORTED_FIELDS: [&str; 8] = ["schema", "revision", "created", "version", "base64", "found", "at", "node"];
+
+/// How the rows are arranged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Shape {
+    /// One object, whose names are the keys.
+    Map,
+    /// One list of records.
+    List,
+    /// One record in each line.
+    Lines,
+    /// Records of several lines each, as `jq` prints them.
+    Sequence,
+}
+
+/// `open` returns the text from its beginning. `has_records` says that a single object is a record, too.
+pub fn read<R: BufRead>(
+    open: &dyn Fn() -> Result<R, ReadError>,
+    named: NamedColumns<'_>,
+    has_records: bool,
+    sink: &mut Sink<'_>,
+) -> Result<Reading, ReadError> {
+    let shape = shape_of(open()?, has_records || named.key.is_some() || named.value.is_some())?;
+    let format = match shape {
+        Shape::Map => "a JSON object of keys and values",
+        Shape::List => "a JSON list",
+        Shape::Lines | Shape::Sequence => "JSON Lines",
+    };
+    let place = Place::default();
+    let mut rows = Rows { named, sink, place: &place, reading: Reading::of(format), failure: None };
+    if shape == Shape::Lines {
+        rows.read_lines(open()?)?;
+        return Ok(rows.reading);
+    }
+    let mut parser = serde_json::Deserializer::from_reader(Placed { text: open()?, place: &place });
+    let parsed = if shape == Shape::Sequence {
+        parser.into_iter::<Box<RawValue>>().try_for_each(|record| rows.add_parsed_record(&record?))
+    } else {
+        parser.deserialize_any(&mut rows).and_then(|()| parser.end())
+    };
+    match (rows.failure, parsed) {
+        (Some(failure), _) => Err(failure),
+        (None, Err(error)) => Err(syntax_error(error, 1, &place)),
+        (None, Ok(())) => Ok(rows.reading),
+    }
+}
+
+fn shape_of(text: impl BufRead, has_records: bool) -> Result<Shape, ReadError> {
+    let place = Place::default();
+    let mut placed = Placed { text, place: &place };
+    // The text may begin with any amount of white space.
+    let first = (&mut placed).bytes().find(|byte| !byte.as_ref().is_ok_and(u8::is_ascii_whitespace)).transpose()?;
+    let first_line = place.line();
+    match first {
+        Some(b'[') => return Ok(Shape::List),
+        Some(b'{') => {}
+        None => return Ok(Shape::Lines),
+        Some(_) => return Err(ReadError::invalid(first_line, "expected a JSON object, or a list of objects")),
+    }
+    let mut parser = serde_json::Deserializer::from_reader((&b"{"[..]).chain(placed));
+    let names = parser.deserialize_map(KnownNames(&place)).map_err(|error| syntax_error(error, first_line, &place))?;
+    let is_one_line = place.line() == first_line;
+    let has = |name: &str| names.contains(&name);
+    if has("header") && has("kvs") {
+        let fix = "jq -c '.kvs[] | {key, value: (.value // \"\"), base64: true}' FILE | raftctl submit -";
+        return Err(ReadError::Unsupported { cause: "it is the output of `etcdctl get -w json`", fix });
+    }
+    let is_record = has_records || has("key") && has("value") || has("schema") && has("key") || parser.end().is_err();
+    Ok(match (is_record, is_one_line) {
+        (false, _) => Shape::Map,
+        (true, true) => Shape::Lines,
+        (true, false) => Shape::Sequence,
+    })
+}
+
+/// `first_line` is the line of the file at which the parser began.
+fn syntax_error(error: serde_json::Error, first_line: u64, place: &Place) -> ReadError {
+    if place.is_row_too_long() {
+        return ReadError::too_long(place.line());
+    }
+    if error.is_io() {
+        return ReadError::Unreadable(error.into());
+    }
+    let message = plain_words(&error.to_string());
+    let problem = message.rsplit_once(" at line ").map_or(message.as_str(), |(problem, _)| problem);
+    let problem = problem.replace("EOF while parsing", "the text ends inside");
+    let problem = problem.replace("invalid unicode code point", "the text is not UTF-8; save it as UTF-8");
+    let line = first_line + (error.line() as u64).saturating_sub(1);
+    ReadError::invalid(line, format!("invalid JSON in column {}: {problem}", error.column()))
+}
+
+/// How far the parser has read.
+#[derive(Default)]
+struct Place {
+    /// Line ends before the last byte. The parser reads one byte beyond a number, which may be a line end.
+    line_ends: Cell<u64>,
+    is_at_line_end: Cell<bool>,
+    row_bytes: Cell<usize>,
+}
+
+impl Place {
+    fn line(&self) -> u64 {
+        self.line_ends.get() + 1
+    }
+
+    fn is_row_too_long(&self) -> bool {
+        self.row_bytes.get() > ROW_BYTES_MAX
+    }
+}
+
+/// Gives the parser one byte at a time, and keeps its place.
+struct Placed<'a, R> {
+    text: R,
+    place: &'a Place,
+}
+
+impl<R: BufRead> Read for Placed<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let (Some(&byte), Some(slot)) = (self.text.fill_buf()?.first(), buffer.first_mut()) else { return Ok(0) };
+        self.text.consume(1);
+        *slot = byte;
+        let place = self.place;
+        if place.is_at_line_end.replace(byte == b'\n') {
+            place.line_ends.set(place.line_ends.get() + 1);
+        }
+        place.row_bytes.set(place.row_bytes.get() + 1);
+        if place.is_row_too_long() { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(1) }
+    }
+}
+
+/// Finds the names in an object that show what kind of object it is.
+struct KnownNames<'a>(&'a Place);
+
+impl<'de> Visitor<'de> for KnownNames<'_> {
+    type Value = Vec<&'static str>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Vec<&'static str>, A::Error> {
+        let mut found = Vec::new();
+        while let Some(name) = members.next_key::<String>()? {
+            let mut known = ["key", "value", "schema", "header", "kvs"].into_iter();
+            let new = known.find(|known| name.eq_ignore_ascii_case(known) && !found.contains(known));
+            found.extend(new);
+            members.next_value::<IgnoredAny>()?;
+            self.0.row_bytes.set(0);
+        }
+        Ok(found)
+    }
+}
+
+/// Makes rows of what the parser finds.
+struct Rows<'a, 'b> {
+    named: NamedColumns<'a>,
+    sink: &'a mut Sink<'b>,
+    place: &'a Place,
+    reading: Reading,
+    /// Why the parser was stopped.
+    failure: Option<ReadError>,
+}
+
+impl Rows<'_, '_> {
+    fn read_lines(&mut self, text: impl BufRead) -> Result<(), ReadError> {
+        let mut lines = Lines::new(text);
+        while let Some(line) = lines.read()? {
+            let record = without_mark(&line).trim_end();
+            if !record.is_empty() {
+                self.add_record(lines.number, record)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The line in which a value began that the parser has just read.
+    fn first_line_of(&self, value: &RawValue) -> u64 {
+        self.place.row_bytes.set(0);
+        self.place.line() - value.get().matches('\n').count() as u64
+    }
+
+    fn stop_on_error(&mut self, result: Result<(), ReadError>) -> Result<(), serde_json::Error> {
+        self.failure = result.err();
+        if self.failure.is_some() { Err(serde_json::Error::custom("a row was refused")) } else { Ok(()) }
+    }
+
+    fn add_parsed_record(&mut self, record: &RawValue) -> Result<(), serde_json::Error> {
+        let result = self.add_record(self.first_line_of(record), record.get());
+        self.stop_on_error(result)
+    }
+
+    fn add_record(&mut self, line: u64, record: &str) -> Result<(), ReadError> {
+        if !record.trim_start().starts_with('{') {
+            return Err(ReadError::invalid(line, r#"expected an object, such as {"key": "colour", "value": "green"}"#));
+        }
+        let fields: BTreeMap<String, &RawValue> =
+            serde_json::from_str(record).map_err(|error| syntax_error(error, line, self.place))?;
+        if self.reading.columns.is_none() {
+            self.reading.columns = Some(self.choose_columns(line, &fields)?);
+        }
+        let Columns { key, value } = self.reading.columns.as_ref().expect("they were chosen above");
+        let field = |name: &String| {
+            fields.get(name).ok_or_else(|| ReadError::invalid(line, format!("the field `{name}` is missing")))
+        };
+        if !field(key)?.get().starts_with(|first: char| first == '"' || first == '-' || first.is_ascii_digit()) {
+            return Err(ReadError::invalid(line, format!("the field `{key}` is neither a string nor a number")));
+        }
+        let mut row = Row::new(line, text_of(line, field(key)?)?, Vec::new());
+        // A cluster can have the empty key, but in a file of a user it is a mistake.
+        if row.key.is_empty() && !is_export(&fields) {
+            return Err(ReadError::invalid(line, "the key is empty"));
+        }
+        let Some(value) = value else {
+            row.value = compact(record).into();
+            return (self.sink)(row);
+        };
+        row.value = text_of(line, field(value)?)?.into();
+        row.is_base64 = fields.get("base64").is_some_and(|mark| mark.get() == "true");
+        let is_known = |name: &str| name == "base64" || EXPORTED_FIELDS.contains(&name) && is_export(&fields);
+        let others: Vec<&String> =
+            fields.keys().filter(|name| *name != key && *name != value && !is_known(name)).collect();
+        others.into_iter().for_each(|name| self.reading.ignore(name));
+        (self.sink)(row)
+    }
+
+    fn choose_columns(&self, line: u64, fields: &BTreeMap<String, &RawValue>) -> Result<Columns, ReadError> {
+        if is_export(fields) && !fields.contains_key("value") {
+            return Err(ReadError::invalid(line, "this output of raftctl has no value; export with `scan -o json`"));
+        }
+        let names: Vec<&str> = fields.keys().map(String::as_str).collect();
+        self.named.choose(&names).map_err(|(cause, option)| {
+            let example = quoted(names.first().unwrap_or(&"NAME"));
+            ReadError::Ambiguous {
+                line,
+                cause,
+                choices: vec![("this field, for example", format!("{option} {example}"))],
+            }
+        })
+    }
+}
+
+impl<'de> Visitor<'de> for &mut Rows<'_, '_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object, or a list of objects")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut records: A) -> Result<(), A::Error> {
+        while let Some(record) = records.next_element::<Box<RawValue>>()? {
+            self.add_parsed_record(&record).map_err(A::Error::custom)?;
+        }
+        Ok(())
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
+        while let Some((key, value)) = members.next_entry::<String, Box<RawValue>>()? {
+            let line = self.first_line_of(&value);
+            let result = if key.is_empty() {
+                Err(ReadError::invalid(line, "the key is empty"))
+            } else {
+                text_of(line, &value).and_then(|value| (self.sink)(Row::new(line, key, value)))
+            };
+            self.stop_on_error(result).map_err(A::Error::custom)?;
+        }
+        Ok(())
+    }
+}
+
+fn is_export(fields: &BTreeMap<String, &RawValue>) -> bool {
+    fields.get("schema").is_some_and(|schema| schema.get().starts_with("\"raftctl."))
+}
+
+fn text_of(line: u64, value: &RawValue) -> Result<String, ReadError> {
+    if !value.get().starts_with('"') {
+        return Ok(compact(value.get()));
+    }
+    serde_json::from_str(value.get()).map_err(|_| ReadError::invalid(line, "a string has half of a surrogate pair"))
+}
+
+/// Valid JSON without the white space between its tokens.
+fn compact(json: &str) -> String {
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    let is_kept = |sign: &char| {
+        is_in_string ^= *sign == '"' && !is_escaped;
+        is_escaped = *sign == '\\' && !is_escaped;
+        is_in_string || !sign.is_ascii_whitespace()
+    };
+    json.chars().filter(is_kept).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::rows::found_by;
+    use super::*;
+
+    fn rows(text: &str) -> String {
+        found_by(|sink| read(&|| Ok(text.as_bytes()), NamedColumns::default(), false, sink))
+    }
+
+    #[test]
+    fn every_usual_shape_is_read() {
+        for (text, wanted) in [
+            ("\n{\"a\": \"x\\ny\",\n \"b\": 1.10\n}", "2 a=x\ny | 3 b=1.10"),
+            (
+                "{\"a\": {\n\"b c\": [12345678901234567890123, \"\\\\\", \" \"]}}",
+                r#"1 a={"b c":[12345678901234567890123,"\\"," "]}"#,
+            ),
+            ("[\n{\"key\": \"a\",\n\"value\": \"1\"},\n{\"key\": 7, \"value\": null}]", "2 a=1 | 4 7=null"),
+            ("{\"key\":\"a\",\"value\":\"1\"}\r\n\r\n{\"key\":\"b\",\"value\":\"2\"}\r\n", "1 a=1 | 3 b=2"),
+            ("{\"key\":\"a\",\"value\":\"1\"}", "1 a=1"),
+            ("{\n\"Name\": \"a\", \"Value\": \"1\"\n}\n{\n\"Name\": \"b\", \"Value\": \"2\"\n}", "1 a=1 | 4 b=2"),
+            ("[{\"id\": 1, \"name\": \"Ann\"}]", r#"1 1={"id":1,"name":"Ann"}"#),
+            (r#"{"schema":"raftctl.item/v1","key":"","value":"/w==","base64":true}"#, "1 =/w== (base64)"),
+            ("[]", ""),
+        ] {
+            assert_eq!(rows(text), wanted, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn a_bad_row_is_named_by_its_line() {
+        let record = r#"{"key":"a","value":"1"}"#;
+        for (text, wanted) in [
+            (format!("{record}\n{{\"key\":\"b\"}}"), "invalid line 2: the field `value` is missing"),
+            (
+                format!("{record}\n\n{{\"key\":\"b\","),
+                "invalid line 3: invalid JSON in column 11: the text ends inside",
+            ),
+            (format!("[{record},\n7]"), "invalid line 2: expected an object"),
+            (format!("[{record},\n]"), "invalid line 2: invalid JSON in column 1: trailing comma"),
+            (format!("[{record}]\n[{record}]"), "invalid line 2: invalid JSON in column 1: trailing characters"),
+            ("\n\n{\"a\": 1,\n b: 2}".to_owned(), "invalid line 4: invalid JSON"),
+            (r#"[{"key":null,"value":1}]"#.to_owned(), "invalid line 1: the field `key` is neither"),
+            (
+                r#"{"schema":"raftctl.item/v1","key":"a"}"#.to_owned(),
+                "invalid line 1: this output of raftctl has no value",
+            ),
+            (r#"[{"name":"Ann","age":7}]"#.to_owned(), "ambiguous line 1: --key-column age"),
+            (r#"{"header":{},"kvs":[]}"#.to_owned(), "unsupported: it is the output of `etcdctl"),
+        ] {
+            assert!(rows(&text).starts_with(wanted), "{text:?}: {}", rows(&text));
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! `submit -f` with a file of data: checks every row, then writes one key for each.
+//!
+//! Every row is a put, so an import that has stopped can simply be repeated.
+
+use std::ffi::OsString;
+use std::sync::Arc;
+use std::time::Instant;
+
+use raftctl_client::Client;
+use raftctl_diagnostic::advice::Advice;
+use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_kv::codec::text::values::as_text;
+
+use self::check::Checked;
+pub(super) use self::data_file::DataFile;
+use self::rows::{Columns, Row};
+use self::send::{Limits, Outcome};
+use super::{InputFormat, LinesArgs, WRITE_TIMEOUT};
+use crate::Context;
+use crate::connection::remote;
+use crate::connection::requests::write::settle::Ticket;
+use crate::processes::interrupt::Interrupt;
+use crate::terminal::output::{Cell, Table, object, printable};
+use crate::terminal::progress::Progress;
+use crate::text::words::{counted_in_groups, took};
+
+mod check;
+mod csv;
+mod csv_records;
+mod data_file;
+pub(super) mod dotenv;
+mod duplicates;
+pub(super) mod export;
+mod json;
+mod rows;
+mod send;
+
+const NOTHING_WRITTEN: &str = "nothing was written";
+
+/// How the rows of a file become keys and values.
+#[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
+#[command(next_help_heading = "Files of data")]
+pub struct DataArgs {
+    /// Put this before every key, such as users/
+    #[arg(long, value_name = "PREFIX")]
+    pub prefix: Option<OsString>,
+
+    /// Column or JSON field with the key [default: `key` or `id`]
+    #[arg(long, value_name = "NAME", alias = "key-field")]
+    pub key_column: Option<String>,
+
+    /// Column or JSON field with the value [default: `value`, or the whole row as JSON]
+    #[arg(long, value_name = "NAME", alias = "value-field")]
+    pub value_column: Option<String>,
+
+    /// The CSV file has no header, only a key and a value in each row
+    #[arg(long, conflicts_with_all = ["key_column", "value_column"])]
+    pub no_header: bool,
+
+    /// Character between the columns of a CSV file, or `tab` [default: detected]
+    #[arg(long, value_name = "CHARACTER", value_parser = delimiter)]
+    pub delimiter: Option<char>,
+
+    /// The keys and values in the file are base64
+    #[arg(long)]
+    pub base64: bool,
+
+    /// Accept several rows with the same key, and keep the value of the last one
+    #[arg(long)]
+    pub last_wins: bool,
+}
+
+fn delimiter(text: &str) -> Result<char, &'static str> {
+    match text {
+        "tab" | "\\t" => Ok('\t'),
+        _ => text.parse().ok().filter(|sign| !"\"\r\n".contains(*sign)).ok_or("expected one character, or `tab`"),
+    }
+}
+
+pub(super) fn run(context: &Context, arguments: &LinesArgs, data: DataFile) -> Result<Exit, Failure> {
+    refuse_unused_options(arguments, &data)?;
+    let began = Instant::now();
+    let interrupt = Interrupt::listen()?;
+    let checked = check_rows(context, &data, &interrupt).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
+    context.printer.note(description(&data, &checked));
+    for (warning, line) in &checked.reading.warnings {
+        context.printer.alert(format_args!("line {line}: {warning}"));
+    }
+    if arguments.dry_run {
+        return preview(context, &data, &checked, &interrupt);
+    }
+    let data = Arc::new(data);
+    let limits = Limits {
+        in_flight: arguments.in_flight(),
+        timeout: context.timeout_or(WRITE_TIMEOUT),
+        has_repeated_keys: checked.repeated_count > 0,
+    };
+    let (outcome, ticket) = remote::block_on(remote::with_client(context, None, async |client| {
+        let limit_bytes =
+            value_limit(context, client, &interrupt).await.map_err(|failure| failure.also(NOTHING_WRITTEN))?;
+        checked.check_value_sizes(&data, limit_bytes).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
+        client.open_session();
+        let progress = Progress::of_items(context, "importing", "rows", Some(checked.row_count));
+        let outcome = send::send(client, &data, limits, interrupt.clone(), &progress).await?;
+        Ok((outcome, Ticket::of_all_writes(client).expect("the session was opened above")))
+    }))?;
+    if context.printer.is_table() {
+        context.printer.line(summary(&data, &checked, &outcome, began))?;
+    } else {
+        print_document(context, &data, &checked, &outcome, Some(ticket).filter(|_| outcome.unknown > 0))?;
+    }
+    unfinished(&data, &checked, outcome, ticket).map_or(Ok(Exit::Done), Err)
+}
+
+/// An option without effect would let the user believe that the file was read differently.
+fn refuse_unused_options(arguments: &LinesArgs, data: &DataFile) -> Result<(), Failure> {
+    let options = &data.arguments;
+    let is_table = data.format == InputFormat::Csv;
+    let has_columns = is_table || matches!(data.format, InputFormat::Json | InputFormat::Jsonl);
+    let unused = [
+        ("--keep-going", arguments.keep_going),
+        ("--from-line", arguments.from_line.is_some()),
+        ("--delimiter", options.delimiter.is_some() && !is_table),
+        ("--no-header", options.no_header && !is_table),
+        ("--key-column", options.key_column.is_some() && !has_columns),
+        ("--value-column", options.value_column.is_some() && !has_columns),
+    ];
+    let Some((option, _)) = unused.into_iter().find(|(_, is_given)| *is_given) else { return Ok(()) };
+    Err(Failure::new(Code::Usage, format!("{option} cannot be used with {}", data.name))
+        .cause(format!("its format is {}, and all its rows are checked before the first write", data.format.word()))
+        .fix(format!("omit {option}; if the file has another format, name it with --input-format")))
+}
+
+fn check_rows(context: &Context, data: &DataFile, interrupt: &Interrupt) -> Result<Checked, Failure> {
+    let size_bytes = data.file.metadata().map_err(|error| data.failure(error.into()))?.len();
+    let progress = Progress::new(context, "checking the rows", size_bytes);
+    check::check(data, &progress, &|| interrupt.is_over())
+}
+
+/// The cluster's `limits.max_value_size`.
+async fn value_limit(context: &Context, client: &mut Client, interrupt: &Interrupt) -> Result<u64, Failure> {
+    let mut interrupt = interrupt.clone();
+    tokio::select! {
+        in_force = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)) => match in_force {
+            Ok(in_force) => Ok(in_force.settings.max_value_size),
+            Err(error) => Err(remote::failure("the request for the cluster's limits", &error)),
+        },
+        () = interrupt.wait() => Err(Failure::new(Code::Interrupted, "the import was interrupted")),
+    }
+}
+
+/// Says how the file is read.
+fn description(data: &DataFile, checked: &Checked) -> String {
+    let reading = &checked.reading;
+    let name = |column: &str| format!("`{}`", printable(column.as_bytes(), true));
+    let mut text = format!("{} is {}", data.name, reading.format);
+    if let Some(Columns { key, value }) = &reading.columns {
+        let value = value.as_deref().map_or_else(|| "the whole row as JSON".to_owned(), name);
+        text = format!("{text}; the key is {}, and the value is {value}", name(key));
+    }
+    if !reading.ignored.is_empty() {
+        let ignored: Vec<String> = reading.ignored.iter().map(|column| name(column)).collect();
+        text = format!("{text}\nnot imported: {}", ignored.join(", "));
+    }
+    text
+}
+
+/// A dry run needs no cluster, so that a file can be checked anywhere.
+fn preview(context: &Context, data: &DataFile, checked: &Checked, interrupt: &Interrupt) -> Result<Exit, Failure> {
+    let printer = &context.printer;
+    let ask = async |client: &mut Client| value_limit(context, client, interrupt).await;
+    match remote::block_on(remote::with_client(context, None, ask)) {
+        Ok(limit_bytes) => checked.check_value_sizes(data, limit_bytes)?,
+        Err(failure) if failure.code == Code::Interrupted => return Err(failure),
+        Err(failure) => printer.alert(format_args!("the sizes of the values were not checked: {}", failure.what)),
+    }
+    if !printer.is_table() {
+        return print_document(context, data, checked, &Outcome::default(), None).map(|()| Exit::Done);
+    }
+    let mut table = Table::new(&[">LINE", "KEY", "VALUE"]);
+    for row in &checked.first_rows {
+        table.row([row.line.to_string(), printable(&row.key, true), printable(&row.value, true)].map(Cell::from));
+    }
+    if !table.is_empty() {
+        printer.table(&table)?;
+    }
+    let keys = counted_in_groups(checked.row_count - checked.repeated_count, "key");
+    printer.line(format_args!("This would write {keys}, and overwrite those that exist. Nothing was written."))?;
+    Ok(Exit::Done)
+}
+
+fn summary(data: &DataFile, checked: &Checked, outcome: &Outcome, began: Instant) -> String {
+    let name = &data.name;
+    if outcome.written == checked.row_count {
+        let keys = counted_in_groups(checked.row_count - checked.repeated_count, "key");
+        return format!("Imported {keys} from {name}{}.", took(began.elapsed()));
+    }
+    let rows = counted_in_groups(checked.row_count, "row");
+    format!("Imported {} of {rows} from {name}.", indicatif::HumanCount(outcome.written))
+}
+
+fn print_document(
+    context: &Context,
+    data: &DataFile,
+    checked: &Checked,
+    outcome: &Outcome,
+    ticket: Option<Ticket>,
+) -> Result<(), Failure> {
+    let view_of = |row: &Row| {
+        let (texts, base64) = as_text(&[&row.key, &row.value], false);
+        object! { line: row.line, key: texts[0].clone(), value: texts[1].clone(), base64 }
+    };
+    let columns = checked.reading.columns.as_ref();
+    let document = object! {
+        format: data.format.word(),
+        key_column: columns.map(|columns| &columns.key),
+        value_column: columns.and_then(|columns| columns.value.as_ref()),
+        ignored_columns: &checked.reading.ignored,
+        rows: checked.row_count,
+        keys: checked.row_count - checked.repeated_count,
+        written: outcome.written,
+        unknown: outcome.unknown,
+        ticket: ticket.map(|ticket| ticket.to_string()),
+        first_rows: checked.first_rows.iter().map(view_of).collect::<Vec<_>>(),
+    };
+    context.printer.document("raftctl.imported/v1", &document)
+}
+
+/// The error of an import that has not written exactly the rows that were checked.
+fn unfinished(data: &DataFile, checked: &Checked, outcome: Outcome, ticket: Ticket) -> Option<Failure> {
+    const REPEAT: &str = "run the same command again; it writes every key again, with the same value";
+    let is_interrupted_late = outcome.failure.as_ref().is_some_and(|failure| failure.code == Code::Interrupted);
+    if outcome.written == checked.row_count && (outcome.failure.is_none() || is_interrupted_late) {
+        return None;
+    }
+    let changed = || Failure::new(Code::LinesFailed, format!("{} has changed since it was checked", data.name));
+    let failure = outcome.failure.unwrap_or_else(changed);
+    if outcome.unknown > 0 {
+        let writes = counted_in_groups(outcome.unknown, "write");
+        let exit = if failure.exit == Exit::Interrupted { Exit::Interrupted } else { Exit::Unknown };
+        let fix =
+            (format!("{writes} can still be applied, so first run: "), ticket.command(), format!("\nthen {REPEAT}"));
+        return Some(failure.fix(fix).exit(exit));
+    }
+    let fix: Advice = match failure.fix.clone() {
+        Some(fix) => (fix, format!("\nthen {REPEAT}")).into(),
+        None => REPEAT.into(),
+    };
+    Some(failure.fix(fix))
+}

@@ -1,0 +1,220 @@
+//! Opens the input of `submit -f`, and tells commands from data by their content.
+//!
+//! Commands are sent as they arrive, so only the first line is read ahead. Data is read twice, because every row is
+//! checked before the first write. Data from a pipe is therefore copied to a temporary file.
+
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, Cursor, Read, Seek as _};
+use std::path::{Path, PathBuf};
+
+use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::codec::text::{self, TextReader};
+use raftctl_storage::snapshot_file::SNAPSHOT_MAGIC;
+
+use super::InputFormat;
+use super::import::{dotenv, export};
+use crate::base::files;
+use crate::base::input_lines::Blocking;
+use crate::connection::requests::write::parse::OPERATIONS;
+use crate::text::hints::did_you_mean;
+
+/// Maximum number of bytes that are read to find the first line with content.
+const PEEK_BYTES_MAX: u64 = 1024 * 1024;
+
+/// A file or stdin, before anything was read.
+pub(super) struct Source {
+    /// Its name in messages.
+    pub name: String,
+    path: Option<PathBuf>,
+    /// None for stdin.
+    file: Option<File>,
+}
+
+pub(super) enum Input {
+    Commands {
+        bytes: Box<dyn Read + Send>,
+        /// Known for a regular file.
+        size_bytes: Option<u64>,
+    },
+    Data {
+        file: File,
+        format: InputFormat,
+    },
+}
+
+impl Source {
+    pub(super) fn open(path: Option<&Path>) -> Result<Source, Failure> {
+        let Some(path) = path.filter(|path| path.as_os_str() != "-") else {
+            return Ok(Source { name: "the input".to_owned(), path: None, file: None });
+        };
+        let name = path.display().to_string();
+        let unreadable = Failure::new(Code::LinesUnreadable, format!("cannot read {name}"));
+        if path.is_dir() {
+            return Err(unreadable.cause("it is a directory").fix("name one file in it"));
+        }
+        let file = File::open(path).map_err(|error| unreadable.because(&error).fix("check the path"))?;
+        Ok(Source { name, path: Some(path.to_owned()), file: Some(file) })
+    }
+
+    /// Blocks until the first line with content has arrived, and for data from a pipe until its end.
+    ///
+    /// With `skips_lines`, the user expects invalid lines among commands, so any command near the beginning counts.
+    pub(super) fn recognize(self, named: Option<InputFormat>, skips_lines: bool) -> Result<Input, Failure> {
+        let unreadable = |error: io::Error| files::unreadable(Code::LinesUnreadable, &self.name, &error);
+        let metadata = self.file.as_ref().map(File::metadata).transpose().map_err(unreadable)?;
+        let size_bytes = metadata.filter(std::fs::Metadata::is_file).map(|metadata| metadata.len());
+        let bytes: Box<dyn Read + Send> = match &self.file {
+            Some(file) => Box::new(file.try_clone().map_err(unreadable)?),
+            None => Box::new(io::stdin()),
+        };
+        let mut recorded = Recorded { source: Blocking(bytes), bytes: Vec::new() };
+        let mut formats = lines_with_content(&mut recorded).map(|line| format_of(&line, self.path.as_deref()));
+        let mut found = formats.next().unwrap_or(InputFormat::Commands);
+        if skips_lines && found != InputFormat::Commands && formats.any(|format| format == InputFormat::Commands) {
+            found = InputFormat::Commands;
+        }
+        drop(formats);
+        if let Some(failure) = self.refusal_of_binary(&recorded.bytes) {
+            return Err(failure);
+        }
+        let format = named.unwrap_or(found);
+        let mut whole = Cursor::new(recorded.bytes).chain(recorded.source);
+        if format == InputFormat::Commands {
+            return Ok(Input::Commands { bytes: Box::new(whole), size_bytes });
+        }
+        let mut file = match &self.file {
+            Some(file) if size_bytes.is_some() => file.try_clone().map_err(unreadable)?,
+            _ => copy_to_temporary_file(&mut whole)?,
+        };
+        file.rewind().map_err(unreadable)?;
+        Ok(Input::Data { file, format })
+    }
+
+    /// The error for a file that is not text, if its first bytes show what it is.
+    fn refusal_of_binary(&self, start: &[u8]) -> Option<Failure> {
+        let path = self.path.as_deref().map_or_else(|| "FILE".to_owned(), quoted_path);
+        let failure = Failure::new(Code::InvalidLine, format!("{} is not text", self.name));
+        if start.starts_with(b"PK\x03\x04") || start.starts_with(b"\xd0\xcf\x11\xe0") {
+            let failure = failure.cause("it is a spreadsheet, or a ZIP archive");
+            return Some(failure.fix("save the sheet as \"CSV UTF-8\", or unpack the archive"));
+        }
+        if start.starts_with(b"\x1f\x8b") {
+            let fix = (format!("gzip -dc {path} | "), raftctl("submit").with("-"));
+            return Some(failure.cause("it is compressed with gzip").fix(fix));
+        }
+        if start.starts_with(&SNAPSHOT_MAGIC) {
+            let fix = raftctl("restore").with(format_args!("--all --from {path} --dry-run"));
+            return Some(failure.cause("it is a backup").fix(("to see which of its keys are missing: ", fix)));
+        }
+        None
+    }
+}
+
+/// A reader that keeps what it has read, so that it can be read again.
+struct Recorded<R> {
+    source: R,
+    bytes: Vec<u8>,
+}
+
+impl<R: Read> Read for Recorded<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.source.read(buffer)?;
+        self.bytes.extend_from_slice(&buffer[..count]);
+        Ok(count)
+    }
+}
+
+/// The first lines that are neither blank nor comments. They end at an error, which the reader of the format meets
+/// again, and reports with its line.
+fn lines_with_content(bytes: impl Read) -> impl Iterator<Item = Vec<u8>> {
+    let lines = BufReader::new(TextReader::new(bytes)).take(PEEK_BYTES_MAX).split(b'\n').map_while(Result::ok);
+    let lines = lines.map(|line| text::trim_line(&line).to_vec());
+    lines.filter(|line| line.trim_ascii().first().is_some_and(|first| *first != b'#'))
+}
+
+/// A command wins over the name of the file, because files of commands may have any name. A line that fits no format
+/// counts as a command with a mistake.
+fn format_of(first_line: &[u8], path: Option<&Path>) -> InputFormat {
+    let line = String::from_utf8_lossy(first_line);
+    let content = line.trim();
+    let first_word = content.split([' ', '\t']).next().unwrap_or_default();
+    if OPERATIONS.contains(&first_word.trim_matches(['"', '\''])) {
+        return InputFormat::Commands;
+    }
+    let extension = path.and_then(Path::extension).unwrap_or_default().to_string_lossy().to_lowercase();
+    let is_csv_by_name = ["csv", "tsv"].contains(&extension.as_str());
+    let is_json_by_name = ["json", "jsonl", "ndjson"].contains(&extension.as_str());
+    if resembles_command(content.split(['=', ',', ';', '\t', '|']).next().unwrap_or_default()) && !is_csv_by_name {
+        InputFormat::Commands
+    } else if is_json_by_name || content.starts_with(['{', '[']) && !is_ini_section(content) {
+        InputFormat::Json
+    } else if content == export::YAML_SEPARATOR {
+        InputFormat::Yaml
+    } else if is_csv_by_name || content.starts_with("sep=") && content.len() <= "sep=;".len() {
+        InputFormat::Csv
+    } else if dotenv::is_assignment(content) {
+        InputFormat::Env
+    } else if line.contains([',', ';', '\t', '|']) {
+        InputFormat::Csv
+    } else {
+        InputFormat::Commands
+    }
+}
+
+/// Whether the text before the first delimiter looks like a command with a mistake.
+fn resembles_command(text: &str) -> bool {
+    let Some((word, _)) = text.trim().split_once(' ') else { return false };
+    did_you_mean(&word.to_lowercase(), OPERATIONS).is_some() || word.eq_ignore_ascii_case("set")
+}
+
+fn is_ini_section(line: &str) -> bool {
+    line.strip_prefix('[').is_some_and(|name| name.starts_with(char::is_alphabetic) && !name.contains(','))
+}
+
+fn copy_to_temporary_file(bytes: &mut impl Read) -> Result<File, Failure> {
+    let failed = |error: io::Error| {
+        Failure::new(Code::LinesUnreadable, "cannot copy the input to a temporary file")
+            .because(&error)
+            .fix("name a file with -f, or set TMPDIR to a directory with enough space")
+    };
+    let mut file = files::unnamed_temporary_file().map_err(failed)?;
+    io::copy(bytes, &mut file).map_err(failed)?;
+    Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_are_recognized_whatever_the_name_of_their_file() {
+        for line in ["put a,b c", "  incr a", "delete a=b", "put\tkey\tvalue", "'put' a b", "txn -f a.json"] {
+            for name in ["data.csv", "data.json", ".env", "data"] {
+                assert_eq!(format_of(line.as_bytes(), Some(Path::new(name))), InputFormat::Commands, "{line} {name}");
+            }
+        }
+    }
+
+    #[test]
+    fn data_is_recognized_without_a_name() {
+        for (line, format) in [
+            ("key,value", InputFormat::Csv),
+            ("Customer number;Name", InputFormat::Csv),
+            ("sep=;", InputFormat::Csv),
+            ("a\tb", InputFormat::Csv),
+            ("HOSTS=a,b", InputFormat::Env),
+            ("export PORT = 80", InputFormat::Env),
+            ("put=1", InputFormat::Env),
+            (" [", InputFormat::Json),
+            ("{\"a\":1}", InputFormat::Json),
+            ("---", InputFormat::Yaml),
+            ("ptu a b,c", InputFormat::Commands),
+            ("PUT a b,c", InputFormat::Commands),
+            ("[database]", InputFormat::Commands),
+        ] {
+            assert_eq!(format_of(line.as_bytes(), None), format, "{line}");
+        }
+    }
+}
