@@ -1,8 +1,5 @@
 //! A session of a user who comes from docker compose, kubectl and etcdctl. Unit tests have the other lines.
 
-use raftctl::cli::facts::{self, Facts};
-use raftctl::cli::help;
-
 use crate::common::{Home, raftctl};
 
 #[test]
@@ -99,24 +96,6 @@ fn a_line_of_another_tool_runs_only_where_and_as_it_would_there() {
 }
 
 #[test]
-fn advice_for_every_wrong_guess_keeps_the_cluster() {
-    let (home, root) = (Home::new(), help::command());
-    let commands = facts::commands(&root);
-    let guesses = commands.iter().filter_map(|(_, command)| command.get::<Facts>()).flat_map(Facts::typed);
-    let mut checked = 0;
-    for guess in guesses {
-        let (_, output) = typed(&home, &format!("{guess} --cluster x"), &[]);
-        // Some guesses are translated and run.
-        let Some((_, advice)) = output.split_once("try:").filter(|_| output.contains("E0102")) else { continue };
-        for line in advice.split("raftctl ").skip(1).filter(|line| !line.starts_with("join")) {
-            assert!(line.contains("--cluster x"), "{guess}: {output}");
-            checked += 1;
-        }
-    }
-    assert!(checked > 50, "{checked}");
-}
-
-#[test]
 fn advice_keeps_the_meaning_of_the_typed_options() {
     let home = Home::new();
     for (line, advice) in [
@@ -204,7 +183,7 @@ fn options_without_a_name_do_not_change_demo_while_another_cluster_is_selected()
     for line in ["cluster up -d --fresh --yes", "cluster up -d --set raft.election_timeout=2s"] {
         assert!(typed(&home, line, &[]).1.contains("E0202"), "{line}");
     }
-    assert!(typed(&home, "member replace n1", &[]).1.contains("--replace NODE"));
+    assert!(typed(&home, "member replace n1", &[]).1.contains("--replace n1"));
 }
 
 #[test]
@@ -229,4 +208,36 @@ fn an_option_after_an_unset_variable_is_not_the_start_of_a_deletion() {
 fn a_command_may_delete_its_temporary_cluster() {
     let ran = Home::new().follow("raftctl cluster run --nodes 1 -- raftctl cluster down --purge --yes");
     assert!(ran.exit == 0 && !ran.stderr.contains("cannot remove"), "{ran:?}");
+}
+
+/// Each guess must lead to the command that its author wanted, and typing all of its advice must do no harm.
+#[test]
+fn the_advice_for_a_guess_works_when_it_is_typed() {
+    let home = Home::up(&[]);
+    let mut reader = home.reader();
+    reader.ok("raftctl put colour green && printf 'key,value\\nsize,7\\n' > data.csv");
+    for (guess, wanted) in [
+        ("export", "scan -o json"),
+        ("import data.csv", "submit -f data.csv --dry-run"),
+        ("node list", "member list"),
+        ("node status n1", "inspect n1"),
+        ("get nodes", "member list"),
+        ("log -n 3", "log show --tail 3"),
+        ("blame colour", "log show --key colour"),
+        ("show 4", "log show --index 4"),
+        ("backup status", "status"),
+        ("cluster upp", "cluster up --help"),
+        ("remove node n2", "member remove n2 --plan"),
+        ("flush", "delete --all --dry-run"),
+    ] {
+        let (printed, exit) = reader.run(&format!("raftctl {guess}"));
+        let advised: Vec<&str> = printed.iter().filter_map(|line| Some(line.split_once("raftctl ")?.1)).collect();
+        assert!(exit != 0 && advised.contains(&wanted), "{guess}: {printed:#?}");
+        for line in advised.iter().filter(|line| !line.contains(|sign: char| sign.is_ascii_uppercase())) {
+            reader.ok(&format!("raftctl {line}"));
+        }
+    }
+    assert_eq!(home.ok(&["scan"]).stdout, "colour\tgreen\n");
+    assert_eq!(home.ok(&["member", "list"]).stdout.matches("voter").count(), 3);
+    assert_eq!(reader.run("ls").0, ["data.csv"]);
 }

@@ -27,7 +27,7 @@ const STDIN_BYTES_MAX: u64 = 16 << 20;
 /// Call the program that the cluster runs
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Read and write"))]
-#[command(add = facts::asks_cluster().guess(&["invoke"], "`call` calls your program", "REQUEST"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl cluster up -d --program 'python3 bank.py'

@@ -62,8 +62,7 @@ pub struct AddArgs {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::chooses_no_cluster()
-    .guess(&["use", "cluster use", "config set-context"], "`context use` selects the cluster that commands use", "NAME"))]
+#[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl context use prod

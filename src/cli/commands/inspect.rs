@@ -22,8 +22,7 @@ mod summary;
 
 /// Identify raftctl files and directories, and show their contents
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::Heading("Inspect offline"), add = facts::chooses_no_cluster().reads()
-    .guess(&["describe"], "`inspect` shows the files of a node, `status` the running cluster", ""))]
+#[command(add = facts::Heading("Inspect offline"), add = facts::chooses_no_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl inspect n1

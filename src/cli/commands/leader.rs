@@ -33,9 +33,7 @@ pub enum Command {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster()
-    .guess(&["transfer"], "`leader transfer` hands leadership to another node", "")
-    .guess(&["move-leader"], "`leader transfer` hands leadership to another node", "--to NODE"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl leader transfer

@@ -36,8 +36,7 @@ use crate::terminal::output::{object, printable};
 /// Restore keys to an earlier state, for example after an accidental deletion
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Back up and recover"))]
-#[command(add = facts::asks_cluster()
-    .guess(&["undo", "undelete", "rollback", "revert"], "`restore` undoes changes to keys", "--prefix PREFIX --at 10m"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl restore --prefix prod/ --at 14:02Z --dry-run      what would change, compared with 14:02 today (UTC)

@@ -13,10 +13,7 @@ use crate::targets::selection;
 /// Show the state of a cluster: leader, members and problems
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(add = facts::Heading("Observe"))]
-#[command(add = facts::asks_cluster().reads()
-    .guess(&["endpoint", "alarm"], "`status` shows all nodes, and --check reports whether they are healthy", "")
-    .guess(&["compact", "defrag"], "nodes compact their logs by themselves, and have nothing to defragment", "")
-    .guess(&["health", "ping"], "`status --check` reports whether the cluster is healthy", "--check"))]
+#[command(add = facts::asks_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl status

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftctl_admin::invitations::{InvitationRequest, WITHDRAWAL};
-use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::InvitationId;
 
@@ -40,12 +40,7 @@ Examples:
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster()
-    .guess_with(&["member add"], "a new node joins by itself, with a token from an existing member", then_join)
-    .guess_with(&["cluster join"], "new nodes join with a token", then_join)
-    .guess_with(&["member replace"], "a joining node can replace an existing member", |_| {
-        then_join(raftctl("token create").with("--replace NODE"))
-    }))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl token create
@@ -85,10 +80,6 @@ pub struct RevokeArgs {
     /// ID of the invitation, as shown by `token list`
     #[arg(value_name = "ID")]
     pub id: String,
-}
-
-fn then_join(create: CommandLine) -> Advice {
-    (create, " here, then ", raftctl("join").with("-"), " on the new machine").into()
 }
 
 pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {

@@ -101,7 +101,7 @@ fn scale(line: &TypedLine, words: &[&str]) -> Option<Advice> {
     Some(raftctl("cluster scale").with(count).with(if is_named_otherwise { "--help" } else { "" }).into())
 }
 
-fn value_of(words: &[String], option: &str) -> Option<String> {
+pub fn value_of(words: &[String], option: &str) -> Option<String> {
     words.iter().enumerate().find_map(|(at, word)| match word.strip_prefix(option)? {
         "" => words.get(at + 1).cloned(),
         joined => joined.strip_prefix('=').map(str::to_owned),

@@ -103,6 +103,15 @@ pub fn refusal_of(line: &TypedLine) -> Option<clap::Error> {
     help::command().try_get_matches_from(words).err()
 }
 
+/// A word that the parser names in its error.
+pub fn context_text(error: &clap::Error, kind: ContextKind) -> Option<String> {
+    match error.get(kind)? {
+        ContextValue::String(text) => Some(text.clone()),
+        ContextValue::Strings(list) => list.first().cloned(),
+        _ => None,
+    }
+}
+
 /// The positions of the words that name a command and its parents, and that of the first other word that is no option.
 pub fn command_places(line: &TypedLine) -> (Vec<usize>, Option<usize>) {
     let root = help::command();

@@ -3,8 +3,10 @@
 pub(crate) mod command_list;
 pub mod completions;
 pub(crate) mod corrections;
+pub(crate) mod guesses;
 pub(crate) mod habits;
 pub mod help;
+mod misplaced;
 mod names;
 pub(crate) mod run;
 pub(crate) mod surroundings;

@@ -1,24 +1,27 @@
-//! Suggests the right line for wrong commands: words of other tools, words that belong below another command, words
-//! that a later version will have, and typing mistakes.
+//! Suggests the right line for wrong commands: words of other tools, words that belong below another command, and
+//! typing mistakes.
 //!
 //! If the command that the user probably misspelt creates or changes something, only its help is suggested.
 
 use std::ffi::OsString;
 
 use clap::CommandFactory as _;
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::{ContextKind, ErrorKind};
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 
 use crate::Cli;
 use crate::base::facts::{self, Facts, Offer, Place};
-use crate::entry::{corrections, habits, help};
+use crate::entry::guesses::{self, Attempt, Meaning};
+use crate::entry::habits::context_text;
+use crate::entry::{corrections, habits, help, misplaced};
 use crate::text::hints::did_you_mean;
 use crate::text::typed_line::TypedLine;
+use crate::text::{catalogue, words};
 
-/// Commands that are planned, and that this version does not have.
-const PLANNED_COMMANDS: &[&[&str]] = &[&["chaos"]];
+/// Maximum number of commands that are offered for a word in their descriptions.
+const RELATED_COMMANDS_MAX: usize = 3;
 
 /// The same arguments with `--help` at their end, if the user typed `help` in the place of a command.
 pub fn help_wanted(error: &clap::Error, typed: &[OsString]) -> Option<Vec<OsString>> {
@@ -77,7 +80,8 @@ fn general_failure(error: &clap::Error, line: &TypedLine) -> Failure {
         let at = typed.iter().position(|one| *one == *word).unwrap_or(typed.len());
         let (parents, arguments) = (command_words(&typed[..at]), arguments_of(line));
         let volumes = (parents.is_empty() && word == "down").then(|| down_with_volumes(&arguments)).flatten();
-        return volumes.unwrap_or_else(|| wrong_command(&parents, &word, &arguments));
+        return volumes
+            .unwrap_or_else(|| wrong_command(&Attempt { parents: &parents, word: &word, arguments: &arguments }));
     }
     let arguments: Vec<&str> = line.0.iter().skip_while(|word| *word != "lease").skip(1).map(String::as_str).collect();
     if words.last().is_some_and(|last| last == "lease")
@@ -88,18 +92,51 @@ fn general_failure(error: &clap::Error, line: &TypedLine) -> Failure {
             .fix(raftctl(command));
     }
     let failure = plain(error);
-    match option_advice(error, &words, line) {
-        Some(advice) => failure.fix(advice),
-        None if failure.fix.is_none() => failure.fix(help_line(&words)),
-        None if error.kind() == ErrorKind::MissingRequiredArgument => {
+    if let Some(meaning) = meaning_of_argument(error, &words, line) {
+        return failure.cause(meaning.why).fix(meaning.advice);
+    }
+    if let Some(advice) = foreign_advice(error, &words, line).or_else(|| misplaced::advice(error, line)) {
+        return failure.fix(advice);
+    }
+    let has_similar =
+        [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand].iter().any(|kind| error.get(*kind).is_some());
+    match unknown_argument(error) {
+        Some(option) if option.starts_with('-') && !has_similar => unknown_option(failure, &words, line),
+        _ if failure.fix.is_none() => failure.fix(help_line(&words)),
+        _ if [ErrorKind::MissingRequiredArgument, ErrorKind::UnknownArgument].contains(&error.kind())
+            && !has_similar =>
+        {
             let mut usage = failure.fix_text();
-            if words.last().is_some_and(|word| word == "put") {
+            if words.last().is_some_and(|word| word == "put") && error.kind() == ErrorKind::MissingRequiredArgument {
                 usage.push_str("\nto read the value from stdin, add -f -");
             }
             failure.fix(format!("{usage}\n{} has examples", help_line(&words)))
         }
-        None => failure,
+        _ => failure,
     }
+}
+
+fn unknown_argument(error: &clap::Error) -> Option<String> {
+    context_text(error, ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::UnknownArgument)
+}
+
+/// The meaning of a word after a command that takes no argument, such as `list` in `node list`.
+fn meaning_of_argument(error: &clap::Error, command: &[String], line: &TypedLine) -> Option<Meaning> {
+    let word = unknown_argument(error)?;
+    let (places, first_other) = habits::command_places(line);
+    if line.0[first_other?] != word {
+        return None;
+    }
+    let attempt = Attempt { parents: command.get(..places.len())?, word: &word, arguments: &arguments_of(line) };
+    guesses::meaning_of(&attempt).or_else(|| guesses::meaning_as_argument(&attempt).filter(|_| command == ["node"]))
+}
+
+/// Alone, the parser would only say how to pass the option as a value.
+fn unknown_option(failure: Failure, words: &[String], line: &TypedLine) -> Failure {
+    let cause = facts::command(&Cli::command(), &words.join(" ")).and_then(misplaced::options_of);
+    let help = format!("{} explains the options", help_line(words));
+    let advice = value_advice(line).map_or_else(|| Advice::from(&help), |advice| (&help, "\n", advice).into());
+    Failure { cause, ..failure }.fix(advice)
 }
 
 /// The failure for `down` of docker compose, if its arguments ask to delete the volumes.
@@ -109,7 +146,7 @@ fn down_with_volumes(arguments: &[String]) -> Option<Failure> {
     let rest: Vec<String> = arguments.iter().filter(|word| !is_volumes(word)).cloned().collect();
     // Without the name that the user has typed, the command would stop another cluster.
     let name = if rest.iter().all(|word| word.starts_with('-')) { "" } else { "NAME" };
-    let line = with_arguments("cluster down", "", &rest).unwrap_or_else(|| raftctl("cluster down").with(name));
+    let line = with_arguments("cluster down", &rest).unwrap_or_else(|| raftctl("cluster down").with(name));
     let failure = Failure::new(Code::UnknownCommand, format!("`down {option}` is not supported"));
     Some(failure.cause("`cluster down` keeps the data; add --purge to delete it").fix(line))
 }
@@ -136,61 +173,86 @@ fn arguments_of(line: &TypedLine) -> Vec<String> {
     TypedLine(line.0[wrong + 1..].to_vec()).with(&before.collect::<Vec<_>>()).0
 }
 
-/// A command with the user's arguments in place of the first placeholder in `pattern`, or else after it. None if the
-/// user gave none, or if the command does not take them.
-fn with_arguments(command: &str, pattern: &str, arguments: &[String]) -> Option<CommandLine> {
-    let is_placeholder = |word: &String| word.bytes().all(|byte| byte.is_ascii_uppercase());
-    let mut words: Vec<String> = command.split(' ').chain(pattern.split_whitespace()).map(str::to_owned).collect();
-    let at = words.iter().position(is_placeholder).unwrap_or(words.len());
-    words.retain(|word| !is_placeholder(word));
-    words.splice(at..at, arguments.iter().cloned());
-    let (line, refusal) = habits::translated(TypedLine(words));
-    let rest = line.0.iter().skip(command.split(' ').count()).map(|word| quoted(word)).collect::<Vec<_>>();
+/// A command with the user's arguments. None if the user gave none, or if the command does not take them.
+fn with_arguments(command: &str, arguments: &[String]) -> Option<CommandLine> {
+    let words = command.split(' ').map(str::to_owned).chain(arguments.iter().cloned());
+    let (line, refusal) = habits::translated(TypedLine(words.collect()));
     let is_same_command = line.0.join(" ").starts_with(command);
-    (!arguments.is_empty() && refusal.is_none() && is_same_command)
-        .then(|| raftctl(command.to_owned()).with(rest.join(" ")))
+    (!arguments.is_empty() && refusal.is_none() && is_same_command).then(|| corrections::command_line(&line))
 }
 
-fn wrong_command(words: &[String], word: &str, arguments: &[String]) -> Failure {
-    let mut full: Vec<&str> = words.iter().map(String::as_str).collect();
-    if full.last() != Some(&word) {
-        full.push(word);
+fn wrong_command(attempt: &Attempt<'_>) -> Failure {
+    let parent = attempt.parents.join(" ");
+    let typed = format!("{parent} {}", attempt.word);
+    let failure = Failure::new(Code::UnknownCommand, format!("unknown command `{}`", typed.trim()));
+    let meaning = quoted_command(attempt)
+        .or_else(|| guesses::meaning_of(attempt))
+        .or_else(|| misspelt_command(attempt))
+        .or_else(|| guesses::meaning_of_misspelt(attempt))
+        .or_else(|| guesses::meaning_as_argument(attempt))
+        .or_else(|| related_commands(attempt));
+    if let Some(meaning) = meaning {
+        return failure.cause(meaning.why).fix(meaning.advice);
     }
-    let line = full.join(" ");
-    if PLANNED_COMMANDS.contains(&full.as_slice()) {
-        return Failure::new(Code::Unsupported, format!("`{line}` is not supported yet"))
-            .fix("raftctl --help lists the available commands");
+    if parent.is_empty() {
+        return failure.fix("raftctl --help lists the commands");
     }
-    let failure = Failure::new(Code::UnknownCommand, format!("unknown command `{line}`"));
     let root = Cli::command();
-    let guessed = facts::commands(&root).into_iter().find_map(|(words, command)| {
-        let guess = command.get::<Facts>()?.guessed(&line)?;
-        let typed = with_arguments(&words, guess.arguments, arguments);
-        Some((guess.why, guess.advice(typed.unwrap_or_else(|| raftctl(words).with(guess.arguments)))))
-    });
-    if let Some((why, advice)) = guessed {
-        return failure.cause(why).fix(advice);
-    }
-    let parent = full[..full.len() - 1].join(" ");
-    match did_you_mean(word, help::command_names(&full[..full.len() - 1]).iter().map(String::as_str)) {
-        Some(near) => {
-            let near = format!("{parent} {near}").trim().to_owned();
-            let facts = facts::command(&root, &near).and_then(|command| command.get::<Facts>());
-            let only_reads = facts.is_some_and(|facts| facts.only_reads);
-            let typed = with_arguments(&near, "", arguments).filter(|_| only_reads);
-            failure.fix(typed.unwrap_or_else(|| raftctl(near).with(if only_reads { "" } else { "--help" })))
-        }
-        None if parent.is_empty() => failure.fix("raftctl --help lists the commands"),
-        // Most likely a key, or a node.
-        None if parent == "submit" || parent == "log" => {
-            let (command, pattern) = if parent == "log" { ("log show", "NODE") } else { ("submit put", "KEY VALUE") };
-            let typed = with_arguments(command, "", &[&[word.to_owned()], arguments].concat());
-            let line = typed.unwrap_or_else(|| raftctl(command).with(pattern));
-            let (what, help) = (if parent == "log" { "node" } else { "key to write" }, raftctl(parent).with("--help"));
-            failure.fix((help, format!(" lists the commands\nif `{word}` is the {what}: "), line))
-        }
-        None => failure.fix((raftctl(parent).with("--help"), " lists the commands")),
-    }
+    let below = facts::command(&root, &parent).into_iter().flat_map(clap::Command::get_subcommands);
+    let names: Vec<&str> = below.filter(|command| !command.is_hide_set()).map(clap::Command::get_name).collect();
+    let cause = format!("the commands of `{parent}` are: {}", names.join(" "));
+    failure.cause(cause).fix((raftctl(parent).with("--help"), " explains them"))
+}
+
+/// The meaning of a whole command in quotes, as in `submit "put a 5"`.
+fn quoted_command(attempt: &Attempt<'_>) -> Option<Meaning> {
+    let inner = words::split(attempt.word.as_bytes()).ok().filter(|inner| inner.len() > 1)?;
+    let inner: Vec<String> = inner.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    let Some(line) = [attempt.parents, &[]].iter().find_map(|parents| {
+        let (line, refusal) = habits::translated(TypedLine([parents, &inner[..], attempt.arguments].concat()));
+        refusal.is_none().then_some(line)
+    }) else {
+        let arguments = [&inner[1..], attempt.arguments].concat();
+        return guesses::meaning_of(&Attempt { parents: attempt.parents, word: &inner[0], arguments: &arguments });
+    };
+    let why = "each word is an argument of its own, so leave out the quotes".to_owned();
+    Some(Meaning { why, advice: corrections::command_line(&line).into() })
+}
+
+fn misspelt_command(attempt: &Attempt<'_>) -> Option<Meaning> {
+    let parents: Vec<&str> = attempt.parents.iter().map(String::as_str).collect();
+    let names = help::command_names(&parents);
+    let word = attempt.word.to_lowercase();
+    // Short words may have no mistake, but one of them can still have a letter too many, or lack its end.
+    let is_near = |name: &&str| {
+        word.len() == name.len() + 1 && word.starts_with(name) || word.len() > 2 && name.starts_with(&word)
+    };
+    let near = did_you_mean(&word, names.iter().map(String::as_str))
+        .or_else(|| names.iter().map(String::as_str).find(is_near))?;
+    let near = format!("{} {near}", parents.join(" ")).trim().to_owned();
+    let why = format!("did you mean `{near}`?");
+    let line = if facts::command(&Cli::command(), &near).is_some_and(facts::only_reads) {
+        with_arguments(&near, attempt.arguments).unwrap_or_else(|| raftctl(near))
+    } else {
+        raftctl(near).with("--help")
+    };
+    Some(Meaning { why, advice: line.into() })
+}
+
+/// The commands whose descriptions have the word, and its entry in the glossary.
+fn related_commands(attempt: &Attempt<'_>) -> Option<Meaning> {
+    let word = attempt.word.to_lowercase();
+    let stem = Some(word.trim_end_matches('s')).filter(|stem| stem.len() > 3 && attempt.parents.is_empty())?;
+    let root = Cli::command();
+    let is_related = |(_, command): &(String, &clap::Command)| {
+        let about = command.get_about().map(ToString::to_string).unwrap_or_default().to_lowercase();
+        about.split(|sign: char| !sign.is_alphanumeric()).any(|word| word.starts_with(stem))
+    };
+    let related = facts::commands(&root).into_iter().filter(is_related).take(RELATED_COMMANDS_MAX);
+    let term = catalogue::word(&word).map(|_| raftctl("explain").with(quoted(&word)));
+    let lines = related.map(|(words, _)| raftctl(words).with("--help")).chain(term).map(Advice::from);
+    let advice = lines.reduce(|all, line| (all, "\n", line).into())?;
+    Some(Meaning { why: "these commands have to do with that word".to_owned(), advice })
 }
 
 /// `submit WORD` is parsed as `submit -`. A word that is not `-` was meant as a command.
@@ -202,10 +264,9 @@ fn wrong_submit_word(words: &[String], typed: &[OsString]) -> Option<String> {
     (!first.starts_with('-')).then(|| first.to_owned())
 }
 
-/// What to try after an option that the command does not have, unless the parser knows a similar one. Alone, the parser
-/// would only say how to pass the option as a value.
-fn option_advice(error: &clap::Error, words: &[String], line: &TypedLine) -> Option<Advice> {
-    let wrong = context_text(error, ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::UnknownArgument)?;
+/// The advice for options and arguments that etcdctl, flock and docker compose have.
+fn foreign_advice(error: &clap::Error, words: &[String], line: &TypedLine) -> Option<Advice> {
+    let wrong = unknown_argument(error)?;
     let command = words.join(" ");
     if !wrong.starts_with('-') {
         // For etcdctl, a second key is the end of a range.
@@ -230,11 +291,7 @@ fn option_advice(error: &clap::Error, words: &[String], line: &TypedLine) -> Opt
     {
         return Some(("name the cluster with --cluster NAME; ", raftctl("cluster ls"), " lists the names").into());
     }
-    if [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand].iter().any(|kind| error.get(*kind).is_some()) {
-        return None;
-    }
-    let help = format!("{} lists the options", help_line(words));
-    Some(value_advice(line).map_or_else(|| Advice::from(&help), |advice| (&help, "\n", advice).into()))
+    None
 }
 
 /// How to pass a word that looks like an option as a key or a value, if that makes the line valid.
@@ -279,14 +336,6 @@ pub fn plain(error: &clap::Error) -> Failure {
     }
 }
 
-fn context_text(error: &clap::Error, kind: ContextKind) -> Option<String> {
-    match error.get(kind)? {
-        ContextValue::String(text) => Some(text.clone()),
-        ContextValue::Strings(list) => list.first().cloned(),
-        _ => None,
-    }
-}
-
 /// The names of the command and its parents, such as `cluster up`, without options and arguments.
 fn command_words(typed: &[OsString]) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
@@ -304,8 +353,6 @@ fn command_words(typed: &[OsString]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     fn failure(line: &str) -> Failure {
@@ -316,50 +363,76 @@ mod tests {
 
     #[test]
     fn wrong_guesses_get_the_right_line() {
-        for (line, code, fix) in [
-            ("raftctl apply -f shop.yaml", Code::UnknownCommand, "raftctl cluster up -d shop.yaml"),
-            ("raftctl apply", Code::UnknownCommand, "raftctl cluster up -d FILE"),
-            ("raftctl down -v", Code::UnknownCommand, "raftctl cluster down"),
-            ("raftctl down -v --cluster test", Code::UnknownCommand, "raftctl cluster down --cluster test"),
-            ("raftctl kill n2", Code::UnknownCommand, "raftctl cluster kill n2"),
-            ("raftctl history colour", Code::UnknownCommand, "raftctl log state n1 --key colour"),
-            ("raftctl scna user/ --json", Code::UnknownCommand, "raftctl scan user/ -o json"),
-            ("raftctl lease grant 60", Code::Usage, "raftctl leases grant 60s"),
-            ("raftctl lease timetolive 7f", Code::Usage, "raftctl leases show 7f"),
-            ("raftctl members", Code::UnknownCommand, "raftctl member list"),
-            (
-                "raftctl member add n4",
-                Code::UnknownCommand,
-                "raftctl token create here, then raftctl join - on the new machine",
-            ),
-            ("raftctl submit get k", Code::UnknownCommand, "raftctl get k"),
-            ("raftctl statsu", Code::UnknownCommand, "raftctl status"),
-            ("raftctl endpoint status", Code::UnknownCommand, "raftctl status"),
-            ("raftctl cluster strat", Code::UnknownCommand, "raftctl cluster start --help"),
-            ("raftctl cluster rm demo", Code::UnknownCommand, "raftctl cluster down demo"),
-            ("raftctl cluster statsu", Code::UnknownCommand, "raftctl cluster status"),
-            ("raftctl cluster xy", Code::UnknownCommand, "raftctl cluster --help lists the commands"),
-            ("raftctl submit ptu k v", Code::UnknownCommand, "raftctl submit put --help"),
-            (
-                "raftctl submit colour green",
-                Code::UnknownCommand,
-                "raftctl submit --help lists the commands\nif `colour` is the key to write: raftctl submit put colour green",
-            ),
-            ("raftctl --cluster demo set a b", Code::UnknownCommand, "raftctl submit put a b --cluster demo"),
-            ("raftctl chaos", Code::Unsupported, "raftctl --help lists the available commands"),
-            ("raftctl lease list", Code::Usage, "raftctl leases list"),
-            ("raftctl lease revoke 32695410dcc0ca06", Code::Usage, "raftctl leases revoke 32695410dcc0ca06"),
-            ("raftctl leases shwo", Code::UnknownCommand, "raftctl leases show"),
-            (
-                "raftctl log n1",
-                Code::UnknownCommand,
-                "raftctl log --help lists the commands\nif `n1` is the node: raftctl log show n1",
-            ),
-            ("raftctl cluster use demo", Code::UnknownCommand, "raftctl context use demo"),
+        for (line, wanted) in [
+            ("apply -f shop.yaml", "cluster up -d shop.yaml"),
+            ("apply", "cluster up -d FILE"),
+            ("down -v", "cluster down"),
+            ("down -v --cluster test", "cluster down --cluster test"),
+            ("kill n2", "cluster kill n2"),
+            ("history colour", "log show --key colour"),
+            ("scna user/ --json", "scan user/ -o json"),
+            ("lease grant 60", "leases grant 60s"),
+            ("lease timetolive 7f", "leases show 7f"),
+            ("lease list", "leases list"),
+            ("lease revoke 32695410dcc0ca06", "leases revoke 32695410dcc0ca06"),
+            ("leases shwo", "leases show"),
+            ("member add n4", "token create"),
+            ("submit get k", "get k"),
+            ("submit colour green", "put colour green"),
+            ("submit data.csv", "submit -f data.csv --dry-run"),
+            ("statsu", "status"),
+            ("endpoint status", "status --check"),
+            ("cluster rm demo", "cluster down demo"),
+            ("cluster statsu", "cluster status"),
+            ("cluster use demo", "context use demo"),
+            ("--cluster demo set a b", "put a b --cluster demo"),
+            ("log n1", "log show n1"),
+            ("log 4", "log show --index 4"),
+            ("user add bob", "cert issue --role client --name bob --out ./new-identity"),
+            // The order and the form of the words do not matter.
+            ("members", "member list"),
+            ("list peers", "member list"),
+            ("cluster nodes", "member list"),
+            ("show-Servers", "member list"),
+            ("node promote n4", "member promote n4"),
+            ("cluster put a b", "put a b"),
+            ("bakup create a.snap", "snapshot save a.snap"),
+            // A command that changes something is offered for a misspelt word only with its help.
+            ("cluster strat", "cluster start --help"),
+            ("cluster upp", "cluster up --help"),
+            ("submit ptu k v", "submit put --help"),
+            // Without a node, these commands would act on all of them.
+            ("node restart", "cluster restart NODE"),
+            ("node stop 4", "cluster stop NODE"),
         ] {
-            let failure = failure(line);
-            assert_eq!((failure.code, failure.fix_text().as_str(), failure.exit.code()), (code, fix, 2), "{line}");
+            let failure = failure(&format!("raftctl {line}"));
+            let fix = failure.fix_text();
+            let is_offered = fix.lines().any(|offer| offer.ends_with(&format!("raftctl {wanted}")));
+            assert!(is_offered && failure.exit.code() == 2, "{line}: {fix}");
         }
+    }
+
+    #[test]
+    fn a_word_without_a_meaning_gets_the_list_of_commands() {
+        let failure = failure("raftctl token xy");
+        assert_eq!(failure.cause.as_deref(), Some("the commands of `token` are: create list revoke"));
+    }
+
+    #[test]
+    fn advice_for_every_guess_keeps_the_cluster() {
+        let mut checked = 0;
+        for word in guesses::first_phrases() {
+            let typed: Vec<OsString> = format!("raftctl {word} --cluster x").split(' ').map(OsString::from).collect();
+            let Err(error) = help::command().try_get_matches_from(&typed) else { continue };
+            let fix = usage_failure(&error, &typed).fix_text();
+            for line in
+                fix.split("raftctl ").skip(1).filter(|line| !line.starts_with("join") && !line.contains("--help"))
+            {
+                assert!(line.contains("--cluster x") || error.kind() != ErrorKind::InvalidSubcommand, "{word}: {fix}");
+                checked += 1;
+            }
+        }
+        assert!(checked > 50, "{checked}");
     }
 
     #[test]
@@ -411,27 +484,20 @@ mod tests {
             ("raftctl get a b", "raftctl scan --from a --to b"),
             (
                 "raftctl put k -x",
-                "raftctl put --help lists the options\nif -x is a key or a value: raftctl put k -- -x",
+                "raftctl put --help explains the options\nif -x is a key or a value: raftctl put k -- -x",
             ),
-            ("raftctl status --jsno", "raftctl status --help lists the options"),
-            ("raftctl log show n1 --from 4", "raftctl log show --help lists the options"),
+            ("raftctl status --jsno", "raftctl status --help explains the options"),
+            ("raftctl cluster up -n 5", "raftctl cluster up --nodes 5"),
+            ("raftctl log -3", "raftctl log show --tail 3"),
+            ("raftctl put --key a --value b", "raftctl put a b"),
+            ("raftctl put a=5", "raftctl put a 5"),
+            ("raftctl put a b c", "a value with blanks needs quotes: raftctl put a 'b c'"),
+            ("raftctl get a -o raw", "raftctl get a --raw"),
+            ("raftctl log show n1 --from 4", "raftctl log show --help explains the options"),
         ] {
             assert_eq!(failure(line).fix_text(), fix, "{line}");
         }
         let similar = failure("raftctl submit put a b --tll 5s").fix_text();
         assert!(similar.starts_with("a similar argument exists: '--ttl'"), "{similar}");
-    }
-
-    #[test]
-    fn no_guess_is_a_real_command_and_none_leads_to_two() {
-        let root = Cli::command();
-        let all = facts::commands(&root);
-        let guesses = || all.iter().filter_map(|(_, command)| command.get::<Facts>()).flat_map(Facts::typed);
-        let mut known = BTreeSet::new();
-        for guess in guesses().chain(PLANNED_COMMANDS.iter().map(|words| words.concat())) {
-            assert!(facts::command(&root, &guess).is_none(), "`{guess}` is a real command");
-            assert!(known.insert(guess.clone()), "`{guess}` leads to two commands");
-        }
-        assert!(known.len() > 50, "the guesses are found");
     }
 }

@@ -22,8 +22,7 @@ use crate::terminal::output::object;
 use crate::text::hints::issue_options;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster()
-    .guess(&["cert create"], "the command is called issue", "--role client --name NAME --out DIR"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl cert issue --role client --name app1 --out app1 --renewable

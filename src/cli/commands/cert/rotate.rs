@@ -18,7 +18,7 @@ use crate::terminal::confirm::confirm;
 use crate::text::hints::issue_options;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster().guess(&["cert renew"], "the command is called rotate", ""))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl cert rotate                   renew the certificates of all nodes and of this client

@@ -33,7 +33,7 @@ use crate::terminal::output::{Cell, Table};
 use crate::text::hints::issue_options;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(alias = "list", add = facts::asks_cluster().reads().guess(&["certs"], "`cert` manages certificates", ""))]
+#[command(alias = "list", add = facts::asks_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl cert show

@@ -21,13 +21,7 @@ use crate::targets::selection::{self, LocalCluster};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::handles_nodes()
-    .guess_with(&["down"], "`cluster down` keeps the data, unless you add --purge", |_| raftctl("cluster down").into())
-    .guess(
-        &["cluster rm", "cluster remove", "cluster delete", "cluster destroy", "cluster purge"],
-        "`cluster down NAME` stops a cluster, and --purge also deletes its data",
-        "NAME",
-    ))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster down

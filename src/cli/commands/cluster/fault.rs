@@ -15,8 +15,7 @@ use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Inject faults"))]
-#[command(add = facts::handles_nodes().guess(&["fault", "slow", "delay", "netem"],
-    "`cluster fault` makes links and disks slow", "NODE"))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster fault n2 --late 80ms --loss 2%

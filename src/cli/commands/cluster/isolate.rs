@@ -14,7 +14,7 @@ use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Inject faults"))]
-#[command(add = facts::handles_nodes().guess(&["isolate"], "`cluster isolate` cuts a node's network links", "NODE"))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster isolate leader

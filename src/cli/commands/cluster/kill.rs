@@ -9,7 +9,7 @@ use crate::local::clusters::{faults, outcomes};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Inject faults"))]
-#[command(add = facts::handles_nodes().guess(&["kill"], "`cluster kill` kills nodes of a local cluster", "NODE"))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster kill leader

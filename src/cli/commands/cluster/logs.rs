@@ -21,8 +21,7 @@ use crate::targets::selection::{self, LocalNode};
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Observe"))]
 #[command(alias = "log")]
-#[command(add = facts::handles_nodes().reads()
-    .guess(&["log logs"], "`cluster logs` shows process output, `log show` shows the Raft log", ""))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl cluster logs

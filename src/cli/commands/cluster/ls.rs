@@ -13,7 +13,7 @@ use crate::terminal::output::{Cell, Table, object};
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Observe"))]
 #[command(alias = "list")]
-#[command(add = facts::chooses_no_cluster().reads().guess(&["ls", "list"], "`cluster ls` lists local clusters", ""))]
+#[command(add = facts::chooses_no_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl cluster ls

@@ -23,8 +23,7 @@ use crate::targets::selection::{self, LocalCluster, LocalNode};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::handles_nodes()
-    .guess_with(&["rollout"], "`cluster restart --rolling` restarts one node at a time", |_| raftctl("cluster restart").with("--rolling").into()))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster restart n2

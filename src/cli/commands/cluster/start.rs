@@ -16,7 +16,7 @@ use crate::targets::selection::{self, LocalNode};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::handles_nodes().guess(&["start"], "`cluster start` starts nodes of a local cluster", ""))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster start

@@ -8,13 +8,7 @@ use crate::connection::earlier_state::LogsArgs;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::chooses_no_cluster()
-    .guess(&["apply", "create", "cluster apply"], "`cluster up` applies a cluster file", "-d FILE")
-    .guess(
-        &["cluster create", "cluster new", "cluster init"],
-        "`cluster up` creates a cluster, or starts an existing one",
-        "-d --name NAME",
-    ))]
+#[command(add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl cluster up -d                          three nodes, called demo

@@ -19,8 +19,7 @@ use crate::terminal::plan;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
-#[command(add = facts::handles_nodes()
-    .guess(&["upgrade", "cluster rollback"], "`cluster upgrade` changes the binary on hosts", "--dry-run"))]
+#[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   # on a server, with your own hosts and paths:

@@ -52,8 +52,7 @@ pub enum Command {
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(alias = "validate")]
-#[command(add = facts::chooses_no_cluster().reads()
-    .guess(&["validate"], "`config check` checks cluster files", "FILE"))]
+#[command(add = facts::chooses_no_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl config init

@@ -25,8 +25,7 @@ use crate::terminal::values::view_of as view;
 use crate::text::words;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::handles_nodes().reads()
-    .guess(&["bisect"], "`log bisect` searches a log", "n1 --until 'key=K value=V'"))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl log bisect n1 --until 'key=colour value=green'

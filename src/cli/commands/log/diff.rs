@@ -19,7 +19,7 @@ use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::Progress;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::handles_nodes().reads().guess(&["diff"], "`log diff` compares logs; `cluster diff FILE` compares a cluster with its file", ""))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl log diff n1 n2 n3

@@ -21,9 +21,7 @@ use crate::targets::log_source::{damage_failure, sources};
 use crate::terminal::progress::Progress;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::handles_nodes().reads()
-    .guess(&["show"], "`log show` prints entries of the Raft log", "")
-    .guess(&["log tail"], "`log show -f` follows the log", "--tail 10 -f"))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl log show n1

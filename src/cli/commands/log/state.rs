@@ -29,8 +29,7 @@ use crate::terminal::values::{self, ItemView};
 use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::handles_nodes().reads()
-    .guess(&["history"], "`log state` shows the history of a key", "n1 --key KEY"))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl log state n1 --at 120

@@ -17,8 +17,7 @@ use crate::terminal::progress::Progress;
 use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::handles_nodes().reads()
-    .guess(&["verify"], "`log verify` checks logs, `snapshot verify` checks snapshots", ""))]
+#[command(add = facts::handles_nodes().reads())]
 #[command(after_help = "\
 Examples:
   raftctl log verify n1 n2 n3

@@ -14,8 +14,7 @@ use crate::targets::selection;
 use crate::terminal::output::object;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster()
-    .guess(&["drain", "member drain", "member ok-to-stop"], "`member allow-stop` asks whether a node may stop", "NODE"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl member allow-stop n2

@@ -40,8 +40,7 @@ There is no `member add`: run `raftctl token create` here, then `raftctl join -`
 pub enum Command {
     /// List members, their roles, and open invitations
     #[command(alias = "ls")]
-    #[command(add = facts::asks_cluster().reads()
-        .guess(&["members", "nodes"], "`member list` lists the members", ""))]
+    #[command(add = facts::asks_cluster().reads())]
     #[command(after_help = "\
 Examples:
   raftctl member list
@@ -49,7 +48,7 @@ Examples:
     List,
     /// Remove a node from the cluster permanently
     #[command(aliases = ["rm", "delete"])]
-    #[command(add = facts::asks_cluster().guess(&["remove"], "`member remove` removes a member", "NODE"))]
+    #[command(add = facts::asks_cluster())]
     #[command(after_help = "\
 Examples:
   raftctl member remove n3 --plan           show the effect on the quorum, step by step

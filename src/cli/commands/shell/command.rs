@@ -13,7 +13,6 @@ use raftctl_kv::api::Consistency;
 
 use super::locks::{LockArgs, UnlockArgs};
 use crate::base::arguments;
-use crate::base::facts::Facts;
 use crate::connection::requests::write::Operation;
 use crate::connection::requests::write::{one::options_of, parse::takes_stdin};
 use crate::connection::requests::{get, leases, scan, watch};
@@ -114,7 +113,20 @@ const ALIASES: &[(&str, &str)] =
 
 /// Unknown words, and the commands that the error suggests for them. After `raftctl`, these words have other
 /// suggestions or none.
-const GUESSES: &[(&str, &str)] = &[("ls", "scan"), ("list", "scan"), ("begin", "txn"), ("multi", "txn")];
+const GUESSES: &[(&str, &str)] = &[
+    ("ls", "scan"),
+    ("list", "scan"),
+    ("keys", "scan --keys-only"),
+    ("read", "get KEY"),
+    ("cat", "get KEY"),
+    ("set", "put KEY VALUE"),
+    ("write", "put KEY VALUE"),
+    ("del", "delete KEY"),
+    ("rm", "delete KEY"),
+    ("invoke", "call REQUEST"),
+    ("begin", "txn"),
+    ("multi", "txn"),
+];
 
 /// Parses the line.
 ///
@@ -310,10 +322,6 @@ fn unknown(word: &str) -> Failure {
     }
     if let Some((_, right)) = GUESSES.iter().find(|(guess, _)| *guess == bare) {
         return failure.fix(*right);
-    }
-    let guessed = |verb: &clap::Command| Some(verb.get::<Facts>()?.guessed(bare)?.words(verb.get_name()));
-    if let Some(right) = definition().get_subcommands().find_map(guessed) {
-        return failure.fix(right);
     }
     let near_verb = || hints::did_you_mean(bare, verbs.iter().map(String::as_str)).map(str::to_owned);
     let near_meta = || hints::did_you_mean(bare, META.iter().map(|(name, ..)| *name)).map(|name| format!("\\{name}"));

@@ -29,7 +29,7 @@ use crate::processes::interrupt::Interrupt;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(alias = "create")]
-#[command(add = facts::asks_cluster().guess(&["backup"], "`snapshot save` creates a backup", "FILE"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl snapshot save backup.snap

@@ -22,9 +22,7 @@ use crate::terminal::output::{object, printable};
 /// Print the value of a key
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Read and write"))]
-#[command(add = facts::asks_cluster().reads()
-    .guess(&["read", "cat"], "`get` reads a key", "KEY")
-    .guess(&["submit get"], "reads do not go through the log, so `submit` does not take them", "KEY"))]
+#[command(add = facts::asks_cluster().reads())]
 #[command(after_help = "\
 Examples:
   raftctl get colour

@@ -64,9 +64,7 @@ pub struct ValueArgs {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster()
-    .guess(&["set", "write"], "`submit` writes data", "KEY VALUE")
-    .guess(&["submit set"], "the command is called put", "KEY VALUE"))]
+#[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
   raftctl submit put colour green
@@ -95,9 +93,7 @@ pub struct PutArgs {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster()
-    .guess(&["del", "rm"], "`submit` writes data", "KEY")
-    .guess(&["submit del", "submit rm", "submit remove", "submit unset"], "the command is called delete", "KEY"))]
+#[command(add = facts::asks_cluster())]
 #[command(group = clap::ArgGroup::new("keys").required(true).multiple(true).args(["key", "prefix", "from", "to", "all"]))]
 #[command(after_help = "\
 Examples:
