@@ -317,7 +317,7 @@ mod tests {
 
     use super::*;
 
-    const PAGE: &str = "docs/emergencies/bring-data-back.md";
+    const PAGE: &str = "docs/internals/life-cycle.md";
     const HEADER: &str = "| event | part | where | fate | details |";
 
     /// The items with each distinct key, in the order in which the keys first appear.

@@ -278,7 +278,8 @@ fn a_context_reads_authors_and_saves_backups_only_with_that_right() {
 fn applications_share_a_cluster_as_the_guide_shows() {
     let home = Home::alone(&[]);
     let mut shell = home.reader();
-    shell.follow("docs/operate/sharing.md", &["## 1.", "## 2.", "## Who deleted", "## Which prefix", "## Whose"]);
+    shell.follow("docs/operate/client-access.md", &["## Limit", "## List the clients"]);
+    shell.follow("docs/operate/diagnose.md", &["## Who deleted", "## Which prefix"]);
     shell.ok("while raftctl put shop/busy 1 --identity shop &>/dev/null; do sleep 0.1; done &");
     wait_until("top shows the client", || shell.ok("raftctl top").contains("BYTES/S\nshop "));
     shell.ok("kill $!");

@@ -1,4 +1,4 @@
-# Required: an image with raftctl 0.3.0 or newer. None is published; see docs/reference/containers.md.
+# Required: an image with raftctl 0.3.0 or newer. None is published; see docs/start/install.md.
 image: ""
 
 # Required: the text of the cluster file, for example from `--set-file clusterFile=raftctl.yaml`.

@@ -50,7 +50,7 @@ Examples:
 ca.pem, which are copied. The cluster is not contacted: check the connection with `raftctl status --cluster prod`.
 
 `--identity -` reads a Kubernetes Secret from stdin, as `cert issue --out -` prints it. See
-docs/operate/kubernetes-from-a-laptop.md.")]
+docs/operate/kubernetes.md.")]
 #[group(id = "ContextAddArgs")]
 pub struct AddArgs {
     /// Name of the context; local clusters cannot have the same name

@@ -40,13 +40,11 @@ pub fn start(context: &Context) -> Result<(), Failure> {
         loop {
             std::thread::sleep(CHECK_INTERVAL);
             if let Some(limit) = endangered(&limits.look(), initial_bytes) {
-                let failure = Failure::new(
-                    Code::CommandMemory,
-                    "the command was stopped to protect the node in this container",
-                )
-                .cause(format!("both share their memory, and only {limit}"))
-                .also("if the command writes keys or files, it may have written only a part of them")
-                .fix("raise the limit, or run it outside the container: docs/operate/kubernetes-from-a-laptop.md");
+                let failure =
+                    Failure::new(Code::CommandMemory, "the command was stopped to protect the node in this container")
+                        .cause(format!("both share their memory, and only {limit}"))
+                        .also("if the command writes keys or files, it may have written only a part of them")
+                        .fix("raise the limit, or run it outside the container: docs/operate/kubernetes.md");
                 printer.failure(&failure);
                 std::process::exit(i32::from(failure.exit.code()));
             }

@@ -2,7 +2,7 @@
 //! on other machines.
 //!
 //! `join` leaves a record in the state directory, so that commands find the node. There is no admin's identity on this
-//! machine, so commands use the node's own, to which the cluster grants the rights in `docs/operate/client-access.md`.
+//! machine, so commands use the node's own, to which the cluster grants the rights in `docs/reference/identities.md`.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;

@@ -394,7 +394,7 @@ mod tests {
 
     #[test]
     fn the_manual_lists_every_setting() {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/cluster-file.md");
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/settings.md");
         let mut page = std::fs::read_to_string(&path).unwrap();
         let of_cluster = rows(OF_CLUSTER) + &rows(&[WITNESS]);
         for table in [manual("cluster-wide setting", &of_cluster), manual("setting of a node", &rows(OF_NODE))] {

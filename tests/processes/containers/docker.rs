@@ -99,10 +99,10 @@ fn both_images_keep_their_keys_in_the_volume_without_generated_files() {
     for build in ["true", BUILD_LAST_STAGE] {
         reader.ok(build);
         reader.ok("docker volume rm --force keys");
-        reader.follow("docs/reference/containers.md", &["## One container"]);
+        reader.follow(DEPLOY, &["## Run a single Docker container"]);
         reader.ok("docker cp one:/etc/ssl/certs/ca-certificates.crt - | grep -ac 'BEGIN CERTIFICATE'");
         run(&mut reader, "submit put colour green");
-        reader.follow("docs/reference/containers.md", &["## One container"]);
+        reader.follow(DEPLOY, &["## Run a single Docker container"]);
         assert_eq!(run(&mut reader, "get colour"), "green");
     }
     // The home directory must not keep a node from using the whole volume.

@@ -9,8 +9,6 @@ use crate::theft::{self, assert_cannot_join, assert_copy_has_access, assert_copy
 
 const DEPLOY: &str = "docs/deploy/kubernetes.md";
 const OPERATE: &str = "docs/operate/kubernetes.md";
-const HELM: &str = "docs/deploy/helm.md";
-const LAPTOP: &str = "docs/operate/kubernetes-from-a-laptop.md";
 const RAFTCTL: &str = "kubectl exec demo-0 -- raftctl";
 
 fn start_with_image() -> Option<(Bed, Reader)> {
@@ -115,14 +113,14 @@ fn pods_are_recovered_from_one_surviving_volume() {
 fn a_helm_release_keeps_its_writes_and_its_secret_until_it_is_installed_again() {
     let Some((bed, mut reader)) = start_with_image() else { return };
     reader.replacements.push(("~/raftctl".into(), format!("'{PROJECT}'")));
-    reader.follow(HELM, &["## 1.", "## 2."]);
+    reader.follow(DEPLOY, &["## 1.", "## Install with Helm"]);
     let mut writer = Writer::start(&bed, RAFTCTL);
     let read_secret = "kubectl get secret demo-peers -o jsonpath='{.data.secret}'";
     let secret = reader.ok(read_secret);
-    reader.follow(HELM, &["## Scale"]);
+    reader.follow(OPERATE, &["## Upgrade or scale with Helm"]);
     wait_until("five voters run", || reader.run(&format!("sleep 1; {RAFTCTL} status")).0.concat().contains("5 of 5"));
     writer.assert_nothing_is_lost(&mut reader, "the upgrade");
-    reader.follow(HELM, &["## Roll back"]);
+    reader.follow(OPERATE, &["## Roll back with Helm"]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     writer.assert_nothing_is_lost(&mut reader, "the rollback");
     assert_role_suffices(&bed);
@@ -136,7 +134,8 @@ fn a_helm_release_keeps_its_writes_and_its_secret_until_it_is_installed_again() 
     // The pods may lose their Role before they see that their StatefulSet is gone.
     reader.ok("kubectl delete rolebinding demo && kubectl delete statefulset demo");
     reader.ok("kubectl wait --for=delete pod -l app=demo --timeout=2m");
-    reader.follow(HELM, &["## Uninstall", "## 1.", "## 2."]);
+    reader.follow(OPERATE, &["## Uninstall"]);
+    reader.follow(DEPLOY, &["## 1.", "## Install with Helm"]);
     writer.assert_nothing_is_lost(&mut reader, "a new installation");
     assert_eq!(reader.ok(read_secret), secret);
 }
@@ -176,7 +175,7 @@ fn renamed_pods_with_an_assigned_user_serve_a_laptop_and_rarely_ask_the_api() {
 
     // The first pod has created the cluster and leads it, so the laptop enters through a follower.
     reader.replacements = vec![("demo-0".into(), "eu-demo-b-2".into()), ("demo-1".into(), "eu-demo-b-1".into())];
-    reader.follow(LAPTOP, &["## 1.", "## 2.", "## 3.", "## Save a backup", "## Create a support bundle"]);
+    reader.follow(OPERATE, &["## Connect from your laptop", "## Restore keys", "## Create a support bundle"]);
     let revision = written.split(' ').nth(1).unwrap();
     reader.ok(&format!("raftctl delete colour --cluster demo && raftctl restore --all --at {revision} --cluster demo"));
     assert_eq!(reader.ok("raftctl get colour --cluster demo"), "green");

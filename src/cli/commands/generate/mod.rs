@@ -85,7 +85,7 @@ Examples:
 
 The pods form their cluster by themselves, and its members follow `replicas`. A pod that has lost its volume joins
 again. The output contains a new secret unless you use --secret. Kubernetes refuses to change --storage-class and
---storage-size later. See docs/deploy/kubernetes.md, or docs/deploy/helm.md for the Helm chart.")]
+--storage-size later. See docs/deploy/kubernetes.md, also for the Helm chart.")]
 #[group(id = "GenerateKubernetesArgs")]
 pub struct KubernetesArgs {
     /// Cluster file
@@ -137,7 +137,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
             }
             if containers::needs_backup_secret(&spec) {
                 context.printer.warning(format_args!(
-                    "the pods wait for the Secret {name}-backup: see docs/reference/continuous-backup.md"
+                    "the pods wait for the Secret {name}-backup: see docs/reference/restores.md"
                 ));
             }
             let secret = &secret(&out, &format!("{name}.yaml"));

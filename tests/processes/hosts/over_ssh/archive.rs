@@ -13,7 +13,7 @@ use crate::hosts::machines::{BINARY, Machines};
 
 const WEED: &str = "/opt/raftctl-beds/seaweedfs/bin/weed";
 const ENDPOINT: &str = "http://10.0.0.254:8333";
-const GUIDE: &str = "docs/operate/continuous-backup.md";
+const GUIDE: &str = "docs/operate/backups.md";
 
 struct Store(Child);
 
@@ -64,9 +64,9 @@ fn one_command_restores_a_cluster_after_all_machines_are_lost_under_load() {
     ];
     let programs = BINARY.parent().unwrap().display();
     reader.ok(&format!("export PATH={programs}:$PATH USER=ann RAFTCTL_HOME=$PWD/ann RAFTCTL_TIMEOUT=180s"));
-    reader.follow(GUIDE, &["## 1.", "## 2.", "## 3."]);
+    reader.follow(GUIDE, &["## Set up a continuous backup"]);
     wait_until("the archive is verified", || machines.status()["backup"]["verified"].is_string());
-    reader.follow(GUIDE, &["## 4."]);
+    reader.follow(GUIDE, &["## Check the continuous backup"]);
     machines.on(2, "cd /var/lib/raftctl/prod/identity; test $(stat -c %a backup-key-*) = 600; ! grep private backup-*");
     machines.ok("config set limits.max_value_size=77KiB --cluster prod");
 
@@ -89,7 +89,7 @@ fn one_command_restores_a_cluster_after_all_machines_are_lost_under_load() {
         old
     });
     fs::remove_dir_all(machines.path("ann")).unwrap();
-    reader.follow(GUIDE, &["## Restore"]);
+    reader.follow("docs/emergencies/restore-a-backup.md", &["## Restore a continuous backup"]);
     let restored: usize = machines.ok("get count --cluster prod").stdout.trim().parse().unwrap();
     assert!(acknowledged > 0 && restored >= acknowledged, "{restored} of {acknowledged} writes");
     println!("{restored} writes are back; {acknowledged} were older than five seconds");
