@@ -32,6 +32,7 @@ pub use raftctl_kv::codec::Loaded;
 use raftctl_kv::codec::entry::{
     ENTRY_VERSION_OF_MARKS, OfSnapshot, configure, decode_config_of_snapshot, encode_config_of_snapshot,
 };
+use raftctl_kv::codec::snapshot::overview::Overview;
 use raftctl_kv::codec::snapshot::{Details, Image, ImageDecoder, ImageError, encode_image_beside};
 use raftctl_kv::codec::{EntryError, Settings};
 use raftctl_raft::{ClusterId, Config, Index, LogId, SnapshotMeta, Term};
@@ -304,9 +305,11 @@ impl Scan {
         }
         let mut block = std::mem::take(&mut self.stored);
         block.resize(BLOCK_HEAD_BYTES + stored_bytes, 0);
-        let have = self.read(&mut block, self.position)?;
+        if self.read(&mut block, self.position)? < block.len() {
+            return Err(self.damage("the file ends within a block".to_owned()));
+        }
         let (found, computed) = (u32_at(&block, 0), crc32fast::hash(&block[CHECK_BYTES..]));
-        let is_intact = have == block.len() && found == computed;
+        let is_intact = found == computed;
         if is_intact {
             self.digest.update(&block);
             self.position += block.len() as u64;
@@ -318,6 +321,33 @@ impl Scan {
             true => Ok(Step::Block),
             false => Err(self.damage(format!("a block has checksum {found:08x}, but its bytes give {computed:08x}"))),
         }
+    }
+
+    /// Passes the whole image to `decoder`.
+    fn decode(&mut self, decoder: &mut ImageDecoder, progress: &dyn Fn(u64)) -> Result<SnapshotMeta, SnapshotError> {
+        let mut unpacker = Unpacker::new().map_err(|source| self.failed(source))?;
+        let path = self.path.clone();
+        loop {
+            match self.step()? {
+                Step::Block => {
+                    progress(self.stored.len() as u64);
+                    decoder.feed(self.unpack(&mut unpacker)?).map_err(|source| not_an_image(&path, source))?;
+                }
+                Step::End { size_bytes, digest } => {
+                    decoder.go_on(&self.extra.sections).map_err(|source| not_an_image(&path, source))?;
+                    return Ok(self.head.meta(size_bytes, digest));
+                }
+            }
+        }
+    }
+
+    /// Checks that the image is as of the entry that the header names.
+    fn check_applied(&self, applied: u64) -> Result<(), SnapshotError> {
+        let last = self.head.last;
+        if applied != last.index.0 {
+            return Err(self.damage(format!("the image is as of entry {applied}, but the header says {last}")));
+        }
+        Ok(())
     }
 
     /// Unpacks the block that `step` has read last.
@@ -409,7 +439,34 @@ pub fn inspect(path: &Path) -> Result<(ClusterId, Loaded), SnapshotError> {
 
 /// `inspect` on any disk.
 pub fn inspect_on(disk: &dyn Disk, path: &Path) -> Result<(ClusterId, Loaded), SnapshotError> {
-    Scan::open(disk, path).and_then(load).map(|(cluster, loaded, _)| (cluster, loaded)).map_err(for_users)
+    inspect_with_progress(disk, path, &|_| {})
+}
+
+/// `inspect_on`, which reports the bytes of each block to `progress`.
+pub fn inspect_with_progress(
+    disk: &dyn Disk,
+    path: &Path,
+    progress: &dyn Fn(u64),
+) -> Result<(ClusterId, Loaded), SnapshotError> {
+    let loaded = Scan::open(disk, path).and_then(|scan| load(scan, progress));
+    loaded.map(|(cluster, loaded, _)| (cluster, loaded)).map_err(for_users)
+}
+
+/// Verifies and unpacks a file of any cluster, but keeps only an overview of its state.
+pub fn overview(
+    disk: &dyn Disk,
+    path: &Path,
+    progress: &dyn Fn(u64),
+) -> Result<(SnapshotMeta, Overview), SnapshotError> {
+    let mut scan = Scan::open(disk, path).map_err(for_users)?;
+    let mut decoder = ImageDecoder::for_overview(SNAPSHOT_IMAGE_BYTES_MAX);
+    let meta = scan.decode(&mut decoder, progress).map_err(for_users)?;
+    let overview = decoder.finish_overview().map_err(|source| not_an_image(path, source))?;
+    scan.check_applied(overview.applied)?;
+    if !overview.has_stated_keys() {
+        return Err(scan.damage("its keys do not have the number and the digest that it states".to_owned()));
+    }
+    Ok((meta, overview))
 }
 
 /// Verifies every byte of a file of any cluster without unpacking it.
@@ -419,10 +476,20 @@ pub fn verify(path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
 
 /// `verify` on any disk.
 pub fn verify_on(disk: &dyn Disk, path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
+    verify_with_progress(disk, path, &|_| {})
+}
+
+/// `verify_on`, which reports the bytes of each block to `progress`.
+pub fn verify_with_progress(
+    disk: &dyn Disk,
+    path: &Path,
+    progress: &dyn Fn(u64),
+) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
     let mut scan = Scan::open(disk, path).map_err(for_users)?;
     loop {
-        if let Step::End { size_bytes, digest } = scan.step().map_err(for_users)? {
-            return Ok((scan.cluster, scan.head.meta(size_bytes, digest)));
+        match scan.step().map_err(for_users)? {
+            Step::Block => progress(scan.stored.len() as u64),
+            Step::End { size_bytes, digest } => return Ok((scan.cluster, scan.head.meta(size_bytes, digest))),
         }
     }
 }
@@ -451,7 +518,7 @@ pub(crate) fn load_file(
     path: &Path,
     own: ClusterId,
 ) -> Result<(Loaded, Option<Damage>), SnapshotError> {
-    load(scan_own(disk, path, own)?).map(|(_, loaded, misread)| (loaded, misread))
+    load(scan_own(disk, path, own)?, &|_| {}).map(|(_, loaded, misread)| (loaded, misread))
 }
 
 fn scan_own(disk: &dyn Disk, path: &Path, own: ClusterId) -> Result<Scan, SnapshotError> {
@@ -462,34 +529,24 @@ fn scan_own(disk: &dyn Disk, path: &Path, own: ClusterId) -> Result<Scan, Snapsh
     }
 }
 
-fn load(mut scan: Scan) -> Result<(ClusterId, Loaded, Option<Damage>), SnapshotError> {
+fn load(mut scan: Scan, progress: &dyn Fn(u64)) -> Result<(ClusterId, Loaded, Option<Damage>), SnapshotError> {
     let mut decoder = ImageDecoder::new(SNAPSHOT_IMAGE_BYTES_MAX, scan.head.settings.max_value_size);
-    let mut unpacker = Unpacker::new().map_err(|source| scan.failed(source))?;
-    let path = scan.path.clone();
-    let not_an_image = |source| match source {
+    let meta = scan.decode(&mut decoder, progress)?;
+    let mut image = decoder.finish().map_err(|source| not_an_image(&scan.path, source))?;
+    let misread = misread(&scan, &image);
+    // The image of a restored cluster comes from a backup, which may have had a lower entry version and other settings
+    // than the header. Those of the header are in force from the cluster's start.
+    configure(&mut image, &scan.head.config, &scan.head.settings);
+    scan.check_applied(image.applied())?;
+    Ok((scan.cluster, Loaded { meta, settings: scan.head.settings, image }, misread))
+}
+
+fn not_an_image(path: &Path, source: ImageError) -> SnapshotError {
+    match source {
         ImageError::UnknownSection { .. } | ImageError::Version { .. } => {
-            SnapshotError::Version(Damage::new(&path, 0, DamageKind::Version, format!("{source}")))
+            SnapshotError::Version(Damage::new(path, 0, DamageKind::Version, format!("{source}")))
         }
         source => SnapshotError::Image { path: path.to_path_buf(), source },
-    };
-    loop {
-        match scan.step()? {
-            Step::Block => decoder.feed(scan.unpack(&mut unpacker)?).map_err(not_an_image)?,
-            Step::End { size_bytes, digest } => {
-                decoder.go_on(&scan.extra.sections).map_err(not_an_image)?;
-                let mut image = decoder.finish().map_err(not_an_image)?;
-                let misread = misread(&scan, &image);
-                // The image of a restored cluster comes from a backup, which may have had a lower entry version and
-                // other settings than the header. Those of the header are in force from the cluster's start.
-                configure(&mut image, &scan.head.config, &scan.head.settings);
-                if image.applied() != scan.head.last.index.0 {
-                    let (applied, last) = (image.applied(), scan.head.last);
-                    return Err(scan.damage(format!("the image is as of entry {applied}, but the header says {last}")));
-                }
-                let meta = scan.head.meta(size_bytes, digest);
-                return Ok((scan.cluster, Loaded { meta, settings: scan.head.settings, image }, misread));
-            }
-        }
     }
 }
 

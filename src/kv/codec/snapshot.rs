@@ -31,6 +31,7 @@
 //! written. `storage` adds compression, checksums and files.
 
 pub mod key_digest;
+pub mod overview;
 
 use core::mem;
 use std::sync::Arc;
@@ -342,6 +343,8 @@ pub struct ImageDecoder {
     /// Whether keys refer to leases by their ids, and whether the image has a table of such leases.
     names_leases: bool,
     has_granted: bool,
+    /// If set, it takes the parts, and no state is built.
+    overview: Option<overview::Overview>,
 }
 
 /// The part that comes next.
@@ -431,6 +434,7 @@ impl ImageDecoder {
             runs: Vec::new(),
             names_leases: false,
             has_granted: false,
+            overview: None,
         }
     }
 
@@ -472,12 +476,7 @@ impl ImageDecoder {
     /// # Errors
     /// Bytes are missing, or the state does not have its digests.
     pub fn finish(self) -> Result<Image, ImageError> {
-        if self.at != Place::End {
-            return Err(ImageError::Short { have_bytes: self.taken_bytes });
-        }
-        if self.kind < SECTION_SESSIONS || self.kind == SECTION_CHANGES {
-            return Err(ImageError::SectionOrder { kind: self.kind + 1 });
-        }
+        self.check_complete()?;
         if self.names_leases && !self.has_granted {
             return Err(ImageError::SectionOrder { kind: SECTION_GRANTED });
         }
@@ -498,6 +497,16 @@ impl ImageDecoder {
         Ok(image)
     }
 
+    fn check_complete(&self) -> Result<(), ImageError> {
+        if self.at != Place::End {
+            return Err(ImageError::Short { have_bytes: self.taken_bytes });
+        }
+        if self.kind < SECTION_SESSIONS || self.kind == SECTION_CHANGES {
+            return Err(ImageError::SectionOrder { kind: self.kind + 1 });
+        }
+        Ok(())
+    }
+
     /// Reads one part from the start of `bytes`. Returns its length, or none until all of it is there.
     fn step(&mut self, bytes: &[u8]) -> Result<Option<usize>, ImageError> {
         match self.at {
@@ -511,7 +520,10 @@ impl ImageDecoder {
                 let length = layout(self.kind).0;
                 let left_bytes = self.rest_after(left_bytes, length)?;
                 let Some(head) = bytes.get(..length) else { return Ok(None) };
-                self.section_head(head)?;
+                match &mut self.overview {
+                    Some(overview) => overview.section_head(self.kind, head),
+                    None => self.section_head(head)?,
+                }
                 self.at = Place::Part { left_bytes };
                 Ok(Some(length))
             }
@@ -524,7 +536,10 @@ impl ImageDecoder {
                 let length = part_length(self.kind, fixed)?;
                 let left_bytes = self.rest_after(left_bytes, length)?;
                 let Some(part) = bytes.get(..length) else { return Ok(None) };
-                self.part(part)?;
+                match &mut self.overview {
+                    Some(overview) => overview.part(self.kind, part),
+                    None => self.part(part)?,
+                }
                 self.at = Place::Part { left_bytes };
                 Ok(Some(length))
             }

@@ -1,11 +1,8 @@
 //! Hashes the keys of an image without keeping them. The image states the digest that the running node had computed
 //! write by write, so this compares the stored keys with the state of that node.
 
-use super::{
-    FACTS_BYTES, HEAD_BYTES, KEY_HEAD_BYTES, SECTION_HEAD_BYTES, SECTION_KEYS, part_length, split_lease_id, u32_at,
-    u64_at, unmarked_length,
-};
-use crate::state_machine::Entry;
+use super::overview::entry_in;
+use super::{FACTS_BYTES, HEAD_BYTES, KEY_HEAD_BYTES, SECTION_HEAD_BYTES, SECTION_KEYS, part_length, u64_at};
 
 /// Every image begins with the facts of the map, and then has its keys.
 const FACTS_AT: usize = HEAD_BYTES + SECTION_HEAD_BYTES;
@@ -37,10 +34,7 @@ impl KeyDigest {
             && let Some(fixed) = rest.get(..KEY_HEAD_BYTES)
             && let Some(part) = rest.split_off(..part_length(SECTION_KEYS, fixed).ok()?)
         {
-            let (key_bytes, id_bytes) = unmarked_length(u32_at(part, 24));
-            let (key, value) = part[KEY_HEAD_BYTES..].split_at(key_bytes as usize);
-            let (value, lease) = split_lease_id(value, id_bytes);
-            let entry = Entry::restored(&mut self.scratch, [0, 8, 16].map(|at| u64_at(part, at)), key, value, lease);
+            let entry = entry_in(part, &mut self.scratch);
             (self.count, self.sum) = (self.count + 1, self.sum.wrapping_add(entry.hash()));
         }
         let used = self.rest.len() - rest.len();
