@@ -6,7 +6,7 @@ use std::{fmt, fs};
 
 use raftctl_kv::codec::text;
 use raftctl_storage::disk::{self, RealDisk};
-use raftctl_storage::layout::{BackupConfig, identity_dir};
+use raftctl_storage::layout::{BackupConfig, files, identity_dir};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
@@ -16,9 +16,9 @@ use crate::seal::Key;
 use crate::store::{Address, unusable};
 
 /// The names of the copies.
-const KEY: &str = "backup-key";
-const CREDENTIALS: &str = "backup-credentials";
-const CA: &str = "backup-ca";
+const KEY: &str = files::BACKUP_KEY.name;
+const CREDENTIALS: &str = files::BACKUP_CREDENTIALS.name;
+const CA: &str = files::BACKUP_CA.name;
 
 /// Where a container has the copies.
 const MOUNTED: &str = "/etc/raftctl";

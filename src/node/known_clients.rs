@@ -15,6 +15,7 @@ use raftctl_kv::codec::client::{WireAnswer, WireResponse};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Index, Member};
 use raftctl_storage::disk::{self, RealDisk};
+use raftctl_storage::layout::files;
 use raftctl_system::threads::Threads;
 use raftctl_transport::LocalNode;
 use raftctl_transport::identity::{
@@ -27,7 +28,7 @@ use tokio::time::sleep;
 use crate::event_loop::EventLoop;
 
 /// The file in the node's identity directory.
-const FILE: &str = "clients.json";
+const FILE: &str = files::CLIENTS.name;
 
 /// The admins that raftctl creates by itself, which the list leaves out. Each voter may have its own `cli`, and a node in
 /// a container issues a new `node-secret` for each of its duties, every second.

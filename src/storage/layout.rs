@@ -20,7 +20,7 @@
 //!     kept/                older files of both kinds, for users who go back to an earlier moment
 //! ```
 //!
-//! This module does not read the log.
+//! `files` declares every name. This module does not read the log.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -41,6 +41,7 @@ use crate::no_system::{boot_id, start_of};
 
 mod backup;
 mod etcd_address;
+pub mod files;
 mod kept_logs;
 mod log_version;
 mod old_nodes;
@@ -52,10 +53,10 @@ pub use log_version::{allow_entries, check_writable, entry_version};
 pub use old_nodes::{OLD_NODES_FILE, OldNode, old_nodes, set_old_nodes};
 
 /// Name of the file that marks the directory of a complete node.
-pub const NODE_FILE: &str = "node.yaml";
+pub const NODE_FILE: &str = files::SETTINGS.name;
 
 /// The file with the address of an archive that the node has seen. It reveals an emptied store.
-pub const BACKUP_SEEN_FILE: &str = "backup-seen";
+pub const BACKUP_SEEN_FILE: &str = files::BACKUP_SEEN.name;
 
 /// Longest `node.yaml` or `run.json` that is read; a longer one is refused before it is parsed.
 pub const SMALL_FILE_BYTES_MAX: usize = 64 * 1024;
@@ -215,12 +216,12 @@ pub fn node_file(dir: &Path) -> PathBuf {
 
 /// `DIR/run.json`.
 pub fn run_file(dir: &Path) -> PathBuf {
-    dir.join("run.json")
+    files::RUN.path_in(dir)
 }
 
 /// `DIR/program.yaml`.
 pub fn program_file(dir: &Path) -> PathBuf {
-    dir.join("program.yaml")
+    files::PROGRAM.path_in(dir)
 }
 
 /// The program that the node runs, if it runs one.
@@ -246,28 +247,28 @@ pub fn set_program(dir: &Path, program: Option<&ProgramCommand>) -> Result<(), F
 /// `DIR/program/`: what the user's program has saved, and the calls after that. The node creates it from its data at
 /// each start.
 pub fn program_dir(dir: &Path) -> PathBuf {
-    dir.join("program")
+    files::PROGRAM_STATE.path_in(dir)
 }
 
 /// `DIR/node.log`.
 pub fn node_log(dir: &Path) -> PathBuf {
-    dir.join("node.log")
+    files::PROCESS_LOG.path_in(dir)
 }
 
 /// `DIR/events.jsonl`: what the node has done, as records of a story.
 pub fn node_events(dir: &Path) -> PathBuf {
-    dir.join("events.jsonl")
+    files::EVENTS.path_in(dir)
 }
 
 /// `DIR/identity`: certificate and key.
 pub fn identity_dir(dir: &Path) -> PathBuf {
-    dir.join("identity")
+    files::IDENTITY.path_in(dir)
 }
 
 /// `DIR/identity/external-ca`: there when the admin keeps the key of the cluster's authority, and the nodes do without
 /// it.
 pub fn external_authority_file(dir: &Path) -> PathBuf {
-    identity_dir(dir).join("external-ca")
+    files::EXTERNAL_CA.path_in(&identity_dir(dir))
 }
 
 /// Notes in the directory that the admin keeps that key.
@@ -282,7 +283,7 @@ pub fn keep_authority_external(dir: &Path) -> io::Result<()> {
 /// `DIR/identity/names`: other hosts by which programs reach the node, one on each line. Its certificate names them,
 /// too.
 pub fn other_hosts_file(dir: &Path) -> PathBuf {
-    identity_dir(dir).join("names")
+    files::HOST_NAMES.path_in(&identity_dir(dir))
 }
 
 /// The hosts in `names`; none if there is no such file.
@@ -306,63 +307,63 @@ pub fn set_other_hosts(dir: &Path, hosts: &[String]) -> Result<(), FileError> {
 
 /// `DIR/data`: what `Journal::open` opens.
 pub fn data_dir(dir: &Path) -> PathBuf {
-    dir.join("data")
+    files::DATA.path_in(dir)
 }
 
 /// `data/lock`.
 pub fn lock_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("lock")
+    files::LOCK.path_in(data_dir)
 }
 
 /// `data/in-use`: there while the directory is open, and after a crash.
 pub fn in_use_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("in-use")
+    files::IN_USE.path_in(data_dir)
 }
 
 /// `data/hard_state`.
 pub fn hard_state_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("hard_state")
+    files::HARD_STATE.path_in(data_dir)
 }
 
 /// `data/starts`: shows whether this directory is a copy of another one.
 pub fn starts_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("starts")
+    files::STARTS.path_in(data_dir)
 }
 
 /// The highest version that the node has seen in the witness.
 pub fn witness_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("witness")
+    files::WITNESS.path_in(data_dir)
 }
 
 /// `data/log`.
 pub fn log_dir(data_dir: &Path) -> PathBuf {
-    data_dir.join("log")
+    files::LOG.path_in(data_dir)
 }
 
 /// `data/kept`: segments and snapshots that only users may need, to go back to an earlier moment.
 pub fn kept_dir(data_dir: &Path) -> PathBuf {
-    data_dir.join("kept")
+    files::KEPT.path_in(data_dir)
 }
 
 /// `data/reserve`: room on the disk that is held back; zeros.
 pub fn reserve_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("reserve")
+    files::RESERVE.path_in(data_dir)
 }
 
 /// `data/recovering`: there while this node may hold less than it has acknowledged (R64); says why.
 pub fn recovering_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("recovering")
+    files::RECOVERING.path_in(data_dir)
 }
 
 /// `data/redacted`: there in a bundle without the values of clients. Its log was rewritten, and it has nothing else of
 /// the data directory. The file says so.
 pub fn redacted_file(data_dir: &Path) -> PathBuf {
-    data_dir.join("redacted")
+    files::REDACTED.path_in(data_dir)
 }
 
 /// `DIR/superseded`: there when another cluster has taken over the data of this node's cluster; names that cluster.
 pub fn superseded_file(dir: &Path) -> PathBuf {
-    dir.join("superseded")
+    files::SUPERSEDED.path_in(dir)
 }
 
 /// What `superseded` says; none when this node may run.
@@ -375,7 +376,7 @@ pub fn superseded(dir: &Path) -> Result<Option<String>, FileError> {
 
 /// `DIR/outdated`: there when another copy of the directory has taken its place; says how that was found out.
 pub fn outdated_file(dir: &Path) -> PathBuf {
-    dir.join("outdated")
+    files::OUTDATED.path_in(dir)
 }
 
 /// What `outdated` says; none when this node may run.
@@ -396,7 +397,7 @@ pub fn note_outdated(dir: &Path, because: &str) -> Result<(), FileError> {
 
 /// `DIR/removed`: there when the node's cluster has removed it. Its id never comes back.
 pub fn removed_file(dir: &Path) -> PathBuf {
-    dir.join("removed")
+    files::REMOVED.path_in(dir)
 }
 
 /// Whether the node in `dir` is known to be no member any more.
@@ -417,7 +418,7 @@ pub fn note_removed(dir: &Path) -> Result<(), FileError> {
 
 /// `data/damaged`: parts of a damaged log, in one numbered directory for each repair.
 pub fn damaged_dir(data_dir: &Path) -> PathBuf {
-    data_dir.join("damaged")
+    files::DAMAGED.path_in(data_dir)
 }
 
 /// Notes that the node again holds everything that it has acknowledged.
@@ -443,7 +444,7 @@ pub fn end_recovery_on(disk: &dyn Disk, data_dir: &Path) -> io::Result<()> {
 
 /// `data/snapshots`.
 pub fn snapshot_dir(data_dir: &Path) -> PathBuf {
-    data_dir.join("snapshots")
+    files::SNAPSHOTS.path_in(data_dir)
 }
 
 /// `00000000000000000150-00000000000000000003.snap`: index and term of the last entry that the snapshot covers.
@@ -479,7 +480,7 @@ pub fn parse_partial_name(name: &str) -> Option<LogId> {
 }
 
 /// File that reserves room for the next segment. While it is prepared, its name has another ending.
-pub(crate) const SPARE_SEGMENT: &str = "spare.seg";
+pub(crate) const SPARE_SEGMENT: &str = files::SPARE_SEGMENT.name;
 
 /// `00000001-00000000000000000001.seg`: sequence number, then the index of the first entry.
 pub fn segment_name(sequence: u64, first: Index) -> String {

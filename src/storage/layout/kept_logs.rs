@@ -14,7 +14,7 @@ pub const KEEP_LOGS_BYTES_DEFAULT: u64 = 1 << 30;
 pub const KEEP_LOGS_BYTES_MAX: u64 = 1 << 40;
 
 fn keep_logs_file(dir: &Path) -> PathBuf {
-    dir.join("keep-logs")
+    super::files::KEEP_LOGS.path_in(dir)
 }
 
 /// How many bytes the node keeps. A file that a power cut has emptied counts as missing.

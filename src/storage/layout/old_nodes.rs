@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{FileError, cluster_id_as_text, read_note, remove_small, replace_small};
 
-pub const OLD_NODES_FILE: &str = "old-nodes.json";
+pub const OLD_NODES_FILE: &str = super::files::OLD_NODES.name;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -1,0 +1,102 @@
+//! The one list of the files and directories that a node writes.
+//!
+//! Writers take their names from here, and `inspect` describes a directory by this list. So a name cannot be declared
+//! without saying what the file is. Segments, snapshots and certificates are not listed, because their content
+//! identifies them.
+
+use std::path::{Path, PathBuf};
+
+/// A directory of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Folder {
+    Node,
+    Identity,
+    Data,
+    Log,
+}
+
+/// A file or directory that a node writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KnownFile {
+    pub folder: Folder,
+    pub name: &'static str,
+    /// Whether further characters may follow the name.
+    pub is_prefix: bool,
+    /// A stable word for scripts.
+    pub kind: &'static str,
+    /// One sentence without a full stop.
+    pub about: &'static str,
+}
+
+macro_rules! known_files {
+    ($($constant:ident: $folder:ident $name:literal $(+ $suffix:ident)?, $kind:literal, $about:literal;)+) => {
+        $(pub const $constant: KnownFile = KnownFile {
+            folder: Folder::$folder,
+            name: $name,
+            is_prefix: !stringify!($($suffix)?).is_empty(),
+            kind: $kind,
+            about: $about,
+        };)+
+
+        /// All of them, in the order in which `inspect` lists them.
+        pub const ALL: &[KnownFile] = &[$($constant),+];
+    };
+}
+
+known_files! {
+    SETTINGS: Node "node.yaml", "node-file", "the settings of a node";
+    RUN: Node "run.json", "run-file", "the process that is running, or ran last";
+    SUPERSEDED: Node "superseded", "superseded", "a recovery has replaced its cluster; the node must not run";
+    REMOVED: Node "removed", "removed", "the node was removed from the cluster";
+    OUTDATED: Node "outdated", "outdated", "a newer copy of this directory exists";
+    DATA: Node "data", "data-directory", "the persistent state of a node: term, vote, snapshots and log";
+    IDENTITY: Node "identity", "identity-directory", "certificates, and private keys, which are never shown";
+    PROCESS_LOG: Node "node.log" + suffix, "node-log", "the log of a node's process";
+    EVENTS: Node "events.jsonl" + suffix, "node-events", "the node's events, in machine-readable form";
+    KEEP_LOGS: Node "keep-logs", "keep-logs", "the size limit of the kept logs";
+    PROGRAM: Node "program.yaml", "program-file", "how the node starts your program";
+    PROGRAM_STATE: Node "program", "program-directory", "the saved state of your program; rebuilt at each start";
+    OLD_NODES: Node "old-nodes.json", "old-nodes", "the nodes of a replaced cluster that may return";
+    BACKUP_SEEN: Node "backup-seen", "backup-seen", "the address of an archive that the node has seen";
+
+    HOST_NAMES: Identity "names", "host-names", "more host names for the node's certificate";
+    CLIENTS: Identity "clients.json", "known-clients", "the clients that the node knows; it grants nothing";
+    EXTERNAL_CA: Identity "external-ca", "external-ca", "a note that the admin keeps the CA key offline";
+    BACKUP_KEY: Identity "backup-key" + suffix, "backup-key", "the key of the archive, which is not shown";
+    BACKUP_CREDENTIALS: Identity "backup-credentials" + suffix, "backup-credentials",
+        "the credentials for the archive's store, which are not shown";
+    BACKUP_CA: Identity "backup-ca" + suffix, "backup-ca", "the CA certificate of the archive's store";
+
+    HARD_STATE: Data "hard_state", "hard-state", "term and vote, written twice";
+    IN_USE: Data "in-use", "in-use", "the node is running, or did not close its data";
+    STARTS: Data "starts", "starts", "the storage IDs with which the data directory was started";
+    WITNESS: Data "witness", "witness-seen", "the highest version that the node has seen in the witness";
+    RECOVERING: Data "recovering", "recovering", "the log was damaged and is not repaired yet";
+    RESERVE: Data "reserve", "reserve", "reserved disk space; zeros";
+    LOCK: Data "lock", "lock", "locked by the running process; the contents have no meaning";
+    DAMAGED: Data "damaged", "set-aside", "parts of a damaged log; keep them until a leader has repaired the log";
+    REDACTED: Data "redacted", "redacted", "values were removed from the log next to it";
+    KEPT: Data "kept", "kept-directory", "older segments and snapshots, kept for restores";
+    SNAPSHOTS: Data "snapshots", "snapshot-directory", "snapshots of the state";
+    LOG: Data "log", "log-directory", "the segments of one log";
+
+    SPARE_SEGMENT: Log "spare.seg" + suffix, "spare-segment", "reserved disk space for the next segment";
+}
+
+impl KnownFile {
+    /// Its path, given that of its folder.
+    pub fn path_in(&self, folder: &Path) -> PathBuf {
+        folder.join(self.name)
+    }
+
+    pub fn has_name(&self, name: &str) -> bool {
+        if self.is_prefix { name.starts_with(self.name) } else { name == self.name }
+    }
+}
+
+/// The file with this name in a folder; none if a node writes no such file.
+pub fn find(folder: Folder, name: &str) -> Option<&'static KnownFile> {
+    ALL.iter().find(|file| file.folder == folder && file.has_name(name))
+}
