@@ -73,6 +73,16 @@ pub fn seal(key: Option<&Key>, cluster: ClusterId, name: Name, content: &[u8]) -
     Ok(object)
 }
 
+/// Whether the object that begins with these bytes is encrypted; none if they do not begin an object.
+pub fn is_encrypted(start: &[u8]) -> Option<bool> {
+    start.strip_prefix(MAGIC)?.get(1).map(|flag| *flag == 1)
+}
+
+/// The length of an encrypted object with this much content.
+pub fn encrypted_bytes(content_bytes: u64) -> u64 {
+    content_bytes.saturating_add((HEADER_BYTES + AES_256_GCM.tag_len()) as u64)
+}
+
 /// With a key, an unencrypted object is refused, because anybody could have written it.
 pub fn open(key: Option<&Key>, cluster: ClusterId, name: Name, mut object: Vec<u8>) -> Result<Vec<u8>> {
     let damaged = ArchiveError::Damaged(name, "it is truncated or changed, or has the content of another object");

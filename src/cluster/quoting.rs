@@ -12,6 +12,12 @@ pub fn quoted_path(path: &Path) -> String {
     quoted(&path.display().to_string())
 }
 
+/// A path as the NODE|PATH argument of a command, which takes a word without `/` or `.` for the name of a node.
+pub fn path_argument(path: &Path) -> String {
+    let text = path.display().to_string();
+    if text.contains(['/', '.']) && !text.starts_with('-') { quoted(&text) } else { quoted(&format!("./{text}")) }
+}
+
 /// Whether a text means itself without quotes.
 pub fn is_plain(text: &str) -> bool {
     text.chars().all(|one| one.is_alphanumeric() || "_./:@%+,=-".contains(one))

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::identify::{Finding, INSIDE_MAX, IdentifyError, identify_on, push_inside};
-use super::log::Source;
+use super::log::{Progress, Source};
 
 /// Name of the list of files, at the top of a bundle.
 pub const MANIFEST_FILE: &str = "manifest.json";
@@ -132,12 +132,16 @@ impl Bundle {
     /// # Errors
     /// The named part does not exist, or is not a raftctl file.
     pub fn identify(&self) -> Result<Finding, IdentifyError> {
+        self.identify_with_progress(&|_| {})
+    }
+
+    pub(super) fn identify_with_progress(&self, progress: &Progress<'_>) -> Result<Finding, IdentifyError> {
         let disk: Arc<dyn Disk> = self.archive.clone();
         if let Some(inside) = &self.inside {
-            return identify_on(&disk, &self.archive.place(inside));
+            return identify_on(&disk, &self.archive.place(inside), progress);
         }
         let path = self.archive.path();
-        let found = describe(&disk, path, &|inside| self.archive.place(inside))
+        let found = describe(&disk, path, &|inside| self.archive.place(inside), progress)
             .map_err(|source| IdentifyError::Read { path: path.to_path_buf(), source })?;
         Ok(found.fact("files", self.archive.files()).fact("content_bytes", self.archive.content_bytes()))
     }
@@ -148,7 +152,12 @@ impl Bundle {
 }
 
 /// Describes a whole bundle, packed or unpacked. `place` gives the path of something in it.
-pub(super) fn describe(disk: &Arc<dyn Disk>, path: &Path, place: &dyn Fn(&str) -> PathBuf) -> io::Result<Finding> {
+pub(super) fn describe(
+    disk: &Arc<dyn Disk>,
+    path: &Path,
+    place: &dyn Fn(&str) -> PathBuf,
+    progress: &Progress<'_>,
+) -> io::Result<Finding> {
     let mut finding = Finding::new(path, "bundle", "a support bundle of a cluster");
     match manifest(disk.as_ref(), &place(MANIFEST_FILE)) {
         Ok(manifest) => {
@@ -168,7 +177,7 @@ pub(super) fn describe(disk: &Arc<dyn Disk>, path: &Path, place: &dyn Fn(&str) -
     let (nodes, files): (Vec<PathBuf>, Vec<PathBuf>) =
         names.map(|name| place(&name)).partition(|inside| disk.list(inside).is_ok());
     for inside in files.iter().chain(&nodes).take(INSIDE_MAX) {
-        push_inside(disk, &mut finding, inside);
+        push_inside(disk, &mut finding, inside, progress);
     }
     Ok(finding)
 }

@@ -29,6 +29,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use raftctl_kv::codec::etcd_backup::MemberFacts;
+use raftctl_kv::codec::etcd_log::{Piece, Record, Records};
 use raftctl_kv::codec::{Kind, RecordHeader};
 use raftctl_raft::{ClusterId, Config, Index, LogId, NodeId, StorageId, Term};
 use raftctl_storage::disk::Disk;
@@ -37,6 +38,7 @@ use raftctl_storage::reader::{SegmentItem, Walk};
 use raftctl_storage::segment::{Cause, SegmentHeader};
 
 pub(super) use database::Database;
+pub(super) use describe::describe_lone_snapshot;
 pub(super) use facts::{LogFacts, StateFacts};
 pub(super) use request::{Action, Alarm, Op, Request};
 pub(super) use roster::Roster;
@@ -55,6 +57,9 @@ pub(super) const KIND_UNTRANSLATED: Kind = Kind::Unknown(0);
 /// Largest log file that is read. etcd begins a new one after 64 MB.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 
+/// Bytes that hold the first two records of a log file.
+const LOG_START_BYTES: usize = 512;
+
 /// The files of a member.
 #[derive(Debug)]
 pub struct EtcdMember {
@@ -67,6 +72,8 @@ pub struct EtcdMember {
     pub(super) snapshots: Vec<(LogId, PathBuf)>,
     /// Where the database belongs; none unless this is a whole data directory.
     database_place: Option<PathBuf>,
+    /// Whether its only file is a log that was recognised by its content.
+    pub(super) has_renamed_log: bool,
     log_facts: OnceLock<LogFacts>,
     state_facts: OnceLock<StateFacts>,
 }
@@ -102,6 +109,7 @@ impl EtcdMember {
             databases: Vec::new(),
             snapshots: Vec::new(),
             database_place: None,
+            has_renamed_log: false,
             log_facts: OnceLock::new(),
             state_facts: OnceLock::new(),
         };
@@ -112,6 +120,10 @@ impl EtcdMember {
                 && matches!(EtcdFile::open_on(disk.as_ref(), path), Ok(Some(_)))
             {
                 member.databases.push(path.to_path_buf());
+            }
+            if member.logs.is_empty() && member.databases.is_empty() {
+                member.logs.extend(member.renamed_log(path));
+                member.has_renamed_log = true;
             }
             return member.if_found();
         };
@@ -141,6 +153,27 @@ impl EtcdMember {
 
     fn if_found(self) -> Option<EtcdMember> {
         (!self.logs.is_empty() || !self.databases.is_empty()).then_some(self)
+    }
+
+    /// A log file with another name than etcd gave it. Its first entry takes the place of the index in the name.
+    fn renamed_log(&self, path: &Path) -> Option<LogFile> {
+        let opened = self.disk.open(path).ok()?;
+        let mut start = [0; LOG_START_BYTES];
+        opened.read_at(&mut start, 0).ok()?;
+        let mut records = Records::new(&start, None);
+        let begins_log = matches!(records.next()?, Piece::Record { record: Record::Check, .. })
+            && matches!(records.next()?, Piece::Record { record: Record::Owner { .. }, .. });
+        if !begins_log {
+            return None;
+        }
+        let length_bytes = opened.length_bytes().ok()?;
+        let file = LogFile { path: Arc::from(path), sequence: 0, first: 1, length_bytes, used_bytes: OnceLock::new() };
+        let content = self.read(&file).ok()?;
+        let first = Records::new(&content, None).find_map(|piece| match piece {
+            Piece::Record { record: Record::Entry(entry), .. } => Some(entry.index),
+            _ => None,
+        });
+        Some(LogFile { first: first.unwrap_or(1).max(1), ..file })
     }
 
     /// Notes a file by its name.

@@ -5,6 +5,8 @@
 //! records continue each other. Segments, markers and the hard state are not exported: every offline command can read
 //! an imported log, but no node can start on it.
 
+mod walk;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::BytesMut;
@@ -13,6 +15,7 @@ use raftctl_kv::codec::{Kind, RecordHeader, append_record, decode_entry};
 use raftctl_raft::{ClusterId, LogId, NodeId, Term};
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::walk::walk;
 use super::entry::describe;
 use super::log::StoredEntry;
 

@@ -1,23 +1,20 @@
 //! Identifies files and directories of raftctl, and describes their content. The content decides what a file is; its
 //! name counts only if the content is not enough. Private keys are listed, but never shown.
 
+mod log_overview;
+
 use std::fs;
 use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftctl_kv::codec::Kind;
-use raftctl_kv::codec::entry::decode_config;
-use raftctl_kv::codec::record::RECORD_VERSION;
 use raftctl_kv::codec::text;
-use raftctl_observe::LogLine;
-use raftctl_raft::Index;
 use raftctl_storage::archive::{ArchiveError, INSIDE_SEPARATOR};
 use raftctl_storage::disk::{self, Disk, RealDisk, TEMPORARY_ENDING};
 use raftctl_storage::hard_state::{self, HARD_STATE_MAGIC, HARD_STATE_VERSION};
+use raftctl_storage::layout::files::{self, Folder, KnownFile};
 use raftctl_storage::layout::{self, NodeFile, RunFile, parse_segment_name};
-use raftctl_storage::reader::{Item, WalkError};
 use raftctl_storage::segment::{SEGMENT_MAGIC, SEGMENT_VERSION};
 use raftctl_storage::snapshot_file;
 use serde::Serialize;
@@ -26,19 +23,39 @@ use serde_json::{Value, json};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::GeneralName;
 
-use super::bundle;
+pub(super) use self::log_overview::{LogOverview, settings_above};
 use super::entry::{ConfigView, time_text};
-use super::etcd_member::EtcdMember;
-use super::log::Source;
-use super::picture::{SegmentMapBuilder, SegmentPicture};
+use super::etcd_member::{self, EtcdMember};
+use super::export::EXPORT_SCHEMA;
+use super::format::{SNIFF_BYTES, begins_process_log};
+use super::log::{Progress, Source};
+use super::picture::SegmentPicture;
 use super::recovery_plan::Plan;
-use super::snapshot;
-use super::stat::{Counter, LogStat};
-use super::survivor::{Scan, apply_furthest};
-use super::unreadable::is_unreadable;
+use super::survivor::{Scan, last_recoverable};
+use super::{bundle, etcd_backup, snapshot};
 
-/// Bytes at the start of a file that are enough to identify it.
-const SNIFF_BYTES: usize = 4096;
+/// The facts with keys and values of users. Only the file that was named has them, and never a part of a directory:
+/// support bundles contain the inspection of a node's directory.
+pub const LAST_ENTRIES: &str = "last_entries";
+pub const LAST_CHANGES: &str = "last_changes";
+
+/// The fact that says why a file without damage may still not be intact.
+pub const UNCHECKED: &str = "unchecked";
+
+const EXPORT: &str = "an export of a Raft log";
+
+/// Names that do not identify a file: its content does, or a node gives the name only to a directory.
+const NOT_BY_NAME: [KnownFile; 9] = [
+    files::SETTINGS,
+    files::RUN,
+    files::DATA,
+    files::IDENTITY,
+    files::PROGRAM_STATE,
+    files::LOG,
+    files::SNAPSHOTS,
+    files::KEPT,
+    files::DAMAGED,
+];
 
 /// Largest text file that is read whole.
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -55,7 +72,8 @@ pub struct Finding {
     /// snapshot-directory snapshot snapshot-part etcd-backup node-file run-file cluster-file identity-directory
     /// certificate private-key node-log node-events lock reserve in-use recovering superseded removed outdated starts
     /// set-aside temporary home bundle status inspection redacted recovery-scan recovery-plan story history document
-    /// manifest etcd-member etcd-log etcd-snapshot`; for a part of a directory also `foreign unreadable`.
+    /// manifest etcd-member etcd-log etcd-snapshot`, and the other kinds in `storage::layout::files`; for a part of a
+    /// directory also `foreign other unreadable`.
     pub kind: &'static str,
     /// One sentence without a full stop.
     pub about: String,
@@ -83,26 +101,35 @@ pub enum IdentifyError {
 
 /// Identifies `path`, which may be a bundle or something in one. Damage is part of the result, not an error.
 pub fn identify(path: &Path) -> Result<Finding, IdentifyError> {
+    identify_with_progress(path, &|_| {})
+}
+
+/// `identify`, which reports the bytes that it reads of logs and snapshots to `progress`.
+pub fn identify_with_progress(path: &Path, progress: &Progress<'_>) -> Result<Finding, IdentifyError> {
     match bundle::open(path)? {
-        Some(bundle) => bundle.identify(),
-        None => identify_on(&(Arc::new(RealDisk) as Arc<dyn Disk>), path),
+        Some(bundle) => bundle.identify_with_progress(progress),
+        None => identify_on(&(Arc::new(RealDisk) as Arc<dyn Disk>), path, progress),
     }
 }
 
 /// As `identify`, on any disk. It opens no bundle on that disk, because bundles inside of bundles could go on without
 /// end.
-pub(super) fn identify_on(disk: &Arc<dyn Disk>, path: &Path) -> Result<Finding, IdentifyError> {
+pub(super) fn identify_on(
+    disk: &Arc<dyn Disk>,
+    path: &Path,
+    progress: &Progress<'_>,
+) -> Result<Finding, IdentifyError> {
     let failed = |source| IdentifyError::Read { path: path.to_path_buf(), source };
     let found = match disk.list(path) {
-        Ok(_) => directory(disk, path).map_err(failed)?,
-        Err(error) if error.kind() == io::ErrorKind::NotADirectory => file(disk, path).map_err(failed)?,
+        Ok(_) => directory(disk, path, progress).map_err(failed)?,
+        Err(error) if error.kind() == io::ErrorKind::NotADirectory => file(disk, path, progress).map_err(failed)?,
         Err(error) => return Err(failed(error)),
     };
     found.ok_or_else(|| IdentifyError::Foreign { path: path.to_path_buf() })
 }
 
 impl Finding {
-    pub(super) fn new(path: &Path, kind: &'static str, about: impl Into<String>) -> Finding {
+    pub fn new(path: &Path, kind: &'static str, about: impl Into<String>) -> Finding {
         Finding {
             path: path.to_path_buf(),
             kind,
@@ -114,14 +141,20 @@ impl Finding {
         }
     }
 
-    pub(super) fn fact(mut self, name: &'static str, value: impl Into<Value>) -> Finding {
+    #[must_use]
+    pub fn fact(mut self, name: &'static str, value: impl Into<Value>) -> Finding {
         self.facts.push((name, value.into()));
         self
     }
 
-    pub(super) fn damaged(mut self, damage: String) -> Finding {
+    #[must_use]
+    pub fn damaged(mut self, damage: String) -> Finding {
         self.damage.push(damage);
         self
+    }
+
+    fn of_known(path: &Path, file: &KnownFile) -> Finding {
+        Finding::new(path, file.kind, file.about)
     }
 
     pub(super) fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> Finding {
@@ -139,60 +172,51 @@ impl Finding {
     }
 }
 
-fn directory(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Option<Finding>> {
+fn directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Result<Option<Finding>> {
     let has = |name: &str| disk.exists(&path.join(name)).unwrap_or(false);
     if is_temporary(path) {
         return Ok(Some(temporary(path)));
     }
-    if file_name(path) == "damaged" {
+    if files::DAMAGED.has_name(&file_name(path)) {
         return set_aside(disk, path).map(Some);
     }
     if has("hard_state") || (has("log") && has("lock")) {
-        return data_directory(disk, path).map(Some);
+        return data_directory(disk, path, progress).map(Some);
     }
     if has("member") || has("wal") || has("snap") || has("db") {
-        let finding = EtcdMember::find(disk, path).map(|member| member.describe(path, &read_log(disk, path)));
+        let finding = EtcdMember::find(disk, path)
+            .map(|member| member.describe(path, &LogOverview::of_log(disk, path, progress)));
         if finding.is_some() {
             return Ok(finding);
         }
     }
     if has(bundle::INSPECTION_FILE) || has("node.yaml") {
-        const PARTS: [&str; 10] = [
-            "node.yaml",
-            "run.json",
-            "superseded",
-            "removed",
-            "outdated",
-            bundle::INSPECTION_FILE,
-            "data",
-            "identity",
-            "node.log",
-            "events.jsonl",
-        ];
         let finding = Finding::new(path, "node-directory", "the directory of a node");
-        return with_inside(disk, finding, &PARTS).map(Some);
+        return with_files_of(Folder::Node, disk, finding, progress).map(Some);
     }
     if has(bundle::MANIFEST_FILE) {
-        return bundle::describe(disk, path, &|name| path.join(name)).map(Some);
+        return bundle::describe(disk, path, &|name| path.join(name), progress).map(Some);
     }
     if has("cluster.yaml") {
-        let finding = Finding::new(path, "cluster-directory", "a local cluster");
-        let finding = with_inside(disk, finding, &["cluster.yaml", "ca", "client"])?;
-        return with_children(disk, finding, &path.join("nodes")).map(Some);
+        let mut finding = Finding::new(path, "cluster-directory", "a local cluster");
+        let parts = ["cluster.yaml", "ca", "client"].into_iter().filter(|name| has(name));
+        parts.for_each(|name| push_inside(disk, &mut finding, &path.join(name), progress));
+        return with_children(disk, finding, &path.join("nodes"), progress).map(Some);
     }
     if has("cert.pem") || has("ca.pem") {
-        let finding = Finding::new(path, "identity-directory", "certificates, and private keys, which are never shown");
-        return with_children(disk, finding, path).map(Some);
+        let finding = Finding::of_known(path, &files::IDENTITY);
+        return with_children(disk, finding, path, progress).map(Some);
     }
     let entries = sorted_entries(disk, path)?;
     if entries.iter().any(|entry| segment_like(entry)) {
-        let overview = read_log(disk, path);
-        let finding = overview.describe(Finding::new(path, "log-directory", "the segments of one log"));
-        return with_segments(disk, finding, path, &overview).map(Some);
+        let overview = LogOverview::of_log(disk, path, progress);
+        let finding = overview.with_owner(disk.as_ref(), Finding::of_known(path, &files::LOG));
+        let finding = with_doubt_about_end(overview.describe_with_entries(finding), overview.has_torn_write());
+        return with_segments(disk, finding, path, &overview, progress).map(Some);
     }
     if entries.iter().any(|entry| snapshot_like(entry)) {
-        let finding = Finding::new(path, "snapshot-directory", "snapshots of the state");
-        return with_children(disk, finding, path).map(Some);
+        let finding = Finding::of_known(path, &files::SNAPSHOTS);
+        return with_children(disk, finding, path, progress).map(Some);
     }
     let is_cluster = |entry: &&PathBuf| disk.exists(&entry.join("cluster.yaml")).unwrap_or(false);
     let names: Vec<String> = entries.iter().filter(is_cluster).map(|entry| file_name(entry)).collect();
@@ -204,43 +228,59 @@ fn directory(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Option<Finding>> {
 
 /// Describes a data directory. Facts about the log as a whole belong to this directory, and its segments are listed
 /// directly below.
-fn data_directory(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
-    let finding = Finding::new(path, "data-directory", "the persistent state of a node: term, vote, snapshots and log");
-    let overview = read_log(disk, path);
-    let mut finding = overview.describe(finding);
+fn data_directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Result<Finding> {
+    let overview = LogOverview::of_log(disk, path, progress);
+    let mut finding = overview.describe(overview.with_owner(disk.as_ref(), Finding::of_known(path, &files::DATA)));
     let source = Source::on(disk.clone(), path);
     // Operators compare survivors by the end of the log. In these cases, a recovery gets more or less than that.
     if source.is_recovering()
         || !overview.damage.is_empty()
         || overview.stat.as_ref().is_some_and(|stat| stat.entries == 0)
     {
-        let last = apply_furthest(&source, &|_| {}).ok().map(|(replay, ..)| replay.at());
+        let last = last_recoverable(&source);
         finding =
             finding.fact("recoverable", json!({"index": last.map(|id| id.index.0), "term": last.map(|id| id.term.0)}));
     }
     if let Some(config) = overview.config.clone().or_else(|| newest_config_of_snapshots(disk, path)) {
         finding = finding.fact("members", json!(config.members));
     }
-    let finding = with_inside(
-        disk,
-        finding,
-        &["hard_state", "in-use", "starts", "witness", "recovering", "reserve", "lock", "damaged"],
-    )?;
-    let finding = with_children(disk, finding, &layout::snapshot_dir(path))?;
-    with_segments(disk, finding, &layout::log_dir(path), &overview)
+    let finding = with_files_of(Folder::Data, disk, finding, progress)?;
+    let finding = with_children(disk, finding, &layout::snapshot_dir(path), progress)?;
+    with_segments(disk, finding, &layout::log_dir(path), &overview, progress)
 }
 
-fn with_inside(disk: &Arc<dyn Disk>, mut finding: Finding, names: &[&str]) -> io::Result<Finding> {
-    let folder = finding.path.clone();
-    for path in names.iter().map(|name| folder.join(name)).filter(|path| disk.exists(path).unwrap_or(false)) {
-        push_inside(disk, &mut finding, &path);
+/// Adds everything in the directory of a node, or in its data directory, except for the log and the snapshots.
+fn with_files_of(
+    folder: Folder,
+    disk: &Arc<dyn Disk>,
+    mut finding: Finding,
+    progress: &Progress<'_>,
+) -> io::Result<Finding> {
+    let mut paths = sorted_entries(disk, &finding.path)?;
+    let known = |path: &Path| files::find(folder, &file_name(path));
+    paths.sort_by_key(|path| files::ALL.iter().position(|file| Some(file) == known(path)).unwrap_or(usize::MAX));
+    for path in paths {
+        match known(&path) {
+            Some(&(files::LOG | files::SNAPSHOTS)) => {}
+            Some(file @ &(files::KEPT | files::PROGRAM_STATE)) => finding.inside.push(Finding::of_known(&path, file)),
+            // Other programs and people keep files here too, such as `lost+found` on a volume.
+            None if file_name(&path) != bundle::INSPECTION_FILE => {
+                finding.inside.push(Finding::new(&path, "other", "not a file that a node writes; not checked"));
+            }
+            _ => push_inside(disk, &mut finding, &path, progress),
+        }
     }
     Ok(finding)
 }
 
-fn with_children(disk: &Arc<dyn Disk>, mut finding: Finding, folder: &Path) -> io::Result<Finding> {
+fn with_children(
+    disk: &Arc<dyn Disk>,
+    mut finding: Finding,
+    folder: &Path,
+    progress: &Progress<'_>,
+) -> io::Result<Finding> {
     match sorted_entries(disk, folder) {
-        Ok(paths) => paths.iter().for_each(|path| push_inside(disk, &mut finding, path)),
+        Ok(paths) => paths.iter().for_each(|path| push_inside(disk, &mut finding, path, progress)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => finding.inside.push(Finding::unreadable(folder, &error)),
     }
@@ -253,6 +293,7 @@ fn with_segments(
     mut finding: Finding,
     folder: &Path,
     overview: &LogOverview,
+    progress: &Progress<'_>,
 ) -> io::Result<Finding> {
     if disk.list(folder).is_ok() {
         for path in sorted_entries(disk, folder)? {
@@ -260,7 +301,7 @@ fn with_segments(
             match drawn {
                 Some(picture) => finding.inside.push(drawn_segment(&path, picture)),
                 None if overview.unreadable.iter().any(|listed| listed.path == path) => {}
-                None => push_inside(disk, &mut finding, &path),
+                None => push_inside(disk, &mut finding, &path, progress),
             }
         }
     }
@@ -269,16 +310,19 @@ fn with_segments(
 
 /// Adds a part of a directory. A part that cannot be read, or is not from raftctl, is listed as such, so that the rest
 /// is shown.
-pub(super) fn push_inside(disk: &Arc<dyn Disk>, finding: &mut Finding, path: &Path) {
-    finding.inside.push(match identify_on(disk, path) {
-        Ok(inside) => inside,
+pub(super) fn push_inside(disk: &Arc<dyn Disk>, finding: &mut Finding, path: &Path, progress: &Progress<'_>) {
+    finding.inside.push(match identify_on(disk, path, progress) {
+        Ok(mut inside) => {
+            inside.facts.retain(|(name, _)| ![LAST_ENTRIES, LAST_CHANGES].contains(name));
+            inside
+        }
         Err(IdentifyError::Foreign { .. }) => Finding::new(path, "foreign", "not a raftctl file or directory"),
         Err(IdentifyError::Read { source, .. }) => Finding::unreadable(path, &source),
         Err(IdentifyError::Archive(error)) => Finding::new(path, "unreadable", error.to_string()),
     });
 }
 
-fn file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Option<Finding>> {
+fn file(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Result<Option<Finding>> {
     let mut start = Vec::new();
     let name = name_in_bundle(disk.as_ref(), path);
     let opened = disk.open(path)?;
@@ -291,19 +335,22 @@ fn file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Option<Finding>> {
     if is_temporary(path) {
         return Ok(Some(temporary(path)));
     }
-    if let Some(member) = EtcdMember::find(disk, path).filter(EtcdMember::has_log) {
-        return Ok(Some(member.describe_log(&read_log(disk, path))));
+    if let Some(known) = in_own_folder(path, &name) {
+        return Ok(Some(Finding::of_known(path, known)));
     }
-    if start.starts_with(&SEGMENT_MAGIC) || segment_like(path) {
-        return Ok(Some(segment(disk, path)));
+    if let Some(log) = log_file(disk, path, &start, progress) {
+        return Ok(Some(log));
     }
     if start.starts_with(&HARD_STATE_MAGIC) || name == "hard_state" {
         return hard_state_file(disk, path).map(Some);
     }
     if snapshot::is_snapshot(&name, &start) {
-        return Ok(Some(snapshot::snapshot(disk.as_ref(), path, &name)));
+        return Ok(Some(snapshot::snapshot(disk.as_ref(), path, &name, progress)));
     }
-    if let Some(finding) = snapshot::backup_of_etcd(disk.as_ref(), path)? {
+    if let Some(finding) = etcd_backup::describe(disk.as_ref(), path, progress)? {
+        return Ok(Some(finding));
+    }
+    if let Some(finding) = etcd_member::describe_lone_snapshot(disk.as_ref(), path, &start, length)? {
         return Ok(Some(finding));
     }
     if contains(&start, b"PRIVATE KEY-----") || name == "reset.key" {
@@ -312,37 +359,46 @@ fn file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Option<Finding>> {
     if start.starts_with(b"-----BEGIN CERTIFICATE-----") {
         return Ok(Some(certificate(path, &start)));
     }
-    let known = match name.as_str() {
-        "lock" => Some(Finding::new(path, "lock", "locked by the running process; the contents have no meaning")),
-        "reserve" => Some(Finding::new(path, "reserve", "reserved disk space; zeros")),
-        "in-use" => Some(Finding::new(path, "in-use", "the node is running, or did not close its data")),
-        "superseded" => {
-            Some(Finding::new(path, "superseded", "a recovery has replaced its cluster; the node must not run"))
-        }
-        "outdated" => Some(Finding::new(path, "outdated", "a newer copy of this directory exists")),
-        "starts" => Some(Finding::new(path, "starts", "the storage IDs with which the data directory was started")),
-        "witness" => {
-            Some(Finding::new(path, "witness-seen", "the highest version that the node has seen in the witness"))
-        }
-        "names" if path.parent().is_some_and(|folder| folder.ends_with("identity")) => {
-            Some(Finding::new(path, "host-names", "more host names for the node's certificate"))
-        }
-        "removed" => Some(Finding::new(path, "removed", "the node was removed from the cluster")),
-        "events.jsonl" => Some(Finding::new(path, "node-events", "the node's events, in machine-readable form")),
-        "redacted" => Some(Finding::new(path, "redacted", "values were removed from the log next to it")),
-        "recovering" => Some(Finding::new(path, "recovering", "the log was damaged and is not repaired yet")),
-        _ => None,
-    };
-    if known.is_some() {
-        return Ok(known);
-    }
-    if looks_like_log(&start) || name == "node.log" {
+    if begins_process_log(&start) || files::PROCESS_LOG.has_name(&name) {
         return node_log(path, length).map(Some);
+    }
+    let known = files::find(Folder::Node, &name).or_else(|| files::find(Folder::Data, &name));
+    if let Some(known) = known.filter(|known| !NOT_BY_NAME.contains(known)) {
+        return Ok(Some(Finding::of_known(path, known)));
     }
     if length > TEXT_BYTES_MAX as u64 {
         return Ok(schema_of(&String::from_utf8_lossy(&start)).map(|schema| document(path, schema, "")));
     }
     text_file(disk, path, &name)
+}
+
+/// A file whose name means something only in `identity/` or in `log/`.
+fn in_own_folder(path: &Path, name: &str) -> Option<&'static KnownFile> {
+    let parent = file_name(path.parent()?);
+    let folders = [(files::IDENTITY, Folder::Identity), (files::LOG, Folder::Log)];
+    let (_, folder) = folders.into_iter().find(|(directory, _)| directory.has_name(&parent))?;
+    files::find(folder, name)
+}
+
+/// Describes a single file with entries: a segment, an export, or a log file of etcd. None for other files.
+fn log_file(disk: &Arc<dyn Disk>, path: &Path, start: &[u8], progress: &Progress<'_>) -> Option<Finding> {
+    if let Some(member) = EtcdMember::find(disk, path).filter(EtcdMember::has_log) {
+        let overview = LogOverview::of_log(disk, path, progress);
+        return Some(with_doubt_about_end(member.describe_log(&overview), overview.has_torn_write()));
+    }
+    if start.starts_with(&SEGMENT_MAGIC) || segment_like(path) {
+        return Some(segment(disk, path, progress));
+    }
+    Source::on(disk.clone(), path).is_export().then(|| {
+        let overview = LogOverview::of_log(disk, path, progress);
+        let finding = Finding::new(path, "document", EXPORT).fact("schema", EXPORT_SCHEMA);
+        overview.describe_with_entries(overview.with_owner(disk.as_ref(), finding))
+    })
+}
+
+/// Without the other files of its node, a log that was truncated looks like one that a crash has left.
+fn with_doubt_about_end(finding: Finding, may_be_truncated: bool) -> Finding {
+    if may_be_truncated { finding.fact(UNCHECKED, "its end may be missing") } else { finding }
 }
 
 fn text_file(disk: &Arc<dyn Disk>, path: &Path, name: &str) -> io::Result<Option<Finding>> {
@@ -411,6 +467,9 @@ fn document(path: &Path, schema: &str, text: &str) -> Finding {
         "raftctl.operation" => {
             Finding::new(path, "history", "operations of clients, for raftctl check linearizable --history")
         }
+        // An export with a valid first line is read as a log.
+        "raftctl.log-export" if schema == EXPORT_SCHEMA => Finding::new(path, "document", EXPORT)
+            .damaged(format!("{}: the first line of the export is not valid", path.display())),
         _ => Finding::new(path, "document", "the output of a raftctl command"),
     };
     finding.fact("schema", schema)
@@ -427,23 +486,20 @@ fn with_facts_of<T: DeserializeOwned>(finding: Finding, text: &str, add: fn(Find
     }
 }
 
-fn segment(disk: &Arc<dyn Disk>, path: &Path) -> Finding {
-    let mut finding = Finding::new(path, "segment", "a segment of a Raft log");
-    if let Ok(walk) = Source::on(disk.clone(), path).walk() {
-        for item in walk {
-            if let Item::Segment(segment) = item {
-                finding = finding
-                    .fact("cluster_id", segment.header.cluster_id.to_string())
-                    .fact("node_id", segment.header.node.0.to_string())
-                    .fact("storage_id", segment.header.storage.to_string())
-                    .fact("sequence", segment.header.sequence)
-                    .fact("opened", format!("{:?}", segment.header.cause).to_lowercase())
-                    .fact("first_index", segment.header.first.0);
-                break;
-            }
-        }
+fn segment(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> Finding {
+    let in_place = LogOverview::of_segment_in_place(disk, path, progress);
+    let is_alone = in_place.is_none();
+    let overview = in_place.unwrap_or_else(|| LogOverview::of_log(disk, path, progress));
+    let mut finding = overview.with_owner(disk.as_ref(), Finding::new(path, "segment", "a segment of a Raft log"));
+    if let Some(header) = overview.header {
+        finding = finding
+            .fact("storage_id", header.storage.to_string())
+            .fact("sequence", header.sequence)
+            .fact("opened", header.cause.word())
+            .fact("first_index", header.first.0);
     }
-    read_log(disk, path).describe(finding.fact("format_version", SEGMENT_VERSION))
+    let finding = overview.describe_with_entries(finding.fact("format_version", SEGMENT_VERSION));
+    with_doubt_about_end(finding, is_alone && (overview.ends_abruptly || overview.has_torn_write()))
 }
 
 fn drawn_segment(path: &Path, picture: &SegmentPicture) -> Finding {
@@ -457,88 +513,9 @@ fn drawn_segment(path: &Path, picture: &SegmentPicture) -> Finding {
         .fact("written", modified(path))
 }
 
-/// One pass over a log: its numbers, its damage, its picture and its newest configuration.
-#[derive(Default)]
-pub(super) struct LogOverview {
-    /// The places that cannot be read.
-    unreadable: Vec<Finding>,
-    /// None if the pass has failed.
-    stat: Option<LogStat>,
-    damage: Vec<String>,
-    pictures: Vec<SegmentPicture>,
-    pub(super) config: Option<ConfigView>,
-}
-
-fn read_log(disk: &Arc<dyn Disk>, path: &Path) -> LogOverview {
-    let source = Source::on(disk.clone(), path);
-    let mut counter = Counter::new(&source);
-    let mut builder = SegmentMapBuilder::default();
-    let mut config = None;
-    let snapshot = source.snapshots().first().map_or(Index(0), |snapshot| snapshot.last.index);
-    let walk = source.walk().map(|walk| {
-        for item in walk {
-            counter.count(&item);
-            builder.note(&item);
-            if let Item::Record { header, payload, .. } = item
-                && header.kind == Kind::Config
-                && let Ok((newest, _)) = decode_config(&payload)
-            {
-                config = Some(ConfigView::new(&newest));
-            }
-        }
-    });
-    match walk.and_then(|()| counter.finish(&source)) {
-        Ok((stat, damage)) => {
-            let pictures = builder.finish(Index(stat.commit), snapshot);
-            let (unreadable, damage): (Vec<_>, Vec<_>) = damage.into_iter().partition(is_unreadable);
-            let unreadable =
-                unreadable.iter().map(|place| Finding::unreadable(&place.file, &place.explanation)).collect();
-            let damage = damage.iter().map(ToString::to_string).collect();
-            LogOverview { unreadable, stat: Some(stat), damage, pictures, config }
-        }
-        Err(WalkError::Io { path, source }) if source.kind() != io::ErrorKind::NotFound => {
-            LogOverview { unreadable: vec![Finding::unreadable(&path, &source)], ..LogOverview::default() }
-        }
-        Err(missing) => LogOverview { damage: vec![missing.to_string()], ..LogOverview::default() },
-    }
-}
-
-impl LogOverview {
-    pub(super) fn describe(&self, mut finding: Finding) -> Finding {
-        finding.damage.extend(self.damage.iter().cloned());
-        finding.inside.extend(self.unreadable.iter().cloned());
-        finding.picture.clone_from(&self.pictures);
-        let Some(stat) = &self.stat else { return finding };
-        let health = match (self.damage.is_empty(), self.unreadable.is_empty()) {
-            (true, true) => "whole",
-            (true, false) => "unreadable",
-            (false, _) => "damaged",
-        };
-        let index = |index: Option<u64>| index.map_or(Value::Null, Value::from);
-        let time = |time: &Option<String>| time.clone().map_or(Value::Null, Value::from);
-        finding
-            .fact("health", health)
-            .fact("record_version", RECORD_VERSION)
-            .fact("entries", stat.entries)
-            .fact("first", index(stat.first))
-            .fact("last", index(stat.last))
-            .fact("terms", stat.terms)
-            .fact("last_term", index(stat.last_term))
-            .fact("commit_known", stat.commit)
-            .fact("first_time", time(&stat.first_time))
-            .fact("last_time", time(&stat.last_time))
-            .fact("record_bytes", stat.record_bytes)
-            .fact("file_bytes", stat.file_bytes)
-            .fact("sync_markers", stat.sync_markers)
-            .fact("torn_bytes", stat.torn_bytes)
-            .fact("dead_bytes", stat.dead_bytes)
-    }
-}
-
 /// Describes what a repair has moved out of a log. These parts are kept for people, and not checked.
 fn set_aside(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
-    let what = "parts of a damaged log; keep them until a leader has repaired the log";
-    let mut finding = Finding::new(path, "set-aside", what);
+    let mut finding = Finding::of_known(path, &files::DAMAGED);
     for entry in sorted_entries(disk, path)? {
         let inside = match disk.list(&entry).is_ok() {
             true => set_aside(disk, &entry)?,
@@ -564,7 +541,7 @@ fn temporary(path: &Path) -> Finding {
 }
 
 /// Time of the last write to a file of this machine; null for a file in a bundle.
-fn modified(path: &Path) -> Value {
+pub(super) fn modified(path: &Path) -> Value {
     let since = disk::changed_at(path).ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
     let text = since.and_then(|since| time_text(u64::try_from(since.as_millis()).unwrap_or(u64::MAX)));
     text.map_or(Value::Null, Value::from)
@@ -579,7 +556,7 @@ fn newest_config_of_snapshots(disk: &Arc<dyn Disk>, path: &Path) -> Option<Confi
 
 fn hard_state_file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
     let inspection = hard_state::inspect_on(disk.as_ref(), path)?;
-    let mut finding = Finding::new(path, "hard-state", "term and vote, written twice");
+    let mut finding = Finding::of_known(path, &files::HARD_STATE);
     match inspection.choose() {
         Ok(chosen) => {
             let slot = chosen.slot;
@@ -604,7 +581,7 @@ fn hard_state_file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
 }
 
 fn node_file(path: &Path, node: &NodeFile) -> Finding {
-    Finding::new(path, "node-file", "the settings of a node")
+    Finding::of_known(path, &files::SETTINGS)
         .fact("cluster", node.cluster.clone())
         .fact("cluster_id", node.cluster_id.to_string())
         .fact("name", node.name.clone())
@@ -619,7 +596,7 @@ fn node_file(path: &Path, node: &NodeFile) -> Finding {
 fn run_file(disk: &dyn Disk, path: &Path, run: &RunFile) -> Finding {
     let alive = if disk.is_read_only() { None } else { run.is_alive().ok() };
     let alive = alive.map_or(Value::Null, Value::from);
-    Finding::new(path, "run-file", "the process that is running, or ran last")
+    Finding::of_known(path, &files::RUN)
         .fact("pid", run.pid)
         .fact("alive", alive)
         .fact("started", run.started.clone())
@@ -627,9 +604,7 @@ fn run_file(disk: &dyn Disk, path: &Path, run: &RunFile) -> Finding {
 }
 
 fn node_log(path: &Path, length: u64) -> io::Result<Finding> {
-    Ok(Finding::new(path, "node-log", "the log of a node's process")
-        .fact("bytes", length)
-        .fact("written", modified(path)))
+    Ok(Finding::of_known(path, &files::PROCESS_LOG).fact("bytes", length).fact("written", modified(path)))
 }
 
 /// Says only that a private key exists and who may read it, never what is in it.
@@ -675,12 +650,6 @@ fn name_text(name: &GeneralName<'_>) -> Option<String> {
         }
         _ => None,
     }
-}
-
-/// `2026-11-24T20:40:00.123Z INFO …`
-fn looks_like_log(start: &[u8]) -> bool {
-    let line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    LogLine::parse(&String::from_utf8_lossy(line)).is_some()
 }
 
 fn segment_like(path: &Path) -> bool {

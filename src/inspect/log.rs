@@ -18,6 +18,7 @@ use raftctl_storage::reader::{self, Damage, Item, Walk, WalkError};
 
 use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
+use super::export;
 use super::unreadable::{drop_consequences, refuse_forbidden};
 
 /// Number of further walks that must find damage in the log of a running node before it counts.
@@ -34,7 +35,7 @@ pub type Progress<'a> = dyn Fn(u64) + 'a;
 pub struct Source {
     /// The node whose log it is; none when a path was given.
     pub node: Option<String>,
-    /// A node's directory, a data directory, a directory of segments or a segment.
+    /// A node's directory, a data directory, a directory of segments, a segment or an export.
     pub path: PathBuf,
     /// Disk on which the path is looked up: this machine's, or a bundle.
     disk: Arc<dyn Disk>,
@@ -108,6 +109,11 @@ impl Source {
         self.etcd().is_some()
     }
 
+    /// Whether the log is the output of `log export`.
+    pub fn is_export(&self) -> bool {
+        export::walk(&self.disk, &self.path).is_some()
+    }
+
     /// Name of the log in messages: the node's, or else the path.
     pub fn name(&self) -> String {
         self.node.clone().unwrap_or_else(|| self.path.display().to_string())
@@ -121,7 +127,10 @@ impl Source {
         if let Some(member) = self.etcd() {
             return Ok(member.walk());
         }
-        reader::walk_on(self.disk.clone(), &self.path)
+        match reader::walk_on(self.disk.clone(), &self.path) {
+            Err(error @ WalkError::NotALog { .. }) => export::walk(&self.disk, &self.path).ok_or(error),
+            walk => walk,
+        }
     }
 
     /// `walk`, reporting the bytes read to `progress`.
@@ -140,6 +149,16 @@ impl Source {
     /// Length of all its segments, and so the most that a whole walk reads.
     pub fn length_bytes(&self) -> u64 {
         self.walk().map_or(0, |walk| walk.segments().map(|segment| segment.length_bytes).sum())
+    }
+
+    /// Length of the snapshots beside it.
+    pub fn snapshot_bytes(&self) -> u64 {
+        self.snapshots().iter().map(|snapshot| self.file_bytes(&snapshot.path)).sum()
+    }
+
+    /// Length of one of its files; zero if that cannot be read.
+    pub(super) fn file_bytes(&self, path: &Path) -> u64 {
+        self.disk.open(path).and_then(|file| file.length_bytes()).unwrap_or(0)
     }
 
     /// The data directory that the log belongs to, if it can be found.
@@ -362,11 +381,20 @@ impl Source {
     }
 }
 
-/// Reports the bytes of each record and each replaced part to `progress` as the walk passes them.
+/// Reports to `progress` how far the walk has come in its files. The reports add up to at most their length.
 pub fn watch<'a>(walk: Walk, progress: &'a Progress<'a>) -> impl Iterator<Item = Item> + use<'a> {
+    let mut file_bytes = 0;
+    let mut position = 0;
     walk.inspect(move |item| match item {
-        Item::Record { header, .. } => progress(header.total_bytes() as u64),
-        Item::Dead { length_bytes, .. } => progress(*length_bytes),
+        Item::Segment(segment) => {
+            progress(file_bytes - position);
+            (file_bytes, position) = (segment.length_bytes, 0);
+        }
+        Item::Record { offset, header, .. } => {
+            let end = (offset + header.total_bytes() as u64).clamp(position, file_bytes);
+            progress(end - position);
+            position = end;
+        }
         _ => {}
     })
 }

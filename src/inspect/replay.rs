@@ -4,6 +4,7 @@
 //! entries that have the checksum of the one before them, so damage elsewhere in the directory does not change the
 //! state. A replay that reaches the end of the log still reports it. It needs memory only for the state.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,9 +12,9 @@ use raftctl_kv::codec::entry::{configure, decode_command, decode_config, decode_
 use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_kv::codec::{EntryError, Kind, Settings};
 use raftctl_kv::state_machine::{Applied, Entry, KeyRange, SessionLimits, StateMachine};
-use raftctl_raft::{Index, LogId};
+use raftctl_raft::{Index, LogId, SnapshotMeta};
 use raftctl_storage::reader::{Damage, DamageKind, Item, Walk, WalkError};
-use raftctl_storage::snapshot_file::{self, Loaded};
+use raftctl_storage::snapshot_file::{self, Loaded, SnapshotError};
 
 use super::calls::call_in;
 use super::entry::concerns;
@@ -31,10 +32,32 @@ pub enum Begin {
     Early,
 }
 
+/// What a replay builds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Builds {
+    State,
+    /// Nothing: it only finds out how far a replay would come. Its state machine stays empty.
+    Position,
+}
+
+/// The number of bytes that a replay reads to reach the end of the log.
+pub fn length_bytes(source: &Source, begin: Begin) -> u64 {
+    let Ok(walk) = source.walk() else { return 0 };
+    let snapshots = source.snapshots();
+    let base = match begin {
+        Begin::Near(to) => snapshots.iter().find(|snapshot| snapshot.last.index <= to),
+        Begin::Early => snapshots.last().filter(|_| walk.first_index() > Some(Index(1))),
+    };
+    let walk = walk.starting_at(base.map_or(Index(0), |snapshot| snapshot.last.index.next()));
+    let log_bytes: u64 = walk.segments().map(|segment| segment.length_bytes).sum();
+    log_bytes + base.map_or(0, |snapshot| source.file_bytes(&snapshot.path))
+}
+
 /// A state machine that applies a log entry by entry.
 pub struct Replay<'a> {
     source: Source,
     progress: &'a Progress<'a>,
+    builds: Builds,
     machine: StateMachine,
     /// The last entry that was applied, and its checksum.
     at: LogId,
@@ -79,6 +102,15 @@ impl<'a> Replay<'a> {
     /// # Errors
     /// There is no log, or neither its first entry nor a usable snapshot. If a snapshot is damaged, the error names it.
     pub fn open(source: &Source, begin: Begin, progress: &'a Progress<'a>) -> Result<Replay<'a>, ReplayError> {
+        Replay::open_for(Builds::State, source, begin, progress)
+    }
+
+    pub(super) fn open_for(
+        builds: Builds,
+        source: &Source,
+        begin: Begin,
+        progress: &'a Progress<'a>,
+    ) -> Result<Replay<'a>, ReplayError> {
         if let Some(member) = source.etcd() {
             return Replay::of_etcd(source, member, begin, progress);
         }
@@ -86,7 +118,7 @@ impl<'a> Replay<'a> {
         let first = walk.first_index().unwrap_or(Index(1));
         let may_be_empty = first == Index(1);
         if begin == Begin::Early && may_be_empty {
-            return Ok(Replay::from_nothing(source, walk, progress));
+            return Ok(Replay::from_nothing(builds, source, walk, progress));
         }
         let mut snapshots = source.snapshots();
         if begin == Begin::Early {
@@ -102,9 +134,9 @@ impl<'a> Replay<'a> {
             if !wanted(snapshot.last.index) {
                 continue;
             }
-            match snapshot_file::inspect_on(source.disk(), &snapshot.path) {
-                Ok((_, loaded)) => {
-                    if let Some(replay) = Replay::from_snapshot(source, loaded, progress)? {
+            match read_snapshot(builds, source, &snapshot.path, progress) {
+                Ok((meta, machine)) => {
+                    if let Some(replay) = Replay::from_snapshot(builds, source, &meta, machine, progress)? {
                         return Ok(replay);
                     }
                 }
@@ -112,18 +144,19 @@ impl<'a> Replay<'a> {
             }
         }
         match (may_be_empty, damaged, oldest) {
-            (true, ..) => Ok(Replay::from_nothing(source, walk, progress)),
+            (true, ..) => Ok(Replay::from_nothing(builds, source, walk, progress)),
             (false, Some((damage, reached)), _) => Err(ReplayError::Damaged { damage, reached }),
             (false, None, Some(oldest)) => Err(ReplayError::Forgotten { oldest }),
             (false, None, None) => Err(ReplayError::BeginsLater { first }),
         }
     }
 
-    fn from_nothing(source: &Source, walk: Walk, progress: &'a Progress<'a>) -> Replay<'a> {
+    fn from_nothing(builds: Builds, source: &Source, walk: Walk, progress: &'a Progress<'a>) -> Replay<'a> {
         Replay {
             source: source.clone(),
             progress,
-            machine: StateMachine::new(Settings::default().max_value_size, SessionLimits::default()),
+            builds,
+            machine: empty_machine(),
             at: LogId::ZERO,
             check: LINK_ORIGIN,
             base: None,
@@ -144,7 +177,7 @@ impl<'a> Replay<'a> {
     ) -> Result<Replay<'a>, ReplayError> {
         let database = member.database();
         let is_near = |last: Index| matches!(begin, Begin::Near(to) if last <= to);
-        let mut replay = Replay::from_nothing(source, source.walk()?, progress);
+        let mut replay = Replay::from_nothing(Builds::State, source, source.walk()?, progress);
         match database {
             _ if !database.is_some_and(|(_, last)| is_near(last.index))
                 && member.is_complete()
@@ -184,21 +217,25 @@ impl<'a> Replay<'a> {
         backup: Loaded,
         progress: &'a Progress<'a>,
     ) -> Result<Option<Replay<'a>>, ReplayError> {
-        Replay::from_snapshot(source, backup, progress)
+        let meta = backup.meta.clone();
+        Replay::from_snapshot(Builds::State, source, &meta, machine_of(backup), progress)
     }
 
     /// None if the log does not continue from the snapshot's last entry, unless the snapshot will replace the log.
     fn from_snapshot(
+        builds: Builds,
         source: &Source,
-        loaded: Loaded,
+        meta: &SnapshotMeta,
+        machine: StateMachine,
         progress: &'a Progress<'a>,
     ) -> Result<Option<Replay<'a>>, ReplayError> {
-        let (last, check) = (loaded.meta.last, loaded.meta.link);
+        let (last, check) = (meta.last, meta.link);
         let walk = source.walk()?.starting_at(last.index.next());
         let mut replay = Replay {
             source: source.clone(),
             progress,
-            machine: machine_of(loaded),
+            builds,
+            machine,
             at: last,
             check,
             base: Some(last),
@@ -239,9 +276,10 @@ impl<'a> Replay<'a> {
             });
             return self.continue_after_damage(damage);
         }
-        let applied = match is_of_etcd(&entry.header) {
-            true => self.etcd.apply(&mut self.machine, &entry.header),
-            false => apply(&mut self.machine, &entry),
+        let applied = match self.builds {
+            Builds::Position => check_understood(&entry).map(|()| None),
+            Builds::State if is_of_etcd(&entry.header) => self.etcd.apply(&mut self.machine, &entry.header),
+            Builds::State => apply(&mut self.machine, &entry),
         };
         let applied = applied.map_err(|source| ReplayError::NotUnderstood { id: entry.header.id, source })?;
         self.at = entry.header.id;
@@ -421,6 +459,34 @@ fn apply(machine: &mut StateMachine, entry: &StoredEntry) -> Result<Option<Appli
         Kind::Unknown(byte) => return Err(EntryError::UnknownKind(byte)),
     }
     Ok(None)
+}
+
+/// Fails where `apply` would.
+fn check_understood(entry: &StoredEntry) -> Result<(), EntryError> {
+    match entry.header.kind {
+        Kind::Noop => Ok(()),
+        Kind::Tick => decode_stamp(&entry.payload).map(drop),
+        Kind::Config => decode_config(&entry.payload).map(drop),
+        Kind::Command => decode_command(&entry.payload).map(drop),
+        Kind::Unknown(byte) => Err(EntryError::UnknownKind(byte)),
+    }
+}
+
+fn read_snapshot(
+    builds: Builds,
+    source: &Source,
+    path: &Path,
+    progress: &Progress<'_>,
+) -> Result<(SnapshotMeta, StateMachine), SnapshotError> {
+    if builds == Builds::Position {
+        return snapshot_file::overview(source.disk(), path, progress).map(|(meta, _)| (meta, empty_machine()));
+    }
+    let (_, loaded) = snapshot_file::inspect_with_progress(source.disk(), path, progress)?;
+    Ok((loaded.meta.clone(), machine_of(loaded)))
+}
+
+fn empty_machine() -> StateMachine {
+    StateMachine::new(Settings::default().max_value_size, SessionLimits::default())
 }
 
 /// Whether the next start of the node discards the log for a snapshot that the log does not continue. The node has

@@ -1,17 +1,17 @@
-//! Describes a snapshot file, and checks every byte of it.
+//! Describes a snapshot file, and checks every byte of it. It does not load the state.
 
-use std::io;
 use std::path::Path;
 
-use raftctl_kv::codec::Settings;
+use raftctl_kv::state_machine::Entry;
 use raftctl_storage::disk::{Disk, TEMPORARY_ENDING};
-use raftctl_storage::etcd_file::{EtcdContent, EtcdFile};
 use raftctl_storage::layout::{self, parse_partial_name, parse_snapshot_name};
 use raftctl_storage::snapshot_file::{self, SNAPSHOT_MAGIC, SnapshotError};
 use serde_json::{Value, json};
 
 use super::entry::{ConfigView, time_text};
-use super::identify::Finding;
+use super::identify::{Finding, LAST_CHANGES, modified, settings_above};
+use super::log::Progress;
+use super::text::printable;
 
 /// Whether a file is a complete or partial snapshot, by its first bytes or its name.
 pub(super) fn is_snapshot(name: &str, start: &[u8]) -> bool {
@@ -19,7 +19,7 @@ pub(super) fn is_snapshot(name: &str, start: &[u8]) -> bool {
 }
 
 /// Checks the whole file, unless a node is still writing or receiving it.
-pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str) -> Finding {
+pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str, progress: &Progress<'_>) -> Finding {
     if name.ends_with(TEMPORARY_ENDING) {
         return Finding::new(path, "snapshot-part", "an unfinished snapshot; not used yet");
     }
@@ -30,34 +30,26 @@ pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str) -> Finding {
             .fact("last_term", last.term.0)
             .fact("received_bytes", length);
     }
-    let finding = Finding::new(path, "snapshot", "the state up to an entry");
-    let (cluster, loaded) = match snapshot_file::inspect_on(disk, path) {
+    let finding = with_header(disk, Finding::new(path, "snapshot", "the state up to an entry"));
+    let (meta, overview) = match snapshot_file::overview(disk, path, progress) {
         Ok(found) => found,
         Err(SnapshotError::Io { source, .. }) => return Finding::unreadable(path, &source),
-        Err(error) => return unusable(disk, finding, path, &error),
+        Err(error) => {
+            let (offset, damage) = match error {
+                SnapshotError::Damaged(damage) => (Some(damage.offset), damage.to_string()),
+                error => (None, error.to_string()),
+            };
+            let file_bytes = disk.open(path).and_then(|file| file.length_bytes()).ok();
+            return finding.fact("file_bytes", file_bytes).fact("damage_offset", offset).damaged(damage);
+        }
     };
-    let finding = match snapshot_file::label::read(disk, path) {
-        Ok(Some(label)) => finding
-            .fact("cluster", label.cluster)
-            .fact("saved", time_text(label.saved_ms))
-            .fact("complete_until", label.complete_until_ms.and_then(time_text)),
-        Ok(None) => finding,
-        Err(error) => return Finding::unreadable(path, &error),
-    };
-    let meta = &loaded.meta;
     let finding = finding
-        .fact("cluster_id", cluster.to_string())
-        .fact("last", meta.last.index.0)
-        .fact("last_term", meta.last.term.0)
-        .fact("last_check", format!("{:08x}", meta.link))
-        .fact("config_index", meta.config_index.0)
-        .fact("members", json!(ConfigView::new(&meta.config).members))
-        .fact("keys", loaded.image.map().len())
-        .fact("sessions", loaded.image.sessions().len())
-        .fact("log_bytes", meta.log_bytes)
+        .fact("keys", overview.keys)
+        .fact("sessions", overview.sessions)
         .fact("file_bytes", meta.size_bytes)
         .fact("digest", format!("{:016x}", meta.digest))
-        .fact("digest_check", "whole");
+        .fact("digest_check", "whole")
+        .fact(LAST_CHANGES, overview.newest.iter().map(change).collect::<Value>());
     match parse_snapshot_name(name) {
         Some(named) if named != meta.last => {
             let is = layout::snapshot_name(meta.last);
@@ -67,36 +59,31 @@ pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str) -> Finding {
     }
 }
 
-/// Describes a backup of etcd; none if the file is something else. The SHA-256 is the one that the file states; it is
-/// not verified.
-pub(super) fn backup_of_etcd(disk: &dyn Disk, path: &Path) -> io::Result<Option<Finding>> {
-    let Some(file) = EtcdFile::open_on(disk, path)? else { return Ok(None) };
-    let finding = Finding::new(path, "etcd-backup", "an etcd backup, for `raftctl cluster up --restore`");
-    let sha256 = file.sha256().map(|bytes| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
-    let finding = finding.fact("file_bytes", file.length_bytes()).fact("sha256", sha256);
-    Ok(Some(match file.load(0, &Settings::default()) {
-        Ok(EtcdContent { loaded, .. }) => finding
-            .fact("revision", loaded.meta.last.index.0)
-            .fact("keys", loaded.image.map().len())
-            .fact("leases", loaded.image.map().leases().len())
-            .fact("changes_after", loaded.image.map().history().dropped_to()),
-        Err(error) if error.is_unreadable() => Finding::unreadable(path, &error.source),
-        Err(error) => finding.damaged(error.to_string()),
-    }))
+/// Adds what the header says, if it is intact. Only a backup has the name of its cluster and a time.
+fn with_header(disk: &dyn Disk, finding: Finding) -> Finding {
+    let path = finding.path.clone();
+    let Ok((cluster, head)) = snapshot_file::read_head_on(disk, &path) else { return finding };
+    let finding = if let Ok(Some(label)) = snapshot_file::label::read(disk, &path) {
+        finding
+            .fact("cluster", label.cluster)
+            .fact("saved", time_text(label.saved_ms))
+            .fact("complete_until", label.complete_until_ms.and_then(time_text))
+    } else {
+        let name = settings_above(disk, &path, cluster).map(|settings| settings.cluster);
+        finding.fact("cluster", name).fact("written", modified(&path))
+    };
+    finding
+        .fact("cluster_id", cluster.to_string())
+        .fact("last", head.last.index.0)
+        .fact("last_term", head.last.term.0)
+        .fact("last_check", format!("{:08x}", head.link))
+        .fact("config_index", head.config_index.0)
+        .fact("members", json!(ConfigView::new(&head.config).members))
+        .fact("log_bytes", head.log_bytes)
 }
 
-/// Describes a snapshot that cannot be used, as far as its header is readable.
-fn unusable(disk: &dyn Disk, finding: Finding, path: &Path, error: &SnapshotError) -> Finding {
-    let finding = finding.damaged(error.to_string());
-    match snapshot_file::read_head_on(disk, path) {
-        Ok((cluster, head)) => finding
-            .fact("cluster_id", cluster.to_string())
-            .fact("last", head.last.index.0)
-            .fact("last_term", head.last.term.0)
-            .fact("config_index", head.config_index.0)
-            .fact("log_bytes", head.log_bytes),
-        Err(_) => finding,
-    }
+fn change(entry: &Entry) -> Value {
+    json!({"revision": entry.revision(), "key": printable(entry.key(), true), "value": printable(entry.value(), true)})
 }
 
 #[cfg(test)]
@@ -104,6 +91,7 @@ mod tests {
     use std::fs;
     use std::sync::Arc;
 
+    use raftctl_kv::codec::Settings;
     use raftctl_kv::state_machine::{SessionLimits, StateMachine};
     use raftctl_raft::{ClusterId, Config, Index, LogId, Member, NodeId, Rules, StorageId};
     use raftctl_storage::bootstrap::{self, Bootstrap};

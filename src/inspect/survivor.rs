@@ -16,7 +16,7 @@ use raftctl_storage::snapshot_file::{self, Loaded};
 use serde::{Deserialize, Serialize};
 
 use super::log::{Progress, Source};
-use super::replay::{Begin, Replay, ReplayError};
+use super::replay::{Begin, Builds, Replay, ReplayError};
 
 /// Maximum number of runs of entries of one term in a scan. Older ones are left out.
 pub const TERM_RUNS_MAX: usize = 10_000;
@@ -121,7 +121,7 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
         return Err(SurvivorError::Running { path: path() });
     }
     let file = NodeFile::read_on(source.disk(), dir)?;
-    let (replay, found, damage) = apply_furthest(source, progress).map_err(SurvivorError::Replay)?;
+    let (replay, found, damage) = apply_furthest(Builds::State, source, progress).map_err(SurvivorError::Replay)?;
     let (last, link) = (replay.at(), replay.check());
     let slot = source.hard_state();
     let scan = Scan {
@@ -153,24 +153,34 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
     Ok(Survivor { scan, cluster_id: file.cluster_id, loaded, file })
 }
 
+/// The last entry of the state that `survivor` would build; none if that is unknown. It needs no memory for the state.
+pub(super) fn last_recoverable(source: &Source) -> Option<LogId> {
+    apply_furthest(Builds::Position, source, &|_| {}).ok().map(|(replay, ..)| replay.at())
+}
+
 /// A replay at its end, what it has passed, and the damage that ended it.
 type Applied<'a> = (Replay<'a>, Found, Option<String>);
 
 /// Applies the log that leads furthest: the present one, or one from before a repair. A repair sets aside everything
 /// after the first damage, even if a snapshot covers that damage.
-pub(super) fn apply_furthest<'a>(source: &Source, progress: &'a Progress<'a>) -> Result<Applied<'a>, ReplayError> {
+fn apply_furthest<'a>(builds: Builds, source: &Source, progress: &'a Progress<'a>) -> Result<Applied<'a>, ReplayError> {
     let rank = |applied: &Result<Applied, ReplayError>| {
         // A log that could not be read may lead furthest, so its error wins.
         let is_unknown =
             matches!(applied, Err(ReplayError::Walk(WalkError::Io { .. }) | ReplayError::NotUnderstood { .. }));
         Reverse((is_unknown, applied.as_ref().ok().map(|(replay, ..)| replay.at())))
     };
-    source.with_unrepaired()?.iter().map(|log| apply_all(log, progress)).min_by_key(rank).expect("a node has a log")
+    source
+        .with_unrepaired()?
+        .iter()
+        .map(|log| apply_all(builds, log, progress))
+        .min_by_key(rank)
+        .expect("a node has a log")
 }
 
 /// Applies a log from its newest snapshot on.
-fn apply_all<'a>(log: &Source, progress: &'a Progress<'a>) -> Result<Applied<'a>, ReplayError> {
-    let mut replay = Replay::open(log, Begin::Near(Index(u64::MAX)), progress)?;
+fn apply_all<'a>(builds: Builds, log: &Source, progress: &'a Progress<'a>) -> Result<Applied<'a>, ReplayError> {
+    let mut replay = Replay::open_for(builds, log, Begin::Near(Index(u64::MAX)), progress)?;
     let mut found = Found::from_snapshot(log, replay.base());
     loop {
         match replay.step() {

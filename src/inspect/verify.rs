@@ -17,7 +17,7 @@ use raftctl_storage::snapshot_file::{self, SnapshotError};
 use serde::Serialize;
 
 use super::etcd_member::note_in;
-use super::log::{Progress, Source, watch};
+use super::log::{Progress, SnapshotName, Source, watch};
 use super::unreadable::in_snapshot;
 
 /// Note about a log without values.
@@ -110,7 +110,7 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
     let mut damage = source.confirm(damage)?;
     for snapshot in &snapshots {
         let in_log = checks.get(&snapshot.last.index).copied().flatten();
-        damage.extend(found.snapshot(source.disk(), &snapshot.path, snapshot.last, in_log));
+        damage.extend(found.snapshot(source.disk(), snapshot, in_log, progress));
     }
     damage.extend(source.etcd().and_then(|member| member.missing_database()));
     for checked in source.etcd().iter().flat_map(|member| member.check_files()) {
@@ -160,7 +160,14 @@ impl Verification {
     }
 
     /// Checks a snapshot, and that its last entry is the one in the log.
-    fn snapshot(&mut self, disk: &dyn Disk, path: &Path, last: LogId, in_log: Option<u32>) -> Option<Damage> {
+    fn snapshot(
+        &mut self,
+        disk: &dyn Disk,
+        name: &SnapshotName,
+        in_log: Option<u32>,
+        progress: &Progress<'_>,
+    ) -> Option<Damage> {
+        let (path, last) = (name.path.as_path(), name.last);
         let mut view = SnapshotVerification {
             file: path.display().to_string(),
             last: last.index.0,
@@ -168,7 +175,7 @@ impl Verification {
             file_bytes: None,
             whole: false,
         };
-        let damage = match snapshot_file::verify_on(disk, path) {
+        let damage = match snapshot_file::verify_with_progress(disk, path, progress) {
             Ok((_, meta)) => {
                 view.file_bytes = Some(meta.size_bytes);
                 self.checked_bytes += meta.size_bytes;

@@ -1,13 +1,18 @@
 //! The words for errors about logs and bundles that cannot be read.
 
+use std::path::Path;
+
 use raftctl_cluster::file_failures::cannot_read;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_cluster::quoting::path_argument;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::bundle::Bundle;
+use raftctl_inspect::format::{Format, format_of};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::unreadable::is_unreadable;
 use raftctl_storage::archive::ArchiveError;
+use raftctl_storage::disk;
 use raftctl_storage::reader::{Damage, DamageKind, WalkError};
 
 /// The logs of a bundle: the one that the user named, or all.
@@ -51,12 +56,58 @@ pub fn archive_failure(error: &ArchiveError) -> Failure {
 
 pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
     match error {
-        WalkError::NotALog { .. } => {
+        WalkError::NotALog { path } => not_a_log(source, path).unwrap_or_else(|| {
             Failure::new(Code::UnknownFormat, format!("{} does not contain a log", source.name()))
                 .because(error)
-                .fix("specify a node, its data directory or a segment")
-        }
+                .fix("specify a node, its data directory, a segment or an export")
+        }),
         WalkError::Io { path, source } => cannot_read(path, source),
+    }
+}
+
+/// Says what a file is instead of a Raft log; none if that is not known.
+fn not_a_log(source: &Source, path: &Path) -> Option<Failure> {
+    let failure = |what: &str| Failure::new(Code::UnknownFormat, format!("{} is {what}", path.display()));
+    match format_of(source.disk(), path)? {
+        Format::ProcessLog => {
+            let node = disk::parent(path);
+            let raft_log: Advice = if Source::at(node).walk().is_ok() || source.is_bundled() {
+                raftctl("log show").with(path_argument(node)).into()
+            } else {
+                (raftctl("log show").with("DIR"), ", with the directory of the node").into()
+            };
+            let text: Advice = if source.is_bundled() {
+                "unpack the bundle with tar".into()
+            } else {
+                format!("tail -n 50 {}", path_argument(path)).into()
+            };
+            let failure = failure("the text log of a node's process, not its Raft log");
+            Some(failure.fix((
+                "for the messages of the process: ",
+                text,
+                "\nfor the writes in the Raft log: ",
+                raft_log,
+            )))
+        }
+        Format::Snapshot => Some(
+            failure("a snapshot, not a log")
+                .cause("it holds keys and values, but no entries")
+                .fix(raftctl("inspect").with(path_argument(path))),
+        ),
+        format => unusable_file(path, format),
+    }
+}
+
+/// The error for a file that no command can read as it is; none for other formats.
+pub fn unusable_file(path: &Path, format: Format) -> Option<Failure> {
+    let failure = |what: &str| Failure::new(Code::UnknownFormat, format!("{} is {what}", path.display()));
+    match format {
+        Format::Empty => Some(failure("empty").fix("copy it again from its source")),
+        Format::Compressed { program } => Some(failure(&format!("compressed with {program}")).fix((
+            format!("unpack it, or use a pipe: {program} -dc {} | ", path_argument(path)),
+            raftctl("inspect").with("/dev/stdin"),
+        ))),
+        _ => None,
     }
 }
 

@@ -39,6 +39,7 @@ mod habits;
 mod hosts;
 mod hunt;
 mod imports;
+mod inspection;
 mod judge;
 mod judgement;
 mod learn;

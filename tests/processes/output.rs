@@ -93,7 +93,7 @@ fn writes_are_shown_as_they_were_typed_and_json_keeps_its_wording() {
     home.ok(&["submit", "put", "prod/a", "1"]);
     home.ok(&["submit", "delete", "--prefix", "prod/"]);
     assert!(home.ok(&["submit", "delete", "prod/a"]).stdout.ends_with(" (key not found)\n"));
-    let shown = home.ok(&["log", "show", "n1"]).stdout;
+    let shown = home.ok(&["log", "show", "n1", "--all"]).stdout;
     for end in ["config   voters (n1)", "noop     –", "command  delete prod/ (prefix)"] {
         assert!(shown.lines().any(|line| line.ends_with(end)), "{end}: {shown}");
     }

@@ -551,7 +551,7 @@ fn an_export_becomes_the_same_log_again() {
     let file = home.0.path().join("n1.jsonl");
     fs::write(&file, &export.stdout).expect("the export can be written");
     let imported = home.run(&["log", "import", "n1.jsonl", "--out", "./copy/"]);
-    assert_eq!(imported.lines(0), ["303 entries in ./copy"]);
+    assert_eq!(imported.lines(0), ["imported 303 entries into ./copy"]);
 
     let records = |path: PathBuf| -> Vec<(u32, Vec<u8>)> {
         let entries = Source::at(path).entries().expect("there is a log").map(|entry| entry.expect("it is whole"));
@@ -580,7 +580,7 @@ fn a_part_of_a_log_is_carried_through_a_pipe_and_a_changed_line_is_refused() {
         child.stdin.take().expect("stdin is a pipe").write_all(text.as_bytes()).expect("it reads everything");
         Ran::from(child.wait_with_output().expect("the binary ends"))
     };
-    assert_eq!(import(&part.stdout, "part").lines(0), ["11 entries in part"]);
+    assert_eq!(import(&part.stdout, "part").lines(0), ["imported 11 entries into part"]);
     let shown = home.run(&["log", "show", "./part", "-o", "json"]);
     assert_eq!(indexes(&shown.lines(0)), (20..=30).collect::<Vec<_>>());
 

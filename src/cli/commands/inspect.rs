@@ -6,19 +6,29 @@ use raftctl_cluster::file_failures::{AFTER_FAILED_READ, cannot_read};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_inspect::identify::{Finding, IdentifyError, identify};
+use raftctl_inspect::format::{Format, format_of};
+use raftctl_inspect::identify::{Finding, IdentifyError, identify_with_progress};
+use raftctl_inspect::log::Source;
 use raftctl_inspect::rescue::Sources;
-use raftctl_recovery::log_failures::{AFTER_DAMAGE, archive_failure};
+use raftctl_recovery::log_failures::{AFTER_DAMAGE, archive_failure, unusable_file};
+use raftctl_storage::disk::RealDisk;
 
 use crate::Context;
 use crate::base::facts;
 use crate::targets::log_source::without_link;
 use crate::targets::selection;
 use crate::terminal::output::object;
-use crate::terminal::progress::with_spinner;
+use crate::terminal::progress::Progress;
 
+mod archive;
 mod details;
+mod file;
 mod summary;
+
+const AFTER_DAMAGED_COPY: &str = "keep this file, and copy it again from its source, or use another one";
+
+/// Maximum number of entries of one directory that are examined.
+const CHILDREN_MAX: usize = 1_000;
 
 /// Identify raftctl files and directories, and show their contents
 #[derive(Clone, Debug, clap::Args)]
@@ -29,13 +39,15 @@ Examples:
   raftctl inspect ~/.local/state/raftctl/demo
   raftctl inspect ~/.local/state/raftctl/demo/nodes/n1/data/hard_state
   raftctl inspect ~/.local/state/raftctl/demo/nodes/n1/data/log/*.seg -o json
+  raftctl inspect backup.snap
   raftctl inspect demo.tar
   raftctl inspect with-log.tar:n1/data/hard_state
 
-The first line says whether anything is damaged; the exit code is then 7. Nodes, clusters and bundles are summarised,
-and -v lists every file in them. For a log, a diagram of its segments shows which parts are covered by a snapshot,
-committed, synced, dead, torn or damaged. Works while nodes are running, and changes nothing. Bundles are read directly;
-FILE:NODE selects one node in a bundle. Private keys are never printed.")]
+The first line says whether anything is damaged; the exit code is then 7. For a log file, an export or a snapshot, it
+then shows whose it is, which entries and times it covers, and how it ends. Nodes, clusters and bundles are summarised.
+A diagram shows which parts of a log are covered by a snapshot, committed, synced, replaced, torn or damaged. -v lists
+every file and every field. Works while nodes are running, and changes nothing. Bundles are read directly; FILE:NODE
+selects one node in a bundle. Private keys are never printed.")]
 pub struct Args {
     /// Files, directories, bundles, or nodes of the selected local cluster [default: that cluster]
     #[arg(value_name = "NODE|PATH", value_hint = clap::ValueHint::AnyPath)]
@@ -48,15 +60,16 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     }
     let mut findings = Vec::new();
     let mut refused = None;
-    for path in &arguments.paths {
-        let path = &node_or_path(context, path);
-        match with_spinner(context, &format!("inspecting {}", path.display()), || identify_all(context, path)) {
+    for argument in &arguments.paths {
+        let path = &node_or_path(context, argument);
+        let progress = Progress::new(context, format!("inspecting {}", argument.display()), bytes_to_read(path));
+        match identify_all(context, path, &|bytes| progress.advance(bytes)) {
             Ok(found) => findings.extend(found),
             Err(error) => refused = refused.or(Some(refusal(&error))),
         }
     }
     if context.printer.is_table() {
-        summary::print(context, &findings)?;
+        print(context, &findings)?;
     } else {
         context.printer.document("raftctl.inspection/v1", &object! { findings: findings.clone() })?;
     }
@@ -67,6 +80,8 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         let rescue = raftctl("snapshot save").with(format_args!("rescued.db --from {}", paths.join(" ")));
         return Err(match damaged.kind {
             "etcd-member" => failure.fix(("keep a copy, and rescue the remaining data with ", rescue)),
+            "etcd-backup" | "document" | archive::OBJECT => failure.fix(AFTER_DAMAGED_COPY),
+            "snapshot" if Source::at(&damaged.path).data_dir().is_none() => failure.fix(AFTER_DAMAGED_COPY),
             _ => failure.fix(AFTER_DAMAGE),
         });
     }
@@ -78,19 +93,90 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     refused.or(unchecked).map_or(Ok(Exit::Done), Err)
 }
 
-/// What is at a path. A directory that is nothing by itself stands for the members of etcd below it.
-fn identify_all(context: &Context, path: &Path) -> Result<Vec<Finding>, IdentifyError> {
-    match identify(path) {
+fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
+    let printer = &context.printer;
+    let mut has_more = false;
+    for (at, finding) in findings.iter().enumerate() {
+        if at > 0 {
+            printer.line("")?;
+        }
+        summary::print_verdict(context, finding)?;
+        if printer.is_verbose() {
+            details::print(context, finding, 0)?;
+        } else if let Some(content) = file::Content::of(finding) {
+            file::print(context, finding, content)?;
+            if let Some(advice) = file::next_step(finding, content) {
+                printer.next_step(advice);
+            }
+        } else if summary::print(context, finding)? {
+            has_more = true;
+        } else {
+            details::print(context, finding, 0)?;
+        }
+    }
+    if has_more {
+        printer.note("-v shows every file, and `raftctl log show` the entries of a node");
+    }
+    Ok(())
+}
+
+/// What is at a path. A directory that is nothing by itself stands for the members of etcd below it, or else for the
+/// archives, segments and snapshots in it.
+fn identify_all(context: &Context, path: &Path, progress: &dyn Fn(u64)) -> Result<Vec<Finding>, IdentifyError> {
+    match identify_one(path, progress) {
         Err(error @ IdentifyError::Foreign { .. }) if path.is_dir() => {
             let Sources { members, unused, .. } = Sources::find(&[path.to_path_buf()]);
-            if members.is_empty() {
+            let parts: Vec<PathBuf> = if members.is_empty() {
+                children(path).into_iter().filter(|child| holds_data(child)).collect()
+            } else {
+                for one in &unused {
+                    context.printer.note(format_args!("not read: {}: {}", one.path, one.reason));
+                }
+                members.into_iter().map(|member| member.path).collect()
+            };
+            if parts.is_empty() {
                 return Err(error);
             }
-            unused.iter().for_each(|one| context.printer.note(format_args!("not read: {}: {}", one.path, one.reason)));
-            members.iter().map(|member| identify(&member.path)).collect()
+            parts.iter().map(|part| identify_one(part, progress)).collect()
         }
         found => found.map(|finding| vec![finding]),
     }
+}
+
+fn identify_one(path: &Path, progress: &dyn Fn(u64)) -> Result<Finding, IdentifyError> {
+    match identify_with_progress(path, progress) {
+        Err(foreign @ IdentifyError::Foreign { .. }) if path.exists() => {
+            let found = archive::identify(path).map_err(|source| IdentifyError::Read { path: path.into(), source })?;
+            found.ok_or(foreign)
+        }
+        found => found,
+    }
+}
+
+/// Whether a path is a segment, a snapshot or the folder of an archive.
+fn holds_data(path: &Path) -> bool {
+    // Opening a pipe or a device could block.
+    if path.is_file() {
+        matches!(format_of(&RealDisk, path), Some(Format::Segment | Format::Snapshot))
+    } else {
+        path.is_dir() && matches!(archive::identify(path), Ok(Some(_)))
+    }
+}
+
+fn children(directory: &Path) -> Vec<PathBuf> {
+    let entries = directory.read_dir().into_iter().flatten().flatten();
+    let mut paths: Vec<PathBuf> = entries.take(CHILDREN_MAX).map(|entry| entry.path()).collect();
+    paths.sort();
+    paths
+}
+
+/// An estimate for the progress bar: the length of a file, or that of the logs and snapshots of a node or a cluster.
+fn bytes_to_read(path: &Path) -> u64 {
+    if !path.is_dir() {
+        return path.metadata().map_or(0, |metadata| metadata.len());
+    }
+    let logs = children(&path.join("nodes")).into_iter().chain([path.to_path_buf()]).map(Source::at);
+    logs.map(|log| log.length_bytes() + log.snapshot_bytes()).sum()
 }
 
 /// An argument without `/` or `.` is the name of a node, unless a file has this name.
@@ -116,7 +202,10 @@ fn refusal(error: &IdentifyError) -> Failure {
         )
         .because(error)
         .fix(("specify a path, a node or a cluster; `", raftctl("cluster ls"), "` lists the clusters")),
-        IdentifyError::Foreign { .. } => Failure::new(Code::UnknownFormat, error.to_string()),
+        IdentifyError::Foreign { path } => {
+            let unusable = format_of(&RealDisk, path).and_then(|format| unusable_file(path, format));
+            unusable.unwrap_or_else(|| Failure::new(Code::UnknownFormat, error.to_string()))
+        }
         IdentifyError::Archive(error) => archive_failure(error),
     }
 }

@@ -8,8 +8,10 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::file_failures::check_readable;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{self, Bundle};
+use raftctl_inspect::format::has_name_of_process_log;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::unreadable::is_unreadable;
@@ -115,7 +117,18 @@ fn is_path(argument: &OsString) -> bool {
 fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, Failure> {
     if is_path(argument) {
         let path = PathBuf::from(argument);
-        check_readable(&path)?;
+        check_readable(&path).map_err(|failure| {
+            if path.exists() || !has_name_of_process_log(&path) {
+                return failure;
+            }
+            let (messages, writes) = (raftctl("cluster logs"), raftctl("log show"));
+            failure.fix((
+                "for the messages of the nodes' processes: ",
+                messages,
+                "\nfor the writes in the Raft log: ",
+                writes,
+            ))
+        })?;
         return Ok(Source::with_part_at(&path).unwrap_or_else(|| Source::at(path)));
     }
     let node = node_named(context, &argument.to_string_lossy());

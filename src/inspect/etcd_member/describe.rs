@@ -1,20 +1,28 @@
 //! Describes the directory of a member of etcd for people, and checks the files beside its log.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use prost::encoding::decode_varint;
 use raftctl_kv::codec::etcd_log::{Field, Fields, crc32c};
 use raftctl_raft::{LogId, NodeId};
+use raftctl_storage::disk::Disk;
 use raftctl_storage::reader::{Damage, DamageKind};
 use serde_json::{Value, json};
 
 use super::super::entry::ConfigView;
 use super::super::identify::{Finding, LogOverview};
 use super::super::unreadable::{is_unreadable, kind_of_problem};
-use super::EtcdMember;
+use super::request::{bytes_at, number_at};
+use super::{EtcdMember, last_entry_of_snapshot};
 
 /// Largest `*.snap` file that is read. It has the store of etcd 2, which is small today.
 const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
+
+const WRONG_CHECKSUM: &str = "its checksum does not match";
+
+const ABOUT_SNAPSHOT: &str = "names the last entry of a snapshot; the keys are in the database";
 
 /// A file beside the log that was checked.
 pub struct CheckedFile<'a> {
@@ -66,21 +74,8 @@ impl EtcdMember {
 
     /// The content of a `*.snap` file, which is its field 2. Field 1 has the checksum.
     pub(super) fn read_snapshot(&self, path: &Path) -> Result<Vec<u8>, String> {
-        let read = || {
-            let file = self.disk.open(path)?;
-            let mut bytes = vec![0; usize::try_from(file.length_bytes()?.min(SNAPSHOT_BYTES_MAX)).unwrap_or(0)];
-            let have = file.read_at(&mut bytes, 0)?;
-            bytes.truncate(have);
-            Ok::<_, std::io::Error>(bytes)
-        };
-        let bytes = read().map_err(|error| error.to_string())?;
-        let fields: Option<Vec<_>> = Fields(&bytes).collect();
-        match fields.as_deref() {
-            Some([(1, Field::Number(stated)), (2, Field::Bytes(content))]) if crc32c(0, content) == *stated as u32 => {
-                Ok(content.to_vec())
-            }
-            _ => Err("its checksum does not match".to_owned()),
-        }
+        let bytes = read_snapshot_file(self.disk.as_ref(), path).map_err(|error| error.to_string())?;
+        content_of_snapshot(&bytes).map(<[u8]>::to_vec).ok_or_else(|| WRONG_CHECKSUM.to_owned())
     }
 
     /// Why etcd would not start with its newest snapshot: the database is older, and the one received with the snapshot
@@ -103,7 +98,7 @@ impl EtcdMember {
     /// What `inspect` says about a single log file.
     pub(in super::super) fn describe_log(&self, log: &LogOverview) -> Finding {
         let path = self.logs.first().map_or(Path::new(""), |file| &file.path);
-        log.describe(self.identity(Finding::new(path, "etcd-log", "part of the log of an etcd member")))
+        log.describe_with_entries(self.identity(Finding::new(path, "etcd-log", "part of the log of an etcd member")))
     }
 
     /// What `inspect` says about the directory at `path`.
@@ -126,7 +121,7 @@ impl EtcdMember {
                 continue;
             }
             let (kind, about) = match checked.path.extension().is_some_and(|ending| ending == "snap") {
-                true => ("etcd-snapshot", "names the last entry of a snapshot; the keys are in the database"),
+                true => ("etcd-snapshot", ABOUT_SNAPSHOT),
                 false => ("etcd-backup", "the database with the keys, for `raftctl cluster up --restore`"),
             };
             let mut file = Finding::new(checked.path, kind, about).fact("file_bytes", checked.file_bytes);
@@ -158,5 +153,53 @@ impl EtcdMember {
             .fact("member_id", hex(log.node))
             .fact("cluster_id", hex(log.cluster))
             .fact("term", log.term)
+    }
+}
+
+/// Describes a `*.snap` file without its member; none if the file with these first bytes is something else.
+pub fn describe_lone_snapshot(
+    disk: &dyn Disk,
+    path: &Path,
+    start: &[u8],
+    length_bytes: u64,
+) -> io::Result<Option<Finding>> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if last_entry_of_snapshot(&name).is_none() && stated_snapshot_bytes(start) != Some(length_bytes) {
+        return Ok(None);
+    }
+    let finding = Finding::new(path, "etcd-snapshot", ABOUT_SNAPSHOT).fact("file_bytes", length_bytes);
+    let bytes = read_snapshot_file(disk, path)?;
+    // Field 2 of the content has the members, and the index and the term of the last entry.
+    Ok(Some(match content_of_snapshot(&bytes).and_then(|content| bytes_at(content, 2)) {
+        Some(metadata) => finding.fact("last", number_at(metadata, 2)).fact("last_term", number_at(metadata, 3)),
+        None => finding.damaged(format!("{}: {WRONG_CHECKSUM}", path.display())),
+    }))
+}
+
+/// The length of a `*.snap` file that begins with these bytes: the tags of its two fields, its checksum, and the
+/// length of its content.
+fn stated_snapshot_bytes(start: &[u8]) -> Option<u64> {
+    let mut rest = start.strip_prefix(b"\x08")?;
+    decode_varint(&mut rest).ok()?;
+    rest = rest.strip_prefix(b"\x12")?;
+    let content_bytes = decode_varint(&mut rest).ok()?;
+    content_bytes.checked_add((start.len() - rest.len()) as u64)
+}
+
+fn read_snapshot_file(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
+    let file = disk.open(path)?;
+    let mut bytes = vec![0; usize::try_from(file.length_bytes()?.min(SNAPSHOT_BYTES_MAX)).unwrap_or(0)];
+    let have = file.read_at(&mut bytes, 0)?;
+    bytes.truncate(have);
+    Ok(bytes)
+}
+
+/// None if the checksum is wrong.
+fn content_of_snapshot(bytes: &[u8]) -> Option<&[u8]> {
+    match Fields(bytes).collect::<Option<Vec<_>>>()?[..] {
+        [(1, Field::Number(stated)), (2, Field::Bytes(content))] if crc32c(0, content) == stated as u32 => {
+            Some(content)
+        }
+        _ => None,
     }
 }

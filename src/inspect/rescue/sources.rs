@@ -99,7 +99,8 @@ impl Search {
             return false;
         }
         let source = Source::at(path);
-        let Some(member) = source.etcd() else { return false };
+        // A rescue needs the order of the log files, which is in their names.
+        let Some(member) = source.etcd().filter(|member| !member.has_renamed_log) else { return false };
         let logs = member.logs.iter().map(|file| &*file.path);
         let files: Vec<PathBuf> = logs.chain(member.databases.iter().map(PathBuf::as_path)).map(identity).collect();
         if files.iter().any(|file| !self.used.contains(file)) {

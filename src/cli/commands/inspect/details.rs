@@ -1,7 +1,7 @@
 //! Prints every file of an inspection with all its facts.
 
 use raftctl_diagnostic::Failure;
-use raftctl_inspect::identify::Finding;
+use raftctl_inspect::identify::{Finding, LAST_CHANGES, LAST_ENTRIES};
 use raftctl_inspect::picture::{LEGEND, SegmentPicture};
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ pub(super) fn print(context: &Context, finding: &Finding, depth: usize) -> Resul
         let name = printable(finding.path.file_name().unwrap_or_default().as_encoded_bytes(), false);
         printer.line(format_args!("{indent}{bold}{name}{bold:#}  {}", description(finding)))?;
     }
-    for (name, value) in &finding.facts {
+    for (name, value) in finding.facts.iter().filter(|(name, _)| ![LAST_ENTRIES, LAST_CHANGES].contains(name)) {
         match value {
             Value::Array(items) if items.iter().any(needs_own_line) => {
                 printer.line(format_args!("{indent}  {name}"))?;

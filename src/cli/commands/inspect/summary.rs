@@ -2,11 +2,11 @@
 
 use anstyle::{AnsiColor, Style};
 use raftctl_diagnostic::Failure;
-use raftctl_inspect::identify::Finding;
+use raftctl_inspect::identify::{Finding, UNCHECKED};
 use raftctl_inspect::picture::LEGEND;
 use serde_json::Value;
 
-use super::details::{self, description, range, value_text};
+use super::details::{description, range, value_text};
 use crate::Context;
 use crate::terminal::output::{Cell, Table, printable};
 use crate::text::words::counted;
@@ -18,7 +18,7 @@ const SEGMENTS_MAX: usize = 6;
 const REMARKS_MAX: usize = 5;
 
 /// Kinds of findings that have a log of their own.
-const WITH_LOG: [&str; 3] = ["data-directory", "log-directory", "etcd-member"];
+const WITH_LOG: [&str; 2] = ["data-directory", "etcd-member"];
 
 /// Kinds of files that say by their presence that a node must not or cannot start.
 const OBSTACLES: [&str; 3] = ["superseded", "removed", "outdated"];
@@ -26,32 +26,21 @@ const OBSTACLES: [&str; 3] = ["superseded", "removed", "outdated"];
 /// Kinds of files that are unusual enough to appear in a summary.
 const UNUSUAL: [&str; 6] = ["unreadable", "recovering", "redacted", "set-aside", "snapshot-part", "foreign"];
 
-type Row = (&'static str, String);
+pub(super) type Row = (&'static str, String);
 
-pub(super) fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
-    let printer = &context.printer;
-    let mut has_more = false;
-    for (at, finding) in findings.iter().enumerate() {
-        let (Cell { text, style }, bold) = (verdict(finding), Style::new().bold());
-        let gap = if at == 0 { "" } else { "\n" };
-        printer.line(format_args!("{gap}{bold}{}{bold:#}: {style}{text}{style:#}", shown(finding)))?;
-        match finding.kind {
-            _ if printer.is_verbose() => details::print(context, finding, 0)?,
-            "cluster-directory" | "bundle" => {
-                print_cluster(context, finding)?;
-                has_more = true;
-            }
-            kind if kind == "node-directory" || WITH_LOG.contains(&kind) => {
-                print_node(context, finding)?;
-                has_more = true;
-            }
-            _ => details::print(context, finding, 0)?,
-        }
+pub(super) fn print_verdict(context: &Context, finding: &Finding) -> Result<(), Failure> {
+    let (Cell { text, style }, bold) = (verdict(finding), Style::new().bold());
+    context.printer.line(format_args!("{bold}{}{bold:#}: {style}{text}{style:#}", shown(finding)))
+}
+
+/// Prints the summary of a node, a cluster or a bundle. Returns false for other findings, which have none.
+pub(super) fn print(context: &Context, finding: &Finding) -> Result<bool, Failure> {
+    match finding.kind {
+        "cluster-directory" | "bundle" => print_cluster(context, finding)?,
+        kind if kind == "node-directory" || WITH_LOG.contains(&kind) => print_node(context, finding)?,
+        _ => return Ok(false),
     }
-    if has_more {
-        printer.note("-v shows every file");
-    }
-    Ok(())
+    Ok(true)
 }
 
 /// The worst that was found. What could not be checked does not count as intact.
@@ -69,6 +58,7 @@ fn verdict(finding: &Finding) -> Cell {
     let unreadable = count(|one| one.kind == "unreadable");
     let without_log = count(|one| one.kind == "node-directory" && part(one, "data-directory").is_none());
     let obstacle = finding.inside.iter().find(|one| OBSTACLES.contains(&one.kind));
+    let unchecked = fact(finding, UNCHECKED).as_str();
     match (unreadable, without_log, obstacle) {
         (1.., _, _) => Cell::styled(format!("not fully checked: cannot read {}", counted(unreadable, "path")), yellow),
         (_, 1.., _) if finding.kind == "node-directory" => Cell::styled("no log to check", yellow),
@@ -77,7 +67,10 @@ fn verdict(finding: &Finding) -> Cell {
         }
         (_, _, Some(marker)) => Cell::styled(format!("no damage found, but {}", marker.kind), yellow),
         _ if count(|one| one.kind == "recovering") > 0 => Cell::styled("recovering from damage", yellow),
-        _ => Cell::styled("no damage found", AnsiColor::Green.on_default()),
+        _ => match unchecked {
+            Some(reason) => Cell::styled(format!("not fully checked: {reason}"), yellow),
+            None => Cell::styled("no damage found", AnsiColor::Green.on_default()),
+        },
     }
 }
 
@@ -128,7 +121,7 @@ fn print_cluster(context: &Context, cluster: &Finding) -> Result<(), Failure> {
 }
 
 /// The damage, and the files that a healthy node does not have.
-fn print_remarks(context: &Context, finding: &Finding) -> Result<(), Failure> {
+pub(super) fn print_remarks(context: &Context, finding: &Finding) -> Result<(), Failure> {
     let all = everything_in(finding);
     let found = all.iter().flat_map(|one| &one.damage).map(|damage| printable(damage.as_bytes(), false));
     let unchecked = all.iter().filter(|one| one.kind == "node-directory" && part(one, "data-directory").is_none());
@@ -149,12 +142,12 @@ fn print_remarks(context: &Context, finding: &Finding) -> Result<(), Failure> {
     Ok(())
 }
 
-fn print_rows(context: &Context, rows: &[Row]) -> Result<(), Failure> {
+pub(super) fn print_rows(context: &Context, rows: &[Row]) -> Result<(), Failure> {
     rows.iter().try_for_each(|(label, text)| context.printer.line_with(&format!("  {label:<13}"), text))
 }
 
 /// The damaged segments and the newest ones.
-fn print_segments(context: &Context, log: &Finding) -> Result<(), Failure> {
+pub(super) fn print_segments(context: &Context, log: &Finding) -> Result<(), Failure> {
     let mut segments: Vec<_> = log.picture.iter().collect();
     segments.sort_by_key(|segment| std::cmp::Reverse((segment.pieces.contains('!'), segment.sequence)));
     segments.truncate(SEGMENTS_MAX);
@@ -236,6 +229,12 @@ fn log_rows(log: &Finding) -> Vec<Row> {
             format!("up to entry {}, revision {}", text(database, "last"), text(database, "revision")),
         ));
     }
+    rows.extend(member_rows(members));
+    rows
+}
+
+pub(super) fn member_rows(members: &[Value]) -> Vec<Row> {
+    let mut rows = Vec::new();
     for (label, role) in [("voters", "voter"), ("learners", "learner")] {
         let names: Vec<String> =
             members.iter().filter(|member| member["role"] == role).map(|member| value_text(&member["name"])).collect();
@@ -260,20 +259,20 @@ fn part<'a>(finding: &'a Finding, kind: &str) -> Option<&'a Finding> {
     finding.inside.iter().find(|one| one.kind == kind)
 }
 
-fn fact<'a>(finding: &'a Finding, name: &str) -> &'a Value {
+pub(super) fn fact<'a>(finding: &'a Finding, name: &str) -> &'a Value {
     finding.facts.iter().find(|(known, _)| *known == name).map_or(&Value::Null, |(_, value)| value)
 }
 
-fn items<'a>(finding: &'a Finding, name: &str) -> &'a [Value] {
+pub(super) fn items<'a>(finding: &'a Finding, name: &str) -> &'a [Value] {
     fact(finding, name).as_array().map_or(&[], Vec::as_slice)
 }
 
-fn text(finding: &Finding, name: &str) -> String {
+pub(super) fn text(finding: &Finding, name: &str) -> String {
     value_text(fact(finding, name))
 }
 
 /// A time in whole seconds.
-fn time(finding: &Finding, name: &str) -> String {
+pub(super) fn time(finding: &Finding, name: &str) -> String {
     let exact = text(finding, name);
     exact.parse::<jiff::Timestamp>().map_or(exact, |time| format!("{time:.0}"))
 }

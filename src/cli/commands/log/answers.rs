@@ -10,6 +10,7 @@ use super::program::{AnswerView, AnsweredCall, ReadRequest, Run, answer_text};
 use super::{preview, warn_of_uncommitted};
 use crate::Context;
 use crate::terminal::output::{Cell, Table, object};
+use crate::terminal::progress::Progress;
 use crate::text::words::counted;
 
 /// Maximum number of recorded changes of the answer; older ones are dropped.
@@ -32,9 +33,10 @@ pub(super) fn run(
     request: &ReadRequest,
     at: Option<u64>,
     source: &Source,
-    progress: &dyn Fn(u64),
+    progress: &Progress,
 ) -> Result<Exit, Failure> {
-    let mut run = Run::start(context, source, request, progress)?;
+    let advance = |bytes| progress.advance(bytes);
+    let mut run = Run::start(context, source, request, &advance)?;
     let before = run.before.clone();
     let (mut now, mut calls, mut changes) = (before.clone(), 0_u64, std::collections::VecDeque::new());
     run.each_call(at, &mut |AnsweredCall { entry, answer, after, .. }| {
@@ -50,6 +52,7 @@ pub(super) fn run(
         }
         Ok(true)
     })?;
+    progress.clear();
     warn_of_uncommitted(context, source, run.at());
     let exit = if matches!(now, ProgramAnswer::Failed(_)) { Exit::Condition } else { Exit::Done };
     let (at, from) = (run.at(), run.from);

@@ -8,6 +8,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bisect::{Bisection, Condition, Found, bisect};
 use raftctl_inspect::entry::EntryView;
 use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_inspect::replay::{Begin, length_bytes};
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_raft::LogId;
 use raftctl_recovery::log_failures::replay_failure;
@@ -59,7 +60,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     }
     let condition = condition(&arguments.until)?;
     let source = source(context, &arguments.source)?;
-    let progress = Progress::new(context, format!("applying {}", source.name()), source.length_bytes());
+    let progress = Progress::new(context, format!("applying {}", source.name()), length_bytes(&source, Begin::Early));
     let answer = bisect(&source, &condition, &|bytes| progress.advance(bytes))
         .map_err(|error| replay_failure(&source, &error))?;
     drop(progress);
@@ -98,7 +99,8 @@ fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     let condition = AnswerCondition::parse(&text)
         .ok_or_else(|| Failure::new(Code::Usage, format!("`{text}` is not a condition on an answer")).fix(EXAMPLES))?;
     let source = source(context, &arguments.source)?;
-    let progress = Progress::new(context, format!("asking the program of {}", source.name()), source.length_bytes());
+    let progress =
+        Progress::new(context, format!("asking the program of {}", source.name()), length_bytes(&source, Begin::Early));
     let advance = |bytes| progress.advance(bytes);
     let mut run = Run::start(context, &source, &arguments.request, &advance)?;
     let (from, held_before, mut before) = (run.from, condition.holds(&run.before), run.before.clone());

@@ -7,18 +7,20 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::export::{
     END_SCHEMA, ENTRY_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, ExportedEntry, hexadecimal,
 };
-use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_inspect::log::{Source, StoredEntry, watch};
 use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_raft::{ClusterId, Index, LogId, NodeId};
 use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::{Damage, Item};
 use raftctl_storage::segment::SegmentHeader;
 
+use super::conclude;
 use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, range};
 use crate::base::facts;
 use crate::targets::log_source::source;
 use crate::terminal::progress::Progress;
+use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::handles_nodes())]
@@ -32,7 +34,7 @@ The output is always JSON Lines: a header, one line per entry with its payload (
 with the number of entries. `log import` recreates the same records byte for byte. Snapshots are not included. Stops
 at the first damaged entry, and then exits with 7.")]
 pub struct Args {
-    /// Node, data directory or segment file
+    /// Node, data directory, segment file or export
     #[arg(value_name = "NODE|PATH")]
     pub source: OsString,
 
@@ -56,13 +58,16 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let mut export = Export::new(context, &source);
     let mut damage = None;
     let walk = source.walk().map_err(|error| walk_failure(&source, &error))?;
-    for item in walk.starting_at(Index(wanted.first)) {
+    let advance = |bytes| progress.advance(bytes);
+    for item in watch(walk.starting_at(Index(wanted.first)), &advance) {
         match item {
             Item::Segment(segment) => export.segment(&segment.header),
             Item::Record { header, .. } if header.id.index.0 > wanted.last => break,
             Item::Record { file, offset, header, payload } => {
-                progress.advance(header.total_bytes() as u64);
                 if wanted.contains(header.id.index.0) {
+                    if context.printer.stdout_is_terminal() {
+                        progress.clear();
+                    }
                     export.entry(&StoredEntry { file, offset, header, payload })?;
                 }
                 export.before = (header.id, header.check);
@@ -74,10 +79,13 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             Item::Marker { .. } | Item::TornTail { .. } | Item::Dead { .. } => {}
         }
     }
-    drop(progress);
+    progress.clear();
     export.end(damage.is_none())?;
     match damage {
-        None => Ok(Exit::Done),
+        None => {
+            conclude(context, format_args!("exported {} of {}", counted(export.entries, "entry"), source.name()));
+            Ok(Exit::Done)
+        }
         Some(found) => Err(incomplete_export_failure(&source, found)?),
     }
 }

@@ -1,7 +1,7 @@
 //! `raftctl log import`: creates a directory of segments from an export, to read it offline.
 
 use std::ffi::OsString;
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{self, BufRead, BufReader, Read as _};
 use std::path::PathBuf;
 
@@ -16,7 +16,7 @@ use crate::Context;
 use crate::base::facts;
 use crate::base::files;
 use crate::terminal::output::object;
-use crate::terminal::progress::Progress;
+use crate::terminal::progress::{Progress, with_spinner};
 use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -43,18 +43,23 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let target: PathBuf = arguments.out.components().collect();
     let name = arguments.file.to_string_lossy().into_owned();
     let unreadable = |error: io::Error| files::unreadable(Code::Unreadable, &name, &error);
-    let (input, length): (Box<dyn BufRead>, u64) = match name.as_str() {
-        "-" => (Box::new(BufReader::new(TextReader::new(io::stdin()))), 0),
+    let (input, length): (Box<dyn BufRead>, Option<u64>) = match name.as_str() {
+        "-" => (Box::new(BufReader::new(TextReader::new(io::stdin()))), None),
         _ => {
             let file = File::open(&arguments.file).map_err(unreadable)?;
-            let length = file.metadata().map_or(0, |metadata| metadata.len());
+            let length = file.metadata().ok().filter(Metadata::is_file).map(|metadata| metadata.len());
             (Box::new(BufReader::new(TextReader::new(file))), length)
         }
     };
-    let progress = Progress::new(context, "importing", length);
     let mut import =
         Import { target, rebuild: None, importer: Importer::default(), commit: 0, last: None, complete: true };
-    match import.read(input, &progress, &name) {
+    let read = if let Some(length) = length {
+        let progress = Progress::new(context, "importing", length);
+        import.read(input, &|bytes| progress.advance(bytes), &name)
+    } else {
+        with_spinner(context, "importing", || import.read(input, &|_| {}, &name))
+    };
+    match read {
         Ok(()) => {}
         Err(failure) => {
             if let Some(rebuild) = import.rebuild {
@@ -63,7 +68,6 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             return Err(failure);
         }
     }
-    drop(progress);
     import.finish(context)
 }
 
@@ -77,7 +81,7 @@ struct Import {
 }
 
 impl Import {
-    fn read(&mut self, mut input: Box<dyn BufRead>, progress: &Progress, name: &str) -> Result<(), Failure> {
+    fn read(&mut self, mut input: Box<dyn BufRead>, progress: &dyn Fn(u64), name: &str) -> Result<(), Failure> {
         let mut line = Vec::new();
         for number in 1_u64.. {
             line.clear();
@@ -87,7 +91,7 @@ impl Import {
             if length == 0 {
                 break;
             }
-            progress.advance(length as u64);
+            progress(length as u64);
             if line.trim_ascii().is_empty() {
                 continue;
             }
@@ -128,7 +132,9 @@ impl Import {
         }
         let imported = object! { path, entries, last: self.last, complete: self.complete };
         match context.printer.is_table() {
-            true => context.printer.line(format_args!("{} in {}", counted(entries, "entry"), imported.path))?,
+            true => {
+                context.printer.line(format_args!("imported {} into {}", counted(entries, "entry"), imported.path))?
+            }
             false => context.printer.document("raftctl.log-import/v1", &imported)?,
         }
         Ok(Exit::Done)

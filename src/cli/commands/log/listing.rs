@@ -16,6 +16,7 @@ use raftctl_raft::{Index, LogId};
 use raftctl_recovery::log_failures::walk_failure;
 use raftctl_storage::reader::{Damage, Item};
 
+use super::bookkeeping::Bookkeeping;
 use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
 use super::outcomes::Outcomes;
@@ -131,6 +132,41 @@ impl<'a> Show<'a> {
         Ok(found)
     }
 
+    /// Prints all entries, with one line for each run of bookkeeping.
+    pub(super) fn folded(&self) -> Result<Found, Failure> {
+        let span = Span { first: Index(0), last: None, reads_to_end: false };
+        let mut found = Found::default();
+        let mut bookkeeping = Bookkeeping::default();
+        let shown = self.pass(span, &mut found, &mut |_, entry| {
+            if bookkeeping.is_after_gap(&entry) {
+                self.end_run(&mut bookkeeping)?;
+            }
+            if !bookkeeping.take(&entry, &self.configs) {
+                self.end_run(&mut bookkeeping)?;
+                self.entry(&entry)?;
+            }
+            Ok(true)
+        })?;
+        self.end_run(&mut bookkeeping)?;
+        found.shown = shown;
+        Ok(found)
+    }
+
+    fn end_run(&self, bookkeeping: &mut Bookkeeping) -> Result<(), Failure> {
+        let Some(run) = bookkeeping.end_run() else { return Ok(()) };
+        let Some(line) = run.line() else { return self.entry(&run.first) };
+        self.clear_progress();
+        let dim = anstyle::Style::new().dimmed();
+        self.context.printer.line(format_args!("{dim}{line}{dim:#}"))
+    }
+
+    /// The bar and the entries must not share a line of the terminal.
+    fn clear_progress(&self) {
+        if self.context.printer.stdout_is_terminal() {
+            self.progress.clear();
+        }
+    }
+
     /// Prints the last `count` wanted entries, in order; with `reads_to_end` also those that a running node adds
     /// meanwhile.
     pub(super) fn tail(&self, count: u64, reads_to_end: bool) -> Result<Found, Failure> {
@@ -189,8 +225,8 @@ impl<'a> Show<'a> {
     fn segment_backwards(&self, segment: Span, end: u64, limit: u64, found: &mut Found) -> Result<u64, Failure> {
         let keep = usize::try_from(limit - found.shown).unwrap_or(PLACES_MAX).min(PLACES_MAX);
         let mut places = std::collections::VecDeque::new();
-        // Only a walk can translate entries of etcd. A file has few of them: etcd begins a new one after 64 MB.
-        let is_kept = self.source.is_of_etcd();
+        // Only a walk can translate the entries of etcd and of an export.
+        let is_kept = self.source.is_of_etcd() || self.source.is_export();
         let mut file = None;
         let mut met = 0;
         self.pass(segment, found, &mut |number, entry| {
@@ -287,9 +323,7 @@ impl<'a> Show<'a> {
 
     pub(super) fn entry(&self, entry: &StoredEntry) -> Result<(), Failure> {
         let printer = &self.context.printer;
-        if printer.stdout_is_terminal() {
-            self.progress.clear();
-        }
+        self.clear_progress();
         let view = entry.view(self.source.node.as_deref(), self.shorten);
         let outcome = self.outcomes.of(self.context, entry);
         if (self.filter.key.is_some() || self.filter.prefix.is_some())

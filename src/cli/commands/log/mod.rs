@@ -3,6 +3,7 @@
 mod answer_condition;
 mod answers;
 pub mod bisect;
+mod bookkeeping;
 mod calls;
 mod configs;
 pub mod diff;
@@ -89,6 +90,13 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
 /// Name of a log in output: its node, or the path that the user typed.
 fn name<'a>(node: Option<&'a str>, path: &'a str) -> &'a str {
     node.unwrap_or(path)
+}
+
+/// Ends work that may have shown a progress bar with a sentence for the person who watched it.
+fn conclude(context: &Context, sentence: impl std::fmt::Display) {
+    if context.printer.may_draw() {
+        context.printer.note(sentence);
+    }
 }
 
 fn warn_of_uncommitted(context: &Context, source: &Source, at: LogId) {

@@ -25,6 +25,7 @@ use crate::terminal::progress::Progress;
 #[command(after_help = "\
 Examples:
   raftctl log show n1
+  raftctl log show n1 --all
   raftctl log show n1 --index 100..200 --kind command
   raftctl log show n1 --key colour --reverse --limit 1
   raftctl log show ./copy-of-data -o json
@@ -38,7 +39,7 @@ UTC.
 An entry is a request. A write that was not carried out is marked, as in [refused: permission denied].
 AUTHOR is the name of the identity that made a write. An admin can also read the log through a context.")]
 pub struct Args {
-    /// Nodes, data directories, segment files or bundles [default: the node with the highest commit index]
+    /// Nodes, data directories, segment files, exports or bundles [default: the node with the highest commit index]
     #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
 
@@ -94,6 +95,10 @@ pub struct Args {
     #[arg(long, value_name = "N", conflicts_with = "limit", help_heading = "Filters")]
     pub tail: Option<u64>,
 
+    /// Show each entry of bookkeeping, such as elections and starts of nodes; any filter does so too
+    #[arg(long)]
+    pub all: bool,
+
     /// Keep printing new entries until interrupted, or until --limit is reached
     #[arg(short, long)]
     pub follow: bool,
@@ -141,6 +146,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         let found = match (arguments.reverse, arguments.tail) {
             (true, _) => show.newest_first(limit)?,
             (false, Some(count)) => show.tail(count, arguments.follow)?,
+            (false, None) if show.is_table() && folds_bookkeeping(&arguments) => show.folded()?,
             (false, None) => show.forward(limit, arguments.follow)?,
         };
         if show.hides_lease.get() {
@@ -155,6 +161,14 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         damage.extend(source.confirm(found.damage).map_err(|error| walk_failure(source, &error))?);
     }
     damage_failure(context, &damage)
+}
+
+/// Only the plain listing is folded. Whoever selects entries gets each of them.
+fn folds_bookkeeping(arguments: &Args) -> bool {
+    let Args { index, term, kind, key, prefix, session, since, until, size, text, limit, all, follow, .. } = arguments;
+    let has_range = index.is_some() || term.is_some() || size.is_some() || since.is_some() || until.is_some();
+    let has_content = !kind.is_empty() || key.is_some() || prefix.is_some() || session.is_some() || text.is_some();
+    !(has_range || has_content || limit.is_some() || *all || *follow)
 }
 
 fn find_sources(context: &Context, arguments: &Args) -> Result<Vec<Source>, Failure> {

@@ -7,13 +7,14 @@ use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::stat::{LogStat, stat};
 use raftctl_recovery::log_failures::walk_failure;
 
-use super::name;
+use super::{conclude, name};
 use crate::Context;
 use crate::base::facts;
 use crate::targets::log_source::{damage_failure, sources};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;
 use crate::text::plot::{bar, plot};
+use crate::text::words::counted;
 
 /// Maximum number of terms in the output for users, the newest ones.
 const TERMS_SHOWN: usize = 20;
@@ -52,6 +53,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             }
             histograms(context, log)?;
         }
+        let entries = counted(logs.iter().map(|log| log.entries).sum::<u64>(), "entry");
+        conclude(context, format_args!("counted {entries} in {}", counted(logs.len(), "log")));
     } else {
         context.printer.document("raftctl.log-stat/v1", &object! { logs })?;
     }

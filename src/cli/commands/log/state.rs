@@ -9,7 +9,7 @@ use raftctl_inspect::effects::Effect;
 use raftctl_inspect::entry::{EntryView, author_of};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::Target;
-use raftctl_inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes};
+use raftctl_inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes, length_bytes};
 use raftctl_kv::codec::Kind;
 use raftctl_kv::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
 use raftctl_raft::Index;
@@ -24,7 +24,7 @@ use crate::base::facts;
 use crate::connection::earlier_state::moment;
 use crate::targets::log_source::source;
 use crate::terminal::output::{Cell, Table, object, printable};
-use crate::terminal::progress::Progress;
+use crate::terminal::progress::{Progress, with_spinner};
 use crate::terminal::values::{self, ItemView};
 use crate::text::words::counted;
 
@@ -115,14 +115,19 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         true => remote::source(context, Some(&arguments.source))?,
         false => source(context, &arguments.source)?,
     };
-    let progress = Progress::new(context, format!("applying {}", source.name()), source.length_bytes());
-    let advance = |bytes| progress.advance(bytes);
-    let index = |moment: Option<Target>| moment.map(|moment| index_in(context, &source, moment)).transpose();
-    let at = index(arguments.at)?;
-    match index(arguments.diff)? {
-        Some(to) => difference(context, &arguments, &source, (at, to), &advance),
-        None if arguments.request.read.is_some() => answers::run(context, &arguments.request, at, &source, &advance),
-        None => state(context, &arguments, &source, at, &advance),
+    let index = |moment: Option<Target>| {
+        let find = || moment.map(|moment| index_in(context, &source, moment)).transpose();
+        with_spinner(context, "finding the entry", find)
+    };
+    let (at, to) = (index(arguments.at)?, index(arguments.diff)?);
+    let earliest = at.into_iter().chain(to).min().unwrap_or(u64::MAX);
+    let needs_history = to.is_none() && (arguments.key.is_some() || arguments.request.read.is_some());
+    let begin = if needs_history { Begin::Early } else { Begin::Near(Index(earliest)) };
+    let progress = Progress::new(context, format!("applying {}", source.name()), length_bytes(&source, begin));
+    match to {
+        Some(to) => difference(context, &arguments, &source, (at, to), &progress),
+        None if arguments.request.read.is_some() => answers::run(context, &arguments.request, at, &source, &progress),
+        None => state(context, &arguments, &source, (begin, at), &progress),
     }
 }
 
@@ -130,15 +135,12 @@ fn state(
     context: &Context,
     arguments: &Args,
     source: &Source,
-    at: Option<u64>,
-    progress: &dyn Fn(u64),
+    (begin, at): (Begin, Option<u64>),
+    progress: &Progress,
 ) -> Result<Exit, Failure> {
     let failed = |error: ReplayError| replay_failure(source, &error);
-    let begin = match (&arguments.key, at) {
-        (Some(_), _) => Begin::Early,
-        (None, at) => Begin::Near(Index(at.unwrap_or(u64::MAX))),
-    };
-    let mut replay = Replay::open(source, begin, progress).map_err(failed)?;
+    let advance = |bytes| progress.advance(bytes);
+    let mut replay = Replay::open(source, begin, &advance).map_err(failed)?;
     let key = arguments.key.as_deref().map(OsStr::as_bytes);
     let mut history = Vec::new();
     let mut has_calls = replay.machine().program().is_some();
@@ -153,6 +155,7 @@ fn state(
         }
     };
     run_to(&mut replay, at, &mut note).map_err(failed)?;
+    progress.clear();
     warn_of_uncommitted(context, source, replay.at());
     let machine = replay.machine();
     let items = wanted(arguments, machine.map().entries()).map(|entry| view(source, machine, entry));
@@ -226,16 +229,18 @@ fn difference(
     arguments: &Args,
     source: &Source,
     (at, to): (Option<u64>, u64),
-    progress: &dyn Fn(u64),
+    progress: &Progress,
 ) -> Result<Exit, Failure> {
     let failed = |error: ReplayError| replay_failure(source, &error);
     let last = |replay: &Replay<'_>| replay.at().index.0;
     let earlier = at.map_or(to, |at| at.min(to));
-    let mut replay = Replay::open(source, Begin::Near(Index(earlier)), progress).map_err(failed)?;
+    let advance = |bytes| progress.advance(bytes);
+    let mut replay = Replay::open(source, Begin::Near(Index(earlier)), &advance).map_err(failed)?;
     replay.run_to(Index(earlier), &mut |_, _| {}).map_err(failed)?;
     let first = replay.machine().clone();
     let later = at.map(|at| at.max(to));
     run_to(&mut replay, later, &mut |_, _| {}).map_err(failed)?;
+    progress.clear();
     warn_of_uncommitted(context, source, replay.at());
     let at = at.unwrap_or(last(&replay));
     let (from, then) = if at <= to { (&first, replay.machine()) } else { (replay.machine(), &first) };

@@ -8,7 +8,7 @@ use raftctl_inspect::verify::{DamageView, Verification, verify};
 use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::DamageKind;
 
-use super::name;
+use super::{conclude, name};
 use crate::Context;
 use crate::base::facts;
 use crate::targets::log_source::{sources, worst};
@@ -38,7 +38,11 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let mut recovering = Vec::new();
     let began = Instant::now();
     for source in sources(context, &arguments.sources)? {
-        let progress = Progress::new(context, format!("verifying {}", source.name()), source.length_bytes());
+        let progress = Progress::new(
+            context,
+            format!("verifying {}", source.name()),
+            source.length_bytes() + source.snapshot_bytes(),
+        );
         let (log, found) =
             verify(&source, &|bytes| progress.advance(bytes)).map_err(|error| walk_failure(&source, &error))?;
         logs.push(log);
@@ -48,11 +52,17 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let seconds = began.elapsed().as_secs_f64();
     let bytes: u64 = logs.iter().map(|log| log.checked_bytes).sum();
     context.printer.detail(format_args!("{bytes} bytes in {seconds:.2} s: {:.0} MB/s", bytes as f64 / seconds / 1e6));
+    let entries = counted(logs.iter().map(|log| log.entries).sum::<u64>(), "entry");
+    let snapshots = counted(logs.iter().map(|log| log.snapshots.len()).sum::<usize>(), "snapshot");
     match context.printer.is_table() {
         true => print(context, &logs, &recovering)?,
         false => context.printer.document("raftctl.log-verify/v1", &object! { logs })?,
     }
-    worst(&damage).map_or(Ok(Exit::Done), |first| Err(damaged(first)))
+    if let Some(first) = worst(&damage) {
+        return Err(damaged(first));
+    }
+    conclude(context, format_args!("checked {entries} and {snapshots} in {seconds:.1} s, and found no damage"));
+    Ok(Exit::Done)
 }
 
 fn print(context: &Context, logs: &[Verification], recovering: &[bool]) -> Result<(), Failure> {
