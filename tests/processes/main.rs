@@ -35,6 +35,7 @@ mod first_steps;
 mod formats;
 mod forming;
 mod forwarded;
+mod guides;
 mod habits;
 mod hosts;
 mod hunt;

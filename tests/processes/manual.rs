@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::common::{Home, Reader, free_address, has_program, is_given};
+use crate::common::{Home, Reader, free_address, has_program};
 
 /// Time in which a reader types the next line: longer than an election timeout.
 const TYPING: Duration = Duration::from_millis(1200);
@@ -86,15 +86,6 @@ fn the_tutorial_works_as_typed_beside_another_cluster() {
     reader.ok("raftctl cluster up -d --nodes 1");
     use_printed_revision(&mut reader, "submit delete --prefix shop/", 11);
     reader.follow("docs/start/tutorial.md", &["## 1.", "## 2.", "## 3.", "## 4.", "## 5.", "## 6.", "## 7."]);
-}
-
-#[test]
-#[ignore = "thorough"]
-fn the_python_program_connects_with_tls() {
-    let has_library = Path::new("/usr/lib/python3/dist-packages/etcd3").exists();
-    if is_given(has_library, "python3-etcd3 is not installed") {
-        follow_on_free_port("docs/develop/python.md", 23790, &["## 1.", "## 2.", "## 3.", "## 4."]);
-    }
 }
 
 #[test]

@@ -4,7 +4,8 @@
 //! - A command must print the lines below it, in their order, and may print others. Numbers may differ, and `…` stands
 //!   for any text.
 //! - A command must succeed, unless the page shows its `error`, or it has a comment such as `# exits with 5`.
-//! - A block whose first line is a comment with only a file name, such as `# prod.yaml`, is saved as that file.
+//! - A block whose first line is a comment with only a file name, such as `# prod.yaml` or `// src/main.rs`, is saved as
+//!   that file.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -94,8 +95,10 @@ impl Reader {
             commands.replace("\\\n", "").split("\n$ ").for_each(|command| self.check(page, command));
             return true;
         }
-        let comment = block.lines().next().and_then(|line| line.strip_prefix("# "));
-        let Some(name) = comment.filter(|name| name.contains('.') && !name.contains([' ', '/'])) else { return false };
+        let comment =
+            block.lines().next().and_then(|line| line.strip_prefix("# ").or_else(|| line.strip_prefix("// ")));
+        let is_file = |name: &&str| name.contains('.') && !name.trim_start_matches("src/").contains([' ', '/']);
+        let Some(name) = comment.filter(is_file) else { return false };
         fs::write(self.folder.join(name), format!("{block}\n")).expect("the folder can be written");
         true
     }

@@ -1,0 +1,208 @@
+//! The guides for Python, Go, Node.js and Rust. Each test saves the program of a page, runs it with the page's command,
+//! and kills leaders while it works.
+//!
+//! The tests need no network, because `.ci/guides` has already run the install commands of each page.
+
+use std::fs::{self, File};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+
+use crate::common::{Home, Reader, TIMEOUT, free_address, is_given, wait_for, wait_until};
+
+/// Folder in which `.ci/guides` installs the libraries.
+const INSTALLED: &str = "/opt/raftctl-beds/guides";
+
+/// Ports of the etcd API, as the pages show them.
+const SHOWN_PORTS: [&str; 3] = ["23791", "23792", "23793"];
+
+/// Writes that the program gets around each kill: enough to keep it writing until the kill has happened.
+const WRITES_PER_KILL: u64 = 100;
+
+/// Variables that a program gets. Those that Cargo sets for a test would make it compile the libraries again.
+const INHERITED: [&str; 5] = ["PATH", "HOME", "CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"];
+
+#[test]
+#[ignore = "thorough"]
+fn the_python_program_survives_the_death_of_each_leader() {
+    check("python");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_go_program_survives_the_death_of_each_leader() {
+    check("go");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_nodejs_program_survives_the_death_of_each_leader() {
+    check("nodejs");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_rust_program_survives_the_death_of_each_leader() {
+    check("rust");
+}
+
+fn check(language: &str) {
+    let Some(mut guide) = Guide::follow(language) else { return };
+    let mut first = guide.start("first");
+    first.expect("locked");
+    let holder = guide.wait_for_queue(1).remove(0);
+    let mut second = guide.start("second");
+    guide.wait_for_queue(2);
+
+    // Each node dies once, so the node that serves the watch and the lease is among them.
+    let mut stock = 0;
+    for node in ["n1", "n2", "n3"] {
+        guide.make_leader(node);
+        first.add_ones(WRITES_PER_KILL);
+        first.expect(&format!("watched: {}", stock + 1));
+        guide.home.ok(&["cluster", "kill", node]);
+        // These writes certainly begin after the kill.
+        first.add_ones(2);
+        let written = stock + WRITES_PER_KILL + 2;
+        (stock + 2..=written).for_each(|value| first.expect(&format!("watched: {value}")));
+        stock = written;
+        guide.home.ok(&["cluster", "start", node]);
+        guide.home.ok(&["status", "--wait", "healthy"]);
+    }
+    (1..=stock).for_each(|value| second.expect(&format!("watched: {value}")));
+    assert_eq!(guide.wait_for_queue(2)[0], holder, "the lock has kept its holder");
+    let refused = guide.home.run(&["lock", "shop-lock", "--wait", "1s", "--", "true"]);
+    assert_eq!(refused.exit, 5, "raftctl sees the same lock: {refused:?}");
+
+    drop(first.process.stdin.take());
+    assert!(first.has_succeeded(), "{}", first.errors());
+    second.expect("locked");
+
+    // The lease is still alive, so only the transaction's condition can tell the program.
+    guide.home.ok(&["submit", "delete", &guide.wait_for_queue(1)[0]]);
+    second.add_ones(1);
+    second.expect_loss();
+    assert_eq!(guide.home.ok(&["get", "shop/stock"]).stdout, format!("{stock}\n"), "each write was applied once");
+
+    // This holder writes nothing, so only the renewal of its lease can tell it.
+    let mut third = guide.start("third");
+    third.expect("locked");
+    let key = guide.wait_for_queue(1).remove(0);
+    guide.home.ok(&["leases", "revoke", key.trim_start_matches("shop-lock/")]);
+    guide.reader.follow(&guide.page, &["## 4."]);
+    third.expect_loss();
+}
+
+/// A reader who has installed the library, started the cluster and saved the program.
+struct Guide {
+    page: String,
+    /// Line for bash that runs the program.
+    run: String,
+    project: PathBuf,
+    reader: Reader,
+    home: Home,
+}
+
+impl Guide {
+    fn follow(language: &str) -> Option<Guide> {
+        let page = format!("docs/develop/{language}.md");
+        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&page)).expect("the page exists");
+        let mut blocks = text.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+        let install = blocks.next().expect("the page installs a library");
+        let run = blocks.next().expect("the page runs the program");
+
+        let bed = Path::new(INSTALLED).join(language);
+        let is_installed = fs::read_to_string(bed.join("installed")).is_ok_and(|installed| installed == install);
+        if !is_given(is_installed, &format!(".ci/packages has not run the install commands of {page}")) {
+            return None;
+        }
+        let home = Home::new();
+        let mut reader = home.reader();
+        // The copy keeps the times of the files, by which Cargo knows what is compiled.
+        reader.ok(&format!("cp -a {}/project/. .", bed.display()));
+        for shown in SHOWN_PORTS {
+            reader.replacements.push((shown.to_owned(), free_address().replace("127.0.0.1:", "")));
+        }
+        reader.follow(&page, &["## 2.", "## 3."]);
+        let run = format!("source {}/environment; exec {run}", bed.display());
+        Some(Guide { page, run, project: reader.ok("pwd").into(), reader, home })
+    }
+
+    fn start(&self, name: &str) -> Program {
+        let errors = self.project.join(format!("{name}.stderr"));
+        let mut bash = Command::new("bash");
+        bash.args(["-ec", &self.run]).current_dir(&self.project).env_clear();
+        bash.envs(std::env::vars().filter(|(name, _)| INHERITED.contains(&name.as_str())));
+        // The home ends all processes with this variable, including a program that `go run` has started.
+        bash.env("RAFTCTL_HOME", self.home.0.path()).env("CARGO_NET_OFFLINE", "true");
+        bash.stdin(Stdio::piped()).stdout(Stdio::piped());
+        bash.stderr(File::create(&errors).expect("the project can be written"));
+        let mut process = bash.spawn().expect("there is a shell");
+        let stdout = process.stdout.take().expect("it is a pipe");
+        let (sender, output) = channel();
+        thread::spawn(move || {
+            BufReader::new(stdout).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        Program { process, output, errors }
+    }
+
+    /// The keys of the lock's holder and its waiters, in this order.
+    fn wait_for_queue(&self, length: usize) -> Vec<String> {
+        wait_for(&format!("the lock has {length} keys"), || {
+            let scanned = self.home.ok(&["scan", "shop-lock/", "--sort", "created"]).stdout;
+            let keys: Vec<String> =
+                scanned.lines().filter_map(|line| line.split('\t').next()).map(str::to_owned).collect();
+            (keys.len() == length).then_some(keys)
+        })
+    }
+
+    fn make_leader(&self, node: &str) {
+        wait_until(&format!("{node} leads"), || {
+            self.home.run(&["leader", "transfer", "--to", node]);
+            self.home.ok(&["leader"]).stdout.trim_end() == node
+        });
+    }
+}
+
+/// A running program of a guide.
+struct Program {
+    process: Child,
+    output: Receiver<String>,
+    errors: PathBuf,
+}
+
+impl Program {
+    fn add_ones(&mut self, count: u64) {
+        let lines: String = (0..count).map(|_| "1\n").collect();
+        let typed = self.process.stdin.as_mut().expect("its input is open").write_all(lines.as_bytes());
+        assert!(typed.is_ok(), "the program has ended: {}", self.errors());
+    }
+
+    /// Asserts the next line of the output.
+    fn expect(&self, line: &str) {
+        assert_eq!(self.output.recv_timeout(TIMEOUT).as_deref(), Ok(line), "{}", self.errors());
+    }
+
+    fn expect_loss(&mut self) {
+        assert!(!self.has_succeeded() && self.errors().contains("lost the lock"), "{}", self.errors());
+    }
+
+    /// Waits for the end of the program.
+    fn has_succeeded(&mut self) -> bool {
+        wait_for("the program ends", || self.process.try_wait().expect("it is a child")).success()
+    }
+
+    fn errors(&self) -> String {
+        fs::read_to_string(&self.errors).expect("the program's errors are text")
+    }
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        // The program may have ended already.
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
