@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds the manual as a searchable site in target/site, and fails if a link or an anchor is broken.
+"""Builds the manual as a searchable site in target/site, and checks its links, its redirects and its search.
 
 The pages are those of docs/SUMMARY.md. The reference of commands, settings and errors comes from the binary.
 """
@@ -21,6 +21,8 @@ from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
+
+import tomllib
 
 ROOT = Path(__file__).resolve().parent.parent
 SITE = ROOT / "target/site"
@@ -68,6 +70,7 @@ def main() -> None:
     if broken := sorted(set(broken_links())):
         sys.exit("\n  ".join(["broken links:", *broken]))
     print(f"{SITE / 'index.html'}: {len(pages) - 1} pages, no broken links")
+    check_search()
 
 
 def find_mdbook() -> Path:
@@ -248,18 +251,41 @@ class HtmlPage(HTMLParser):
 
 
 def broken_links() -> Iterator[str]:
+    redirects = read_redirects()
     files = {path.relative_to(SITE).as_posix() for path in SITE.rglob("*") if path.is_file()}
     pages = {path: HtmlPage(SITE / path) for path in files if path.endswith(".html")}
-    for path, page in pages.items():
-        for link in page.links:
-            url = urlsplit(link)
-            if url.scheme:
-                continue
-            target = resolve(path, unquote(url.path)) if url.path else path
-            if target not in files:
-                yield f"{path}: {link}: no such file"
-            elif url.fragment and (target not in pages or unquote(url.fragment) not in pages[target].anchors):
-                yield f"{path}: {link}: no such heading"
+    links = [(path, link) for path, page in pages.items() for link in page.links]
+    links += [(urlsplit(old).path, new) for old, new in redirects.items()]
+    for path, link in links:
+        url = urlsplit(link)
+        if url.scheme:
+            continue
+        target = resolve(path, unquote(url.path)) if url.path else path
+        if target not in files:
+            yield f"{path}: {link}: no such file"
+        elif target in redirects:
+            # The link would work on the site, but not in the repository.
+            yield f"{path}: {link}: this page has moved to {redirects[target]}"
+        elif url.fragment and (target not in pages or unquote(url.fragment) not in pages[target].anchors):
+            yield f"{path}: {link}: no such heading"
+
+
+def read_redirects() -> dict[str, str]:
+    """Old addresses of pages and headings, each with the link that leads from there to the new address."""
+    settings = tomllib.loads((ROOT / "packaging/book/book.toml").read_text("utf-8"))
+    return {old.removeprefix("/"): new for old, new in settings["output"]["html"].get("redirect", {}).items()}
+
+
+def check_search() -> None:
+    """Fails unless each question of packaging/questions.txt finds its page first."""
+    if shutil.which("node"):
+        sys.stdout.flush()
+        if subprocess.run(["node", ROOT / "packaging/search.js", "--check"], check=False).returncode != 0:
+            sys.exit('See "The search" in docs/internals/manual.md for what to change.')
+    elif "RAFTCTL_NO_SKIPPING" in os.environ:
+        sys.exit("RAFTCTL_NO_SKIPPING is set, but node is not installed")
+    else:
+        print("skipped the check of the search: node is not installed")
 
 
 if __name__ == "__main__":
