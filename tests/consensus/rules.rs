@@ -1,4 +1,4 @@
-//! Tests of the tests: every deliberate bug is found by the expected tests (docs/internals/testing.md, "Deliberate bugs").
+//! Tests of the tests: every deliberate bug is found by the expected tests (docs/internals/testing.md, "Disabled rules").
 //!
 //! A deliberate bug is one rule that is switched off. Three kinds of tests look for it: golden scripts
 //! (`tests/scripts/`), the exploration of small simulated clusters, called worlds, and stories of one disk or three
