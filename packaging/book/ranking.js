@@ -36,7 +36,7 @@
     "operate/reboot": "maintenance",
     "operate/members": "scale, membership, learner, transfer leadership, dead node, replace server, replace machine",
     "emergencies/troubleshooting":
-      "no leader, cluster read only, denied, refused, disk full, slow, cannot connect, not start, not working, timeout error",
+      "no leader, cluster read only, denied, refused, disk full, slow, cannot connect, not start, not working",
     "emergencies/undo-a-deletion": "accidentally, mistake, undelete",
     "emergencies/restore-a-backup": "restore",
     "emergencies/lost-quorum": "nodes down, lost majority, disaster recovery",
