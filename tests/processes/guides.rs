@@ -71,6 +71,10 @@ fn check(language: &str) {
         guide.home.ok(&["cluster", "start", node]);
         guide.home.ok(&["status", "--wait", "healthy"]);
     }
+    guide.lose_the_answer(|| first.add_ones(2));
+    (stock + 1..=stock + 2).for_each(|value| first.expect(&format!("watched: {value}")));
+    stock += 2;
+
     (1..=stock).for_each(|value| second.expect(&format!("watched: {value}")));
     assert_eq!(guide.wait_for_queue(2)[0], holder, "the lock has kept its holder");
     let refused = guide.home.run(&["lock", "shop-lock", "--wait", "1s", "--", "true"]);
@@ -156,6 +160,20 @@ impl Guide {
                 scanned.lines().filter_map(|line| line.split('\t').next()).map(str::to_owned).collect();
             (keys.len() == length).then_some(keys)
         })
+    }
+
+    /// Lets the next write take effect without an answer, which a kill at a random moment seldom does.
+    fn lose_the_answer(&self, write: impl FnOnce()) {
+        let durable = || self.home.json(&["status"])["members"][0]["durable"].as_u64();
+        self.make_leader("n1");
+        self.home.ok(&["cluster", "fault", "n2", "n3", "--slow-disk", "2s"]);
+        let before = wait_for("n1 answers", durable);
+        write();
+        wait_until("the write is on the leader's disk", || durable() > Some(before));
+        self.home.ok(&["cluster", "kill", "n1", "n2", "n3"]);
+        // n1 votes for no node that lacks the write, so the next leader commits it.
+        self.home.ok(&["cluster", "start", "n1", "n2"]);
+        self.home.ok(&["cluster", "start", "n3"]);
     }
 
     fn make_leader(&self, node: &str) {
