@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds the manual as a searchable site in target/site, and checks its links, its redirects and its search.
 
-The pages are those of docs/SUMMARY.md. The reference of commands, settings and errors comes from the binary.
+The pages are those of docs/SUMMARY.md. The reference of commands and errors comes from the binary.
 """
 
 from __future__ import annotations
@@ -19,7 +19,6 @@ import tempfile
 from collections.abc import Iterator
 from html.parser import HTMLParser
 from pathlib import Path
-from typing import Any
 from urllib.parse import unquote, urlsplit
 
 import tomllib
@@ -30,7 +29,6 @@ MDBOOK_VERSION = "0.5.2"
 
 SUMMARY = "docs/SUMMARY.md"
 COMMANDS = "docs/reference/commands.md"
-SETTINGS = "docs/reference/settings.md"
 ERRORS = "src/cli/text/catalogue/errors.md"
 
 # Prefixes of paths in the repository, and what replaces them in the site.
@@ -59,7 +57,6 @@ def main() -> None:
 
     pages = read_pages()
     add_commands(pages, raftctl)
-    pages[SETTINGS] += settings_reference(raftctl)
     pages[ERRORS] = errors_reference(raftctl, pages[ERRORS])
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(ROOT / "packaging/book", folder, dirs_exist_ok=True)
@@ -126,38 +123,6 @@ def list_commands(raftctl: Path) -> list[list[str]]:
         parent = max((known for known in commands if name.startswith(f"{known}-")), key=len)
         commands[name] = [*commands[parent], name.removeprefix(f"{parent}-")]
     return [commands[name] for name in names]
-
-
-def settings_reference(raftctl: Path) -> str:
-    settings = dict(schema_keys(json.loads(output(raftctl, "config", "schema")), ""))
-    text = ""
-    for key, schema in sorted(settings.items()):
-        is_override = key.startswith("nodes[].") and key.removeprefix("nodes[].") in settings
-        if is_override or "description" not in schema:
-            continue
-        text += f"\n## `{key}`\n\n{prose(SETTINGS, schema['description'])}.\n"
-        if "default" in schema:
-            default = schema["default"]
-            text += f"The default is `{default if isinstance(default, str) else json.dumps(default)}`.\n"
-        # The search does not split words at dots, so it needs the bare name.
-        section, _, name = key.rpartition(".")
-        if section:
-            text += f"Write it as `{name}` under `{section}`.\n"
-        if f"nodes[].{key}" in settings:
-            text += "A node's own entry can override this setting.\n"
-    return text
-
-
-def schema_keys(schema: dict[str, Any], path: str) -> Iterator[tuple[str, dict[str, Any]]]:
-    """All keys below a JSON schema, each with its dotted path."""
-    for name, child in schema.get("properties", {}).items():
-        key = f"{path}.{name}" if path else name
-        yield key, child
-        yield from schema_keys(child, key)
-    for alternative in schema.get("anyOf", []):
-        yield from schema_keys(alternative, path)
-    if "items" in schema:
-        yield from schema_keys(schema["items"], f"{path}[]")
 
 
 def errors_reference(raftctl: Path, catalogue: str) -> str:

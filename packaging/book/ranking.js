@@ -41,6 +41,7 @@
     "emergencies/restore-a-backup": "restore",
     "emergencies/lost-quorum": "nodes down, lost majority, disaster recovery",
     "develop/read-and-write": "put, transaction, watch, subscribe, ttl, lease, compare swap, list keys",
+    "develop/import-and-export": "csv, excel, spreadsheet, env file, bulk load, dump keys, copy keys",
     "develop/etcd-api": "etcdctl, grpc, migrate etcd",
     "develop/http": "rest, curl",
     "develop/locks": "distributed lock, mutex, leader election, fencing",

@@ -217,7 +217,8 @@ pub fn read_any(context: &Context, file: &Path) -> Result<Backup, Failure> {
 }
 
 fn read_snapshot(context: &Context, file: &Path) -> Result<Backup, Failure> {
-    let read = with_spinner(context, "reading the backup", || snapshot_file::inspect(file));
+    let progress = Progress::of_file(context, "reading the backup", file);
+    let read = snapshot_file::inspect_with_progress(&RealDisk, file, &|bytes| progress.advance(bytes));
     let (cluster_id, loaded) = read.map_err(|error| refused(&error))?;
     Ok(Backup { cluster_id, loaded })
 }

@@ -20,6 +20,7 @@ use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{Config, NodeId, StorageId};
 use raftctl_recovery::running_nodes::TIMEOUT;
+use raftctl_storage::disk::RealDisk;
 use raftctl_storage::layout::{self, HTTP_DEFAULT, NodeFile, StorageSection};
 use raftctl_storage::{restore, snapshot_file};
 use raftctl_transport::free_port;
@@ -34,7 +35,7 @@ use crate::connection::remote;
 use crate::connection::remote::clocks_differ;
 use crate::processes::signals::Signals;
 use crate::targets::selection;
-use crate::terminal::progress::with_spinner;
+use crate::terminal::progress::Progress;
 
 /// Default port of a node, if it is free.
 const PORT_DEFAULT: u16 = 7101;
@@ -215,7 +216,9 @@ async fn make_directory(
     }
     let (id, _) = fetched.map_err(|error| remote::failure("the first snapshot", &error))?;
     verify_received(&file, id)?;
-    let read = with_spinner(context, "reading the snapshot", || snapshot_file::inspect(&file));
+    let progress = Progress::of_file(context, "reading the snapshot", &file);
+    let read = snapshot_file::inspect_with_progress(&RealDisk, &file, &|bytes| progress.advance(bytes));
+    drop(progress);
     let (cluster, loaded) = read.map_err(|error| unwritable(&error))?;
     restore::bootstrap_joining(&staging_dir, cluster, (prepared.id, newcomer.storage), &loaded)
         .map_err(|error| unwritable(&error))?;

@@ -150,6 +150,8 @@ fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, F
 fn node_named(context: &Context, name: &str) -> Result<Source, Failure> {
     let (cluster, _) = selection::local_cluster(context)?;
     let node = selection::node_named(&cluster, name).map_err(|failure| match failure.code {
+        Code::UnknownNode if name.parse::<u64>().is_ok() => failure
+            .fix(("for the log entry with that index: ", raftctl("log show").with(format_args!("--index {name}")))),
         Code::UnknownNode => failure.fix(format!("use one of these names, or a path such as ./{name}")),
         _ => failure,
     })?;

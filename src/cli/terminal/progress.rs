@@ -2,6 +2,7 @@
 //!
 //! A thread draws the bar, so a report costs next to nothing, and callers can report every record.
 
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -62,6 +63,11 @@ impl Progress {
     /// `new` for work whose size may be unknown.
     pub fn of_bytes(context: &Context, what: impl Into<String>, total_bytes: Option<u64>) -> Progress {
         Progress::start(context, what.into(), Unit::Bytes, total_bytes)
+    }
+
+    /// The progress of work that reads a whole file. If its size is unknown, reading it will report why.
+    pub fn of_file(context: &Context, what: impl Into<String>, file: &Path) -> Progress {
+        Progress::of_bytes(context, what, file.metadata().ok().map(|metadata| metadata.len()))
     }
 
     /// The progress of work on many things. `plural` names them, such as `keys`.

@@ -16,7 +16,7 @@ use crate::Context;
 use crate::base::facts;
 use crate::base::files;
 use crate::terminal::output::object;
-use crate::terminal::progress::{Progress, with_spinner};
+use crate::terminal::progress::Progress;
 use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -53,12 +53,9 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     };
     let mut import =
         Import { target, rebuild: None, importer: Importer::default(), commit: 0, last: None, complete: true };
-    let read = if let Some(length) = length {
-        let progress = Progress::new(context, "importing", length);
-        import.read(input, &|bytes| progress.advance(bytes), &name)
-    } else {
-        with_spinner(context, "importing", || import.read(input, &|_| {}, &name))
-    };
+    let progress = Progress::of_bytes(context, "importing", length);
+    let read = import.read(input, &|bytes| progress.advance(bytes), &name);
+    drop(progress);
     match read {
         Ok(()) => {}
         Err(failure) => {

@@ -17,6 +17,7 @@ use raftctl_inspect::stopped_nodes::{are_of_etcd, logs_at};
 use raftctl_raft::SnapshotMeta;
 use raftctl_recovery::archives::is_archive;
 use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, in_archive};
+use raftctl_storage::disk::RealDisk;
 use raftctl_storage::snapshot_file;
 use serde::Serialize;
 
@@ -26,7 +27,7 @@ use crate::base::facts;
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::{file_or_stdin, open_etcd, read_any, read_label, refused};
 use crate::terminal::output::{Cell, Table, object, printable};
-use crate::terminal::progress::with_spinner;
+use crate::terminal::progress::Progress;
 use crate::terminal::values::{self, ItemView};
 
 /// Back up and restore clusters, and inspect snapshot files
@@ -243,7 +244,8 @@ fn check(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Fa
     if open_etcd(file)?.is_some() {
         return Ok((read_any(context, file)?.loaded.meta, LabelView::default()));
     }
-    let verified = with_spinner(context, &format!("verifying {}", file.display()), || snapshot_file::verify(file));
+    let progress = Progress::of_file(context, format!("verifying {}", file.display()), file);
+    let verified = snapshot_file::verify_with_progress(&RealDisk, file, &|bytes| progress.advance(bytes));
     Ok((verified.map_err(|error| refused(&error))?.1, LabelView::read(file)?))
 }
 
