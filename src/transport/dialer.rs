@@ -15,7 +15,7 @@ use quinn::ConnectionError;
 use raftctl_kv::api::DialError;
 use raftctl_raft::{ClusterId, NodeId};
 use tokio::net::TcpStream;
-use tokio::sync::Notify;
+use tokio::sync::SetOnce;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::carrier::Secured;
@@ -43,6 +43,10 @@ const TCP_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::f
 
 /// Time for a nearby machine to refuse UDP. That saves the buffers of a QUIC endpoint for each attempt at a dead node.
 const REFUSAL_WAIT: Duration = Duration::from_micros(500);
+
+/// The reason if the other side answers the first message of TLS with an alert.
+const HELLO_REFUSED: &str = "the TLS handshake failed; either a load balancer adds a PROXY header, which nodes do not \
+    accept, or another program has this port";
 
 /// Makes connections to nodes. Cheap to clone. Each connection has a port of its own, so a load balancer may choose
 /// another node for each.
@@ -196,13 +200,14 @@ impl Dialer {
         if self.is_quic_only(attempt.cluster) {
             return quic_now().await;
         }
-        let accepted = Notify::new();
+        let accepted = SetOnce::new();
+        let more_telling = |of_tcp, of_quic| more_telling(of_tcp, of_quic, accepted.initialized());
         let mut tcp = pin!(attempt.in_time(attempt.secure_tcp(&accepted).boxed()));
         let quic = attempt.in_time(async {
             // On a distant link, QUIC has begun when TCP is accepted. It starts again, so that TCP wins there, too.
             tokio::select! {
                 biased;
-                () = accepted.notified() => quic_after(HANDSHAKE_HEAD_START).await,
+                () = accepted.wait() => quic_after(HANDSHAKE_HEAD_START).await,
                 secured = quic_after(CONNECT_HEAD_START) => secured,
             }
         });
@@ -224,11 +229,12 @@ impl Dialer {
 }
 
 /// The error to report when both carriers have failed. Every node has a UDP port, but any program may have the TCP port.
-fn more_telling(of_tcp: DialError, of_quic: DialError) -> DialError {
+fn more_telling(of_tcp: DialError, of_quic: DialError, has_tcp_listener: bool) -> DialError {
     let has_no_udp = matches!(of_quic, DialError::Timeout { .. } | DialError::Unreachable { .. });
     match of_tcp {
         DialError::Untrusted { .. } if !of_quic.is_denied() => of_tcp,
-        _ if was_accepted(&of_tcp) && has_no_udp => of_tcp,
+        // A load balancer or a port forward may carry only TCP.
+        _ if has_tcp_listener && has_no_udp => of_tcp,
         _ => of_quic,
     }
 }
@@ -248,16 +254,22 @@ impl Attempt<'_> {
         DialError::Address { address: self.address, because: error.to_string() }
     }
 
-    async fn secure_tcp(self, accepted: &Notify) -> Result<Secured, DialError> {
+    async fn secure_tcp(self, accepted: &SetOnce<()>) -> Result<Secured, DialError> {
         let stream = TcpStream::connect(self.address).await.map_err(|error| self.unusable(error))?;
-        accepted.notify_one();
-        self.secure_pipe(tls::tcp_pipe(stream)).await
+        accepted.set(()).expect("each attempt has its own signal");
+        self.secure_pipe(tls::tcp_pipe(stream)).await.map_err(|error| match error {
+            // In TLS 1.3, a node judges the certificate only after the client has finished. So this alert is about the hello.
+            DialError::RefusedCertificate { address, .. } => {
+                DialError::Refused { address, because: HELLO_REFUSED.to_owned() }
+            }
+            error => error,
+        })
     }
 
     async fn retry_tcp(self) -> Option<Secured> {
         for pause in TCP_RETRY_PAUSES {
             sleep(pause).await;
-            if let Ok(secured) = self.secure_tcp(&Notify::new()).await {
+            if let Ok(secured) = self.secure_tcp(&SetOnce::new()).await {
                 return Some(secured);
             }
         }

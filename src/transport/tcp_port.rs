@@ -34,6 +34,12 @@ const ACCEPTED_IN_A_ROW_MAX: usize = 16;
 const KEEP_ALIVE: TcpKeepalive =
     TcpKeepalive::new().with_time(Duration::from_secs(15)).with_interval(Duration::from_secs(5));
 
+/// The first bytes of a header of the PROXY protocol, in its two versions.
+const PROXY_V1: &[u8] = b"PROXY ";
+const PROXY_V2: &[u8; 12] = b"\r\n\r\n\0\r\nQUIT\n";
+
+const PROXY_REFUSED: &str = "it sends a PROXY header; turn off the PROXY protocol in the load balancer";
+
 /// Where a node gets its TCP connections.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -187,6 +193,10 @@ async fn serve(
     };
     match is_peer {
         false => {
+            if has_proxy_header(&stream) {
+                // The handshake then fails with an alert, from which the client learns the likely cause.
+                shared.report_refusal(None, address, PROXY_REFUSED.to_owned()).await;
+            }
             let admitted = tokio::select! {
                 admitted = Box::pin(admission::admit_tls(&shared, tls::tcp_pipe(stream), address)) => admitted,
                 _ = evicted => None,
@@ -204,6 +214,13 @@ async fn serve(
         }
     }
     Ok(())
+}
+
+/// Whether the bytes that have arrived begin with a PROXY header. A load balancer sends that in one piece.
+fn has_proxy_header(stream: &TcpStream) -> bool {
+    let mut start = [0; PROXY_V2.len()];
+    let peeked = rustix::net::recv(stream, &mut start, rustix::net::RecvFlags::PEEK);
+    peeked.is_ok() && (start.starts_with(PROXY_V1) || start == *PROXY_V2)
 }
 
 /// Whether a peer may wait for the word without asking. Those of version 0.2 do, and all do if this node has had to

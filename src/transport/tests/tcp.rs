@@ -1,6 +1,6 @@
 //! Clients over TCP and through relays, and the other users of the TCP port.
 
-use tokio::io::AsyncReadExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
@@ -214,4 +214,32 @@ async fn behind_a_balancer_that_drops_udp_a_client_retries_tcp_and_reports_its_e
     let dialer = dialer(&authority);
     dialer.dial(&front, None, CLUSTER, TIMEOUT).await.unwrap();
     assert!(matches!(dialer.dial(&front, None, CLUSTER, TIMEOUT).await, Err(DialError::Lost { .. })));
+}
+
+#[tokio::test]
+async fn both_sides_name_the_proxy_header_of_a_load_balancer() {
+    let authority = authority();
+    for header in [&b"PROXY UNKNOWN\r\n"[..], b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0"] {
+        let mut node = lone_node(&authority);
+        let balancer = TcpListener::bind(loopback(0)).await.unwrap();
+        let (front, back) = (balancer.local_addr().unwrap().to_string(), node.address());
+        tokio::spawn(async move {
+            let (mut client, _) = balancer.accept().await?;
+            let mut server = TcpStream::connect(back).await?;
+            server.write_all(header).await?;
+            tokio::io::copy_bidirectional(&mut client, &mut server).await
+        });
+        let error = dialer(&authority).dial(&front, None, CLUSTER, TIMEOUT).await.err().expect("it is refused");
+        assert!(!error.is_denied() && error.to_string().contains("PROXY header"), "{error}");
+        assert!(node.wait_refused().await.1.contains("PROXY header"));
+    }
+}
+
+#[tokio::test]
+async fn a_load_balancer_that_never_answers_is_not_reported_as_a_closed_port() {
+    let balancer = TcpListener::bind(loopback(0)).await.unwrap();
+    let front = balancer.local_addr().unwrap().to_string();
+    let dialled = dialer(&authority()).dial(&front, None, CLUSTER, Duration::from_secs(1)).await;
+    let error = dialled.err().expect("no node answers");
+    assert!(error.is_silence(), "{error}");
 }
