@@ -61,10 +61,10 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
 fn advice_while_unavailable(cause: &Cause) -> Advice {
     match cause {
         Cause::Unreachable { source, .. } if source.is_silence() => {
-            (wait_for_writes(), format!("; check {OPEN_THE_PORT}; "), if_lost()).into()
+            (wait_for_writes(), format!("; check {OPEN_THE_PORT}; "), if_lasting()).into()
         }
         Cause::NoLeader | Cause::Unreachable { .. } | Cause::Silent { .. } => {
-            (wait_for_writes(), "; ", if_lost()).into()
+            (wait_for_writes(), "; ", if_lasting()).into()
         }
         _ => wait_for_writes().into(),
     }
@@ -108,9 +108,10 @@ pub fn wait_for_writes() -> CommandLine {
     raftctl("status").with("--wait writable")
 }
 
-/// Advice for the case that waiting is useless.
-fn if_lost() -> Advice {
-    ("if a majority of the nodes is lost for good: ", raftctl("recover").with("--help")).into()
+/// Advice for the case that waiting is useless. A request cannot tell lost nodes from a partition, so it never leads
+/// straight to a recovery.
+fn if_lasting() -> Advice {
+    ("if it stays unavailable: ", raftctl("explain").with(Code::NotWritable)).into()
 }
 
 /// Advice for a client whose cluster was created again.
@@ -162,5 +163,11 @@ mod tests {
         ] {
             assert_eq!(refused.code(), failure("it", &error).code.as_str(), "{refused:?}");
         }
+    }
+
+    #[test]
+    fn a_request_to_a_node_without_a_leader_is_no_reason_for_a_recovery() {
+        let advice = failure("it", &ClientError::Unavailable(Cause::NoLeader)).fix_text();
+        assert!(advice.contains("explain E0701") && !advice.contains("recover"), "{advice}");
     }
 }

@@ -9,7 +9,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Advice, Wording, raftctl};
+use raftctl_diagnostic::advice::{Wording, raftctl};
 use raftctl_kv::api::judgement::{Known, Voter};
 use raftctl_kv::api::problems::{self, Problem, Severity};
 use raftctl_kv::api::{
@@ -29,6 +29,7 @@ mod document;
 mod lag;
 mod states;
 mod witness;
+mod writes;
 
 pub use backup::BackupView;
 pub use states::MemberFault;
@@ -545,52 +546,6 @@ impl ClusterView {
         }
     }
 
-    /// Why writes do not work; `refused` is the problem of a member that answers but refuses this client.
-    fn writes_problem(&self, judgement: &Judgement, refused: Option<&Problem>, wording: &Wording) -> Option<Problem> {
-        if self.writable {
-            return None;
-        }
-        let message = judgement.because.clone().unwrap_or_else(|| "no reachable node is the leader".to_owned());
-        let voters = || self.members.iter().filter(|member| is_voter(member));
-        let lacks_majority = voters().filter(|member| member.reachable).count() < majority(voters().count());
-        let is_down = |member: &MemberView| member.node_state() == NodeState::Down;
-        let is_full =
-            |voter: &Voter| voter.standing == MemberHealth::DiskFull && Some(&voter.name) == self.leader.as_ref();
-        let fix: Advice = if let Some(refused) = refused {
-            refused.fix.as_str().into()
-        } else if let Some(fix) = &judgement.fix {
-            fix.as_str().into()
-        } else if judgement.voters.len() == 1 && judgement.voters.iter().any(is_full) {
-            "free up space on its disk".into()
-        } else if judgement.voters.iter().any(is_full) {
-            ("free up space on its disk, or let another node lead: ", raftctl("leader transfer")).into()
-        } else if self.members.iter().any(is_down) {
-            ("start the nodes that are down: ", raftctl("cluster start")).into()
-        } else if self.members.iter().any(|member| member.injected_fault() == Some(MemberFault::Paused)) {
-            ("resume the paused nodes: ", raftctl("cluster resume")).into()
-        } else if self.members.iter().any(|member| member.injected_fault() == Some(MemberFault::Isolated)) {
-            ("restore the network links: ", raftctl("cluster heal")).into()
-        } else if lacks_majority {
-            "start the nodes that do not answer".into()
-        } else if let Some(voter) = judgement.voters.iter().find(|voter| voter.standing == MemberHealth::Recovering) {
-            let why =
-                format!("{} has lost entries of its log, and cannot vote; if no leader is elected soon: ", voter.name);
-            (why, raftctl("recover").with("--help")).into()
-        } else {
-            ("an election may be in progress: ", raftctl("status").with("--wait writable")).into()
-        };
-        let mut alone = judgement.voters.iter().filter(|voter| judgement.can_go_on_alone(voter.id));
-        let fix = match (alone.next(), alone.next()) {
-            _ if !lacks_majority || refused.is_some() => fix,
-            (Some(Voter { name, .. }), None) if voters().any(|member| member.name == *name && !member.reachable) => {
-                let warning = format!("; {name} may have newer writes, so only if its disk is lost for good: ");
-                (fix, warning, raftctl("recover").with("--help")).into()
-            }
-            _ => (fix, "; if a majority is lost for good: ", raftctl("recover").with("--help")).into(),
-        };
-        Some(Problem::new(Code::NotWritable.as_str(), Severity::Error, None, message, wording.of(fix)))
-    }
-
     /// The problem of a voter that answers this client but does not count towards a majority, unless a known problem
     /// explains it already.
     fn voter_problem(&self, voter: &Voter, known: &[Problem], wording: &Wording) -> Option<Problem> {
@@ -758,6 +713,10 @@ fn member(
     let configured = newest.and_then(|view| view.members.iter().find(|member| member.id == endpoint.id));
     let by_leader = leader.and_then(|view| view.members.iter().find(|member| member.id == endpoint.id));
     let process = local.get(&endpoint.id);
+    // The endpoint may be a load balancer or a port forward. Only the files of a local node are newer than the cluster.
+    let advertised =
+        configured.map(|member| &member.address).filter(|address| !address.is_empty() && process.is_none());
+    let address = advertised.unwrap_or(&endpoint.address);
     let number = |index: fn(&NodeStatus) -> Index| status.map(|status| index(status).0);
     let state = match (status, process) {
         (Some(status), _) => status.state.clone(),
@@ -769,7 +728,7 @@ fn member(
         id: endpoint.id.0.to_string(),
         role: configured.map(|member| member.role.clone()),
         rising: configured.is_some_and(|member| member.rising),
-        address: endpoint.address.clone(),
+        address: address.clone(),
         state,
         reachable: status.is_some(),
         fault: states::fault(status, process),
@@ -1092,7 +1051,17 @@ mod tests {
         let process = |running, paused| LocalProcess { running, paused, ..LocalProcess::default() };
         assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).contains("cluster start"));
         assert!(fix(&BTreeMap::from([(NodeId(2), process(true, true))])).contains("cluster resume"));
-        assert!(fix(&BTreeMap::new()).contains("do not answer") && fix(&BTreeMap::new()).contains("raftctl recover"));
+        assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).contains("raftctl recover"));
+        let unknown = fix(&BTreeMap::new());
+        assert!(unknown.contains("do not answer") && unknown.contains("partition") && !unknown.contains("recover"));
+    }
+
+    #[test]
+    fn a_member_behind_a_load_balancer_has_its_own_address() {
+        let mut answers = answers(&[1]);
+        answers[0].0.address = "balancer:7101".to_owned();
+        answers[0].1.as_mut().unwrap().members[0].address = "10.0.0.1:7101".to_owned();
+        assert_eq!(view_of(&answers).members[0].address, "10.0.0.1:7101");
     }
 
     /// Reported for Serf: https://github.com/hashicorp/serf/issues/216
