@@ -7,7 +7,7 @@
 use core::convert::Infallible;
 use core::time::Duration;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -194,12 +194,7 @@ impl EtcdPort {
 /// The address at which this node reaches itself.
 fn own_address(file: &NodeFile) -> String {
     let Ok(listen) = file.listen.parse::<SocketAddr>() else { return file.listen.clone() };
-    let ip = match listen.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
-    SocketAddr::new(ip, listen.port()).to_string()
+    raftctl_transport::host_names::on_own_machine(listen).to_string()
 }
 
 fn principals(membership: &MembershipSync, local: LocalNode, log: &Arc<Log>) -> Arc<Principals> {

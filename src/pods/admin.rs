@@ -1,7 +1,6 @@
 //! A voter as a client of its own cluster. It has the CA key, so it can issue itself an admin's rights.
 
 use std::cell::RefCell;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::Pin;
 use std::time::Duration;
 
@@ -31,15 +30,10 @@ pub(crate) fn as_admin(group: &Group) -> Option<ClientOptions> {
         .ok()?
         .issue_client(ClientRole::Admin, NODE_ADMIN)
         .ok()?;
-    let address = match group.listen {
-        SocketAddr::V4(own) if own.ip().is_unspecified() => (Ipv4Addr::LOCALHOST, own.port()).into(),
-        SocketAddr::V6(own) if own.ip().is_unspecified() => (Ipv6Addr::LOCALHOST, own.port()).into(),
-        own => own,
-    };
     let own = Endpoint {
         id: NodeFile::read(&group.directory).ok()?.id,
         name: group.name.clone(),
-        address: address.to_string(),
+        address: raftctl_transport::host_names::on_own_machine(group.listen).to_string(),
     };
     Some(ClientOptions { cluster: identity.cluster(), endpoints: vec![own], identity, pinned: None })
 }

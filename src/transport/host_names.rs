@@ -1,4 +1,4 @@
-//! Finds the IP addresses of host names.
+//! Finds the IP addresses to dial: those of host names, and those of the nodes on this machine.
 //!
 //! If name servers do not answer, the system may need half a minute to say so, and a look-up cannot be cancelled. A
 //! tokio runtime that ends waits for its own threads, so it would delay the end of a command whose time limit has
@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use raftctl_system::threads::Threads;
@@ -34,30 +34,48 @@ pub fn ask_first(resolver: impl Fn(&str) -> Option<io::Result<SocketAddr>> + Sen
     FIRST_RESOLVER.get_or_init(|| Box::new(resolver));
 }
 
-/// The listen addresses of the nodes on this machine, by their advertised addresses.
+/// The addresses at which this machine reaches its own nodes, by their advertised addresses.
 static OWN_NODES: Mutex<BTreeMap<String, SocketAddr>> = Mutex::new(BTreeMap::new());
 
-/// Lets this process reach a node on this machine whose advertised name means loopback only here. Debian and Ubuntu
-/// map the name of a machine to 127.0.1.1.
+/// The address at which a machine reaches its own node, which listens at `listen`.
+pub fn on_own_machine(listen: SocketAddr) -> SocketAddr {
+    match listen.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, listen.port()).into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, listen.port()).into(),
+        _ => listen,
+    }
+}
+
+/// Whether this host name or IP address leads only to the machine on which it is used.
+pub fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
+/// Makes this process look for a node on this machine first where it listens. The advertised address is meant for other
+/// machines: a machine behind NAT may not reach it, and Debian maps the name of a machine to 127.0.1.1.
 pub fn note_own_node(advertised: &str, listen: &str) {
-    let is_external = |listen: &SocketAddr| !listen.ip().is_loopback() && !listen.ip().is_unspecified();
-    if let Some(listen) = listen.parse().ok().filter(is_external) {
-        OWN_NODES.lock().unwrap_or_else(PoisonError::into_inner).insert(advertised.to_owned(), listen);
+    if let Some(listen) = listen.parse().ok().filter(|listen: &SocketAddr| listen.port() != 0) {
+        own_nodes().insert(advertised.to_owned(), on_own_machine(listen));
     }
 }
 
-fn or_own_node(host_and_port: &str, found: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    match OWN_NODES.lock().unwrap_or_else(PoisonError::into_inner).get(host_and_port) {
-        Some(listen) if found.iter().any(|address| address.ip().is_loopback()) => vec![*listen],
-        _ => found,
-    }
+fn own_nodes() -> MutexGuard<'static, BTreeMap<String, SocketAddr>> {
+    OWN_NODES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// All addresses of `host:port`, at least one.
+/// All addresses of `host:port`, at least one, in the order in which to try them.
 ///
 /// # Errors
 /// The host name has no address, or no name server answers.
 pub async fn addresses_of(host_and_port: &str) -> io::Result<Vec<SocketAddr>> {
+    let found = resolve(host_and_port).await;
+    let Some(own) = own_nodes().get(host_and_port).copied() else { return found };
+    // The others remain, because a node whose directory is here may run in another container.
+    let others = found.unwrap_or_default().into_iter().filter(|address| *address != own);
+    Ok([own].into_iter().chain(others).collect())
+}
+
+async fn resolve(host_and_port: &str) -> io::Result<Vec<SocketAddr>> {
     if let Ok(address) = host_and_port.parse() {
         return Ok(vec![address]);
     }
@@ -69,7 +87,7 @@ pub async fn addresses_of(host_and_port: &str) -> io::Result<Vec<SocketAddr>> {
     })?;
     let found = answer.wait_for(Option::is_some).await.map_err(io::Error::other)?.clone();
     match found {
-        Some(Ok(found)) if !found.is_empty() => Ok(or_own_node(host_and_port, found)),
+        Some(Ok(found)) if !found.is_empty() => Ok(found),
         Some(Err((kind, text))) => Err(io::Error::new(kind, text)),
         _ => Err(io::Error::new(ErrorKind::NotFound, "the host name has no address")),
     }
@@ -136,5 +154,19 @@ mod tests {
         let address = SocketAddr::from(([127, 0, 0, 1], 7101));
         assert_eq!(addresses_of("127.0.0.1:7101").await.expect("it is an address"), [address]);
         assert!(addresses_of("localhost").await.is_err(), "the port is missing");
+    }
+
+    #[tokio::test]
+    async fn a_node_on_this_machine_is_tried_first_where_it_listens() {
+        for (advertised, listen, expected) in [
+            ("192.0.2.1:7101", "10.0.0.1:7101", &["10.0.0.1:7101", "192.0.2.1:7101"][..]),
+            ("192.0.2.2:7101", "0.0.0.0:7102", &["127.0.0.1:7102", "192.0.2.2:7101"]),
+            ("192.0.2.3:7101", "192.0.2.3:7101", &["192.0.2.3:7101"]),
+            ("192.0.2.4:7101", "0.0.0.0:0", &["192.0.2.4:7101"]),
+        ] {
+            note_own_node(advertised, listen);
+            let found = addresses_of(advertised).await.expect("it is an address");
+            assert_eq!(found.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
+        }
     }
 }

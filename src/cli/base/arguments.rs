@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
-use std::net::IpAddr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -343,11 +342,7 @@ pub fn endpoint(text: &str) -> Result<String, String> {
 
 /// Whether only this machine can reach these addresses, each `host:port`.
 pub fn are_on_one_machine(addresses: &[String]) -> bool {
-    let is_here = |address: &String| match host_of(address) {
-        "localhost" => true,
-        host => host.parse::<IpAddr>().is_ok_and(|host| host.is_loopback()),
-    };
-    addresses.iter().all(is_here)
+    addresses.iter().all(|address| raftctl_transport::host_names::is_loopback(host_of(address)))
 }
 
 /// `endpoint` for the address of a node, to which other machines connect.

@@ -12,11 +12,12 @@ use raftctl_cluster::plan::site::Site;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_hosts::fleet::{Fleet, on_own_host};
+use raftctl_hosts::fleet::Fleet;
 use raftctl_hosts::protocol::{Request, Signed};
 use raftctl_hosts::scratch_directory;
 use raftctl_hosts::tunnel::{Gateway, SavedHost};
 use raftctl_raft::ClusterId;
+use raftctl_transport::host_names::on_own_machine;
 use raftctl_transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
 use raftctl_transport::tunnel::is_set as has_tunnel;
 
@@ -146,7 +147,7 @@ impl Access {
     pub fn follow(&self, config: &NodeConfig) -> Result<(), Failure> {
         self.learn(config.advertised().into_iter().collect())?;
         // The tunnel for an address leads to where its node has listened.
-        let local = config.listen.filter(|listen| listen.port() != 0).map(on_own_host);
+        let local = config.listen.filter(|listen| listen.port() != 0).map(|listen| on_own_machine(listen).to_string());
         let is_stale = |host: &SavedHost| host.address == config.advertised() && host.local != local;
         let mut gateways = self.gateways.borrow_mut();
         let Some((host, _)) = gateways.iter_mut().find(|(host, _)| is_stale(host)) else { return Ok(()) };
@@ -160,7 +161,7 @@ fn saved_host(site: &Site) -> SavedHost {
         node: site.node().map_or(&site.route.node, |node| &node.name).clone(),
         destination: site.route.destination.clone(),
         address: site.node().map(|node| node.address.clone()),
-        local: site.node().and_then(|node| node.config.listen).map(on_own_host),
+        local: site.node().and_then(|node| node.config.listen).map(|listen| on_own_machine(listen).to_string()),
     }
 }
 

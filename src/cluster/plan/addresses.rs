@@ -5,7 +5,8 @@
 
 use core::net::{IpAddr, SocketAddr};
 
-use raftctl_storage::layout::EtcdAddress;
+use raftctl_transport::host_names::is_loopback;
+use raftctl_transport::identity::host_of;
 
 use super::differences::{Cost, Difference};
 use super::finding::{Question, Refusal};
@@ -142,10 +143,48 @@ fn literal(config: &NodeConfig) -> Option<SocketAddr> {
     config.advertised()?.parse().ok()
 }
 
+/// Why other machines cannot reach a service of a node, such as its metrics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unreachable {
+    OnLoopback,
+    /// The node is known by an IPv6 address, and the service listens on `0.0.0.0`.
+    OnlyIpv4,
+}
+
+/// The `host:port` at which others reach a service that listens at `service`, on a node that they reach at `advertised`.
+///
+/// # Errors
+/// There is no such address.
+pub fn service_address(service: SocketAddr, advertised: &str) -> Result<String, Unreachable> {
+    let host = host_of(advertised);
+    let is_ipv6 = host.contains(':');
+    match service.ip() {
+        ip if ip.is_loopback() && !is_loopback(host) => Err(Unreachable::OnLoopback),
+        ip if !ip.is_unspecified() => Ok(service.to_string()),
+        IpAddr::V4(_) if is_ipv6 => Err(Unreachable::OnlyIpv4),
+        _ if is_ipv6 => Ok(format!("[{host}]:{}", service.port())),
+        _ => Ok(format!("{host}:{}", service.port())),
+    }
+}
+
 /// Whether clients would be sent to an IPv6 address, while the etcd port listens only on IPv4.
 pub(super) fn is_etcd_unreachable(config: &NodeConfig) -> bool {
-    let is_any_ipv4 = |etcd: SocketAddr| etcd.is_ipv4() && etcd.ip().is_unspecified();
-    config.etcd.map(EtcdAddress::socket).is_some_and(is_any_ipv4) && literal(config).is_some_and(|own| own.is_ipv6())
+    let (Some(etcd), Some(advertised)) = (config.etcd, config.advertised()) else { return false };
+    service_address(etcd.socket(), &advertised) == Err(Unreachable::OnlyIpv4)
+}
+
+/// The key whose loopback address keeps a node from working with nodes on other machines.
+pub(crate) fn key_on_loopback(config: &NodeConfig) -> Option<&'static str> {
+    if config.listen.is_some_and(|listen| listen.ip().is_loopback()) {
+        return Some("listen");
+    }
+    config.advertise.as_deref().is_some_and(|address| is_loopback(host_of(address))).then_some("advertise")
+}
+
+/// Whether this `host:port` is known to lead to one of the hosts that have answered. A name may lead anywhere.
+pub fn is_on_answering_host(hosts: &Observed, address: &str) -> bool {
+    let Ok(address) = address.parse::<SocketAddr>() else { return false };
+    hosts.answering().any(|site| site.host.addresses.contains(&address.ip()))
 }
 
 /// A node sends from its listen address, so it reaches only that family. One on `[::]` reaches both.
@@ -195,5 +234,35 @@ mod tests {
         assert!(are_mixed(at("0.0.0.0:1", Some("n1:1")), at("[::]:1", Some("[fd00::2]:1"))));
         assert!(!are_mixed(at("[::]:1", Some("10.0.0.1:1")), at("[::]:1", Some("[fd00::2]:1"))));
         assert!(!are_mixed(at("10.0.0.1:1", Some("192.0.2.1:1")), at("10.0.0.2:1", None)));
+    }
+
+    #[test]
+    fn a_service_has_the_address_at_which_another_machine_reaches_it() {
+        for (service, advertised, expected) in [
+            ("127.0.0.1:7180", "127.0.0.1:7101", Ok("127.0.0.1:7180")),
+            ("127.0.0.1:7180", "localhost:7101", Ok("127.0.0.1:7180")),
+            ("[::1]:7180", "[::1]:7101", Ok("[::1]:7180")),
+            ("10.0.0.7:9100", "n1.example:7101", Ok("10.0.0.7:9100")),
+            ("10.0.0.7:9100", "[fd00::7]:7101", Ok("10.0.0.7:9100")),
+            ("0.0.0.0:7180", "n1.example:7101", Ok("n1.example:7180")),
+            ("[::]:7180", "[fd00::7]:7101", Ok("[fd00::7]:7180")),
+            ("[::]:7180", "10.0.0.7:7101", Ok("10.0.0.7:7180")),
+            ("127.0.0.1:7180", "10.0.0.7:7101", Err(Unreachable::OnLoopback)),
+            ("0.0.0.0:7180", "[fd00::7]:7101", Err(Unreachable::OnlyIpv4)),
+        ] {
+            let found = service_address(service.parse().unwrap(), advertised);
+            assert_eq!(found, expected.map(str::to_owned), "{service} {advertised}");
+        }
+    }
+
+    #[test]
+    fn nodes_on_several_hosts_cannot_use_loopback() {
+        let parse = |nodes: &str| crate::spec::parse("test", &format!("cluster: prod\nnodes: [{nodes}]"), None, &[]);
+        for addresses in ["listen: '127.0.0.1:7101'", "listen: '[::1]:7101'", "advertise: 'localhost:7101'"] {
+            let node = format!("{{name: a, host: h1, {addresses}}}");
+            parse(&node).expect("a single node needs no other machine");
+            let error = parse(&format!("{node}, {{name: b, host: h2}}")).unwrap_err();
+            assert!(error.to_string().contains("loopback"), "{error}");
+        }
     }
 }

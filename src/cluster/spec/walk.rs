@@ -11,6 +11,7 @@ use std::sync::Arc;
 use raftctl_kv::codec::settings::{Settings, parse_drift_ppm, parse_duration, parse_size};
 use raftctl_objects::s3::S3Folder;
 use raftctl_storage::layout::{BackupConfig, EtcdAddressError, ProgramCommand};
+use raftctl_transport::host_names::is_loopback;
 use raftctl_witness::{WitnessAddress, WitnessAddressError};
 use serde_yaml::{Mapping, Value};
 
@@ -23,6 +24,7 @@ use super::{
     HostSpec, MemberRole, NAME_LENGTH_MAX, NODES_MAX, NodeConfig, NodeSpec, Spec, duration_text, hosts, is_name,
     is_same_port, size_text,
 };
+use crate::plan::addresses::key_on_loopback;
 
 /// Minimum number of heartbeats in an election timeout, so that one lost datagram starts no election.
 const HEARTBEATS_PER_ELECTION_MIN: u32 = 5;
@@ -145,6 +147,13 @@ impl Walk {
         for (position, item) in nodes.iter().enumerate() {
             let node = self.node(item, position)?;
             self.refuse_repeats(&read, &node, position)?;
+            if let Some(key) = key_on_loopback(&node.own).filter(|_| node.host.is_some() && nodes.len() > 1) {
+                return Err(self
+                    .error_at(&below(&entry_at(position), key), "the other hosts cannot reach a loopback address")
+                    .hint(format!(
+                        "use an address that they can reach, or remove `{key}` to use the one that SSH reaches"
+                    )));
+            }
             read.push(node);
         }
         if read.iter().all(|node| node.role == MemberRole::Learner) {
@@ -732,8 +741,7 @@ fn machine_of(node: &NodeSpec) -> String {
         (Some(advertise), _) => advertise.rsplit_once(':').map_or(advertise.as_str(), |(host, _)| host).to_owned(),
         (None, listen) => listen.map_or(Ipv4Addr::LOCALHOST.into(), |address| address.ip()).to_string(),
     };
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    if host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback()) { "localhost".to_owned() } else { host }
+    if is_loopback(host.trim_matches(['[', ']'])) { "localhost".to_owned() } else { host }
 }
 
 fn is_typographic_quote(one: char) -> bool {

@@ -4,19 +4,23 @@
 //! `prometheus/`, which `promtool` can check directly.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use raftctl_cluster::plan::addresses;
+use raftctl_cluster::plan::addresses::{self, Unreachable};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{self, NodeSpec, Source};
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::NodeFile;
 
 use crate::Context;
+use crate::base::arguments::are_on_one_machine;
 use crate::base::facts;
 use crate::connection::remote;
 use crate::connection::status_report as status;
-use crate::targets::selection;
+use crate::local::clusters::file_of;
+use crate::targets::{joined, selection};
 use crate::terminal::generated_files::{Generated, OutArgs};
 
 const CONFIGURATION: &str = include_str!("prometheus/raftctl.yml");
@@ -84,12 +88,7 @@ pub(super) fn files(context: &Context, file: Option<&Path>) -> Result<Vec<Genera
         }
     }
     if watched.is_empty() {
-        let fix = match file {
-            Some(_) => {
-                "add a line such as `http: 0.0.0.0:7180` to the file, or omit the file to ask the running cluster"
-            }
-            None => "give each node a fixed address once, such as: raftctl node --data-dir DIR --http 10.0.0.7:7180",
-        };
+        let fix = advice(context, file, &nodes)?;
         return Err(Failure::new(Code::HttpUnavailable, format!("Prometheus cannot reach the metrics of {cluster}"))
             .cause(left_out.join("; "))
             .fix(fix));
@@ -103,6 +102,37 @@ pub(super) fn files(context: &Context, file: Option<&Path>) -> Result<Vec<Genera
         targets(&cluster, &watched),
         super::dashboard::file(),
     ])
+}
+
+/// How the nodes get addresses at which Prometheus can read their metrics. That depends on who has set them up.
+fn advice(context: &Context, file: Option<&Path>, nodes: &[Node]) -> Result<Advice, Failure> {
+    const BY_HAND: &str =
+        "add --http with an address such as 10.0.0.7:7180 to the command of each node, and restart it";
+    let addresses: Vec<String> = nodes.iter().map(|node| node.address.clone()).collect();
+    let is_local = are_on_one_machine(&addresses);
+    let http = match addresses.iter().any(|address| address.starts_with('[')) {
+        _ if is_local => "127.0.0.1:0",
+        true => "\"[::]:7180\"",
+        false => "0.0.0.0:7180",
+    };
+    let edit = format!("set `http: {http}` in the cluster file");
+    if file.is_some() {
+        let edit = if is_local { "give each node its own `http` port in the file" } else { &edit };
+        return Ok(format!("{edit}, or omit the file to ask the running cluster").into());
+    }
+    let up = raftctl("cluster up");
+    Ok(match selection::target(context)?.cluster {
+        Some(cluster) if joined::is_managed(&cluster) => {
+            format!("{edit}, and run `cluster up` on the machine with that file").into()
+        }
+        Some(cluster) if is_local => match file_of(&cluster) {
+            Some(file) => (edit, ", and apply it: ", up.with("-d").with(quoted_path(&file))).into(),
+            None => ("to serve them on this machine: ", up.with(format_args!("-d --set http={http}"))).into(),
+        },
+        Some(_) => BY_HAND.into(),
+        None if selection::on_hosts(context)?.is_some() => (edit, ", and apply it: ", up.with("FILE")).into(),
+        None => format!("{edit}, and apply it; without such a file, {BY_HAND}").into(),
+    })
 }
 
 fn nodes_in_file(path: &Path) -> Result<(String, Vec<Node>), Failure> {
@@ -145,16 +175,10 @@ fn running_nodes(context: &Context) -> Result<(String, Vec<Node>), Failure> {
 /// The `host:port` at which Prometheus can read the metrics, or why it cannot. `http` is where the node serves them,
 /// and `address` is where other nodes reach it.
 fn scrape_address(http: SocketAddr, address: &str) -> Result<String, &'static str> {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    let is_here = host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback());
-    if http.ip().is_unspecified() {
-        Ok(format!("{host}:{}", http.port()))
-    } else if http.ip().is_loopback() && !is_here {
-        Err("serves metrics on loopback only")
-    } else {
-        Ok(http.to_string())
-    }
+    addresses::service_address(http, address).map_err(|reason| match reason {
+        Unreachable::OnLoopback => "serves metrics on loopback only",
+        Unreachable::OnlyIpv4 => "has an IPv6 address, but serves metrics on IPv4 only",
+    })
 }
 
 /// A file for the service discovery of Prometheus.
@@ -175,22 +199,6 @@ mod tests {
     use serde_yaml::Value;
 
     use super::*;
-
-    #[test]
-    fn metrics_are_read_where_another_machine_reaches_them() {
-        for (http, address, expected) in [
-            ("127.0.0.1:7180", "127.0.0.1:7101", Ok("127.0.0.1:7180")),
-            ("127.0.0.1:7180", "localhost:7101", Ok("127.0.0.1:7180")),
-            ("[::1]:7180", "[::1]:7101", Ok("[::1]:7180")),
-            ("10.0.0.7:9100", "n1.example:7101", Ok("10.0.0.7:9100")),
-            ("0.0.0.0:7180", "n1.example:7101", Ok("n1.example:7180")),
-            ("[::]:7180", "[fd00::7]:7101", Ok("[fd00::7]:7180")),
-            ("127.0.0.1:7180", "10.0.0.7:7101", Err(())),
-        ] {
-            let reached = scrape_address(http.parse().unwrap(), address);
-            assert_eq!(reached.as_deref().map_err(|_| ()), expected, "{http} {address}");
-        }
-    }
 
     #[test]
     fn only_nodes_with_a_fixed_http_address_in_the_cluster_file_can_be_watched() {
