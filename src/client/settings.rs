@@ -52,7 +52,7 @@ impl Client {
     /// not included.
     ///
     /// # Errors
-    /// There is no leader, or its version keeps no history.
+    /// There is no leader, its version keeps no history, or this identity is limited to prefixes.
     pub async fn settings_history(&mut self, timeout: Duration) -> Result<Vec<SettingsRevision>, ClientError> {
         let deadline = Instant::now() + timeout;
         loop {
@@ -63,8 +63,10 @@ impl Client {
                 return Err(unexpected_response("a request for the configuration"));
             };
             if config.settings_history.is_empty() {
-                let because =
-                    format!("{}, the leader, runs an older version that keeps no settings history", reply.node);
+                let because = format!(
+                    "{}, the leader, runs an older version that keeps no settings history, or this identity is limited",
+                    reply.node
+                );
                 return Err(ClientError::Invalid { because });
             }
             if in_force.is_committed && in_force.at == at {

@@ -30,8 +30,8 @@ pub enum LockError {
     #[error("{holder} is changing {cluster}")]
     Held { holder: String, cluster: String },
     /// The other command did not finish in time.
-    #[error("another command is restarting nodes of {cluster}")]
-    TimedOut { cluster: String },
+    #[error("{holder} is restarting nodes of {cluster}")]
+    TimedOut { holder: String, cluster: String },
     /// The user wants the work to end.
     #[error("interrupted")]
     Interrupted,
@@ -65,22 +65,15 @@ impl Drop for Lock {
 /// Another command has the lock.
 pub fn lock(home: &Path, cluster: &str, command: &str) -> Result<Lock, LockError> {
     let unusable = |source: io::Error| LockError::Unusable { path: home.to_path_buf(), source };
-    let mut file = open(&home.join(format!(".{cluster}.lock"))).map_err(unusable)?;
+    let file = open(&home.join(format!(".{cluster}.lock"))).map_err(unusable)?;
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::Error(error)) => return Err(unusable(error)),
         Err(TryLockError::WouldBlock) => {
-            let mut holder = String::new();
-            // If the description cannot be read, the message says `another command`.
-            let _ = (&mut file).take(HOLDER_BYTES_MAX).read_to_string(&mut holder);
-            let holder = if holder.is_empty() { "another command".to_owned() } else { holder };
-            return Err(LockError::Held { holder, cluster: cluster.to_owned() });
+            return Err(LockError::Held { holder: holder_of(&file), cluster: cluster.to_owned() });
         }
     }
-    let holder = format!("another `{command}`, process {},", std::process::id());
-    // On a full disk, the description is missing, but the lock works.
-    let _ = file.set_len(0).and_then(|()| file.rewind()).and_then(|()| file.write_all(holder.as_bytes()));
-    Ok(Lock(file))
+    Ok(held_by(file, &format!("another `{command}`, process {},", std::process::id())))
 }
 
 /// Takes the lock on restarts, for which it waits while another command restarts nodes. Also returns whether it had to
@@ -96,19 +89,31 @@ pub fn lock_restarts(operator: &dyn Operator) -> Result<(Lock, bool), LockError>
     let mut is_waiting = false;
     loop {
         match file.try_lock() {
-            Ok(()) => return Ok((Lock(file), is_waiting)),
+            Ok(()) => return Ok((held_by(file, &format!("process {}", std::process::id())), is_waiting)),
             Err(TryLockError::Error(error)) => return Err(unusable(error)),
             Err(TryLockError::WouldBlock) if began.elapsed() >= timeout => {
-                return Err(LockError::TimedOut { cluster: cluster.name.clone() });
+                return Err(LockError::TimedOut { holder: holder_of(&file), cluster: cluster.name.clone() });
             }
             Err(TryLockError::WouldBlock) if operator.is_interrupted() => return Err(LockError::Interrupted),
             Err(TryLockError::WouldBlock) => {}
         }
         if !std::mem::replace(&mut is_waiting, true) {
-            operator.report_progress(Progress::WaitingForRestart { cluster: &cluster.name });
+            operator.report_progress(Progress::WaitingForRestart { cluster: &cluster.name, holder: &holder_of(&file) });
         }
         std::thread::sleep(POLL_INTERVAL);
     }
+}
+
+/// Describes the holder in a file that it has locked.
+fn held_by(mut file: File, holder: &str) -> Lock {
+    // On a full disk, the description is missing, but the lock works.
+    let _ = file.set_len(0).and_then(|()| file.rewind()).and_then(|()| file.write_all(holder.as_bytes()));
+    Lock(file)
+}
+
+fn holder_of(mut file: &File) -> String {
+    let described = file.rewind().and_then(|()| io::read_to_string(file.take(HOLDER_BYTES_MAX)));
+    described.ok().filter(|holder| !holder.is_empty()).unwrap_or_else(|| "another command".to_owned())
 }
 
 fn open(path: &Path) -> io::Result<File> {

@@ -68,6 +68,8 @@ pub enum Progress<'a> {
     /// The work waits because another command restarts nodes of the cluster.
     WaitingForRestart {
         cluster: &'a str,
+        /// That command, such as `process 7`.
+        holder: &'a str,
     },
     /// `from` has transferred its leadership to `leader`.
     LeaderChanged {

@@ -266,7 +266,8 @@ mod tests {
             report(up, up)
         };
         let end_restart = |progress: Progress<'_>| {
-            assert!(matches!(progress, Progress::WaitingForRestart { .. }), "{progress:?}");
+            let own = format!("process {}", std::process::id());
+            assert!(matches!(progress, Progress::WaitingForRestart { holder, .. } if holder == own), "{progress:?}");
             lock_of_other.take();
         };
         let operator = TestOperator { on_progress: &end_restart, ..TestOperator::new(home.path(), &look) };

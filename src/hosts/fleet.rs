@@ -1,6 +1,5 @@
 //! The sessions with all hosts of a cluster. The planner's `survey` chooses the hosts, and this visits them.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -44,17 +43,26 @@ pub struct Fleet {
     /// See `Known::seeks_survivors`.
     pub seeks_survivors: bool,
     agent: Agent,
-    /// The time to wait for the lock of each host; none for a command that changes nothing.
-    lock_timeout: Option<Duration>,
+    /// None for a command that changes nothing.
+    locking: Option<Locking>,
     lock_id: u64,
     pub(crate) visited: Vec<Machine>,
     /// The hosts that could not be reached, or examined, by their destinations. Only `retry_failed` forgets them.
     failures: Vec<(String, Failure)>,
 }
 
+/// How a command takes the locks of the hosts.
+pub struct Locking {
+    /// The time to wait for the lock of each host.
+    pub timeout: Duration,
+    /// The description of this command for those that wait for it.
+    pub holder: String,
+}
+
 /// What happens on a host while a command works.
 pub enum Notice<'a> {
-    WaitingForLock(&'a Route),
+    /// The text describes the command that has the lock.
+    WaitingForLock(&'a Route, &'a str),
     /// Only the agent of version 0.2 could be started.
     OldAgent(&'a Route),
     /// Another user runs a node with the same cluster name.
@@ -134,14 +142,14 @@ impl Machine {
 }
 
 impl Fleet {
-    pub fn new(cluster: &str, binaries: Binaries, agent: Agent, lock_timeout: Option<Duration>) -> Fleet {
+    pub fn new(cluster: &str, binaries: Binaries, agent: Agent, locking: Option<Locking>) -> Fleet {
         let (hosts, lock_id) = (Observed::new(cluster, Placement::Hosts), rand::random());
         Fleet {
             hosts,
             binaries,
             seeks_survivors: false,
             agent,
-            lock_timeout,
+            locking,
             lock_id,
             visited: Vec::new(),
             failures: Vec::new(),
@@ -225,15 +233,21 @@ impl Fleet {
     }
 
     fn lock(&self, route: &Route, session: &Session, notify: Notify<'_>) -> Result<(), Failure> {
-        let Some(timeout) = self.lock_timeout else { return Ok(()) };
+        let Some(Locking { timeout, holder }) = &self.locking else { return Ok(()) };
+        let request = Request::Lock { session: self.lock_id, holder: holder.clone() };
+        let other = || {
+            // Agents of version 0.3 do not know this request.
+            let described = session.ask::<String>(&Request::LockHolder).ok().filter(|other| !other.is_empty());
+            described.unwrap_or_else(|| "another command".to_owned())
+        };
         let (began, mut is_noted) = (Instant::now(), false);
-        while session.ask::<Locked>(&Request::Lock { session: self.lock_id })? == Locked::ByOther {
-            if began.elapsed() >= timeout {
-                let what = format!("another command is working on {route}");
+        while session.ask::<Locked>(&request)? == Locked::ByOther {
+            if began.elapsed() >= *timeout {
+                let what = format!("{} is working on {route}", other());
                 return Err(Failure::new(Code::HostLocked, what).fix("try again when it has ended"));
             }
             if !std::mem::replace(&mut is_noted, true) {
-                notify(Notice::WaitingForLock(route));
+                notify(Notice::WaitingForLock(route, &other()));
             }
             std::thread::sleep(POLL_INTERVAL);
         }
@@ -339,14 +353,4 @@ impl Fleet {
             (None, None) => Failure::new(Code::HostUnreachable, format!("there is no connection with {route}")),
         }
     }
-}
-
-/// The address at which a host reaches its own node.
-pub fn on_own_host(listen: SocketAddr) -> String {
-    let address: SocketAddr = match listen.ip() {
-        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, listen.port()).into(),
-        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, listen.port()).into(),
-        _ => listen,
-    };
-    address.to_string()
 }

@@ -63,8 +63,15 @@ pub type Frame = (Kind, Vec<u8>);
 /// Each variant names the value in its answer.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {
-    /// Keeps other commands from changing the host until the agent ends. `Locked`.
-    Lock { session: u64 },
+    /// Keeps other commands from changing the host until the agent ends. `holder` describes this command to them.
+    /// `Locked`.
+    Lock {
+        session: u64,
+        #[serde(default)]
+        holder: String,
+    },
+    /// The description of the command that has the lock; empty if it has given none. `String`.
+    LockHolder,
     /// `data_dir`: the directory in the cluster file. `HostState`.
     Look { cluster: String, data_dir: Option<PathBuf> },
     /// Those of these nodes that run. `Vec<OldNode>`.

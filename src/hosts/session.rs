@@ -38,6 +38,12 @@ const COMMAND: &str = concat!(
 const CANNOT_RUN: &[&str] =
     &["GLIBC", "format error", "not found", "shared libraries", "Illegal instruction", Code::UnknownCommand.as_str()];
 
+/// What shells print if a mount option or a policy forbids a program.
+const FORBIDDEN: &[&str] = &[": Permission denied", ": Operation not permitted"];
+
+const FORBIDDEN_FIX: &str = "let root create and run programs in /usr/local/lib/raftctl and /usr/local/libexec/raftctl\n\
+    `findmnt -T /usr/local/lib` shows whether the host mounts them with `noexec`; fapolicyd needs a rule for them";
+
 /// Which agent a session uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Agent {
@@ -80,9 +86,11 @@ impl Session {
         let mut refusal = None;
         for attempt in 0.. {
             let (mut ssh, mut input) = Ssh::start_shared(destination, COMMAND)?;
-            let login = ssh.line_after("raftctl-login");
-            let lines = login.and_then(|login| Ok((login, ssh.line_after("raftctl-host")?)));
-            let (login, host) = lines.map_err(|_| ssh.failure(format!("cannot connect to {name}")))?;
+            let login =
+                ssh.line_after("raftctl-login").map_err(|_| ssh.failure(format!("cannot connect to {name}")))?;
+            let host = ssh
+                .line_after("raftctl-host")
+                .map_err(|_| ssh.failure_of_sudo(format!("cannot work as root on {name}")))?;
             let mut words = host.splitn(3, ' ');
             let (installed, has_systemd) = (words.next(), words.next() == Some("yes"));
             let platform = words.next().unwrap_or_default().to_owned();
@@ -210,10 +218,10 @@ fn not_started(ssh: &Ssh, name: &str, platform: &str, agent: Option<&LocalBinary
     if line_with(&["No space left on device"]).is_some() {
         return error.with_code(Code::HostUnsuitable);
     }
-    match line_with(CANNOT_RUN) {
-        Some(line) => unsuitable("run").cause(line).fix(build_advice(platform)),
-        None => error,
+    if let Some(line) = line_with(CANNOT_RUN) {
+        return unsuitable("run").cause(line).fix(build_advice(platform));
     }
+    line_with(FORBIDDEN).map_or(error, |line| unsuitable("run").cause(line).fix(FORBIDDEN_FIX))
 }
 
 /// Sends heartbeats until the session is dropped.

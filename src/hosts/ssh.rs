@@ -55,6 +55,8 @@ const SILENT: &str = "raftctl: no answer";
 /// What `ssh` prints when a host refuses the login.
 const REFUSED: &str = "Permission denied (";
 
+const SUDO_FIX: &str = "allow this user sudo with NOPASSWD, or connect as root";
+
 /// Parts of errors that only a running machine causes.
 const SIGNS_OF_LIFE: &[&str] = &[
     REFUSED,
@@ -90,12 +92,8 @@ const REMEDIES: &[(&str, &str, &str)] = &[
         "make `ssh HOST` work without a prompt, for example with ssh-add\n\
         for a jump host, first set `BatchMode yes` in ~/.ssh/config: it counts each attempt as a wrong password",
     ),
-    (": a password is required", "sudo asks for a password", "allow this user sudo with NOPASSWD, or connect as root"),
-    (
-        ": interactive authentication is required",
-        "sudo asks for a password",
-        "allow this user sudo with NOPASSWD, or connect as root",
-    ),
+    (": a password is required", "sudo asks for a password", SUDO_FIX),
+    (": interactive authentication is required", "sudo asks for a password", SUDO_FIX),
     (SILENT, "it does not answer", "if `ssh HOST` hangs too, end a shared connection with `ssh -O exit HOST`"),
     (
         "timed out during banner exchange",
@@ -255,6 +253,20 @@ impl Ssh {
 
     /// The failure of a session that has ended, with what `ssh` and the host have said.
     pub fn failure(&self, what: String) -> Failure {
+        self.failure_or(what, format!("when `ssh {}` works, run the same command again", self.destination))
+    }
+
+    /// As `failure`, for a session that has logged in, and has ended before it became root. Implementations of sudo
+    /// have many words for a refusal, so this step decides the advice, and not the text.
+    pub fn failure_of_sudo(&self, what: String) -> Failure {
+        let fix = format!("{SUDO_FIX}; `ssh {} sudo -n sh -c id` must work", self.destination);
+        let mut failure = self.failure_or(what, fix);
+        failure.circumstance = Some(Circumstance::HostIsUp);
+        failure
+    }
+
+    /// `usual_fix` is the advice for errors that have no remedy of their own.
+    fn failure_or(&self, what: String, usual_fix: String) -> Failure {
         let said = self.errors();
         let mut failure = Failure::new(Code::HostUnreachable, what);
         if SIGNS_OF_LIFE.iter().any(|part| said.contains(part)) {
@@ -277,9 +289,7 @@ impl Ssh {
         }
         let lines: Vec<&str> = said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
         let last = lines[lines.len().saturating_sub(3)..].join("\n");
-        failure
-            .cause(if last.is_empty() { "the connection was closed".to_owned() } else { last })
-            .fix(format!("when `ssh {}` works, run the same command again", self.destination))
+        failure.cause(if last.is_empty() { "the connection was closed".to_owned() } else { last }).fix(usual_fix)
     }
 }
 

@@ -561,6 +561,7 @@ impl EventLoop {
     /// `answer` for the many answers of one turn, which share one reading of the clock.
     fn answer_at(&mut self, now: Time, client: ClientId, mut response: WireResponse) {
         self.native_clients.note_answered(now, client, &response);
+        self.native_clients.redact(client, &mut response.answer);
         let outcome = match &response.answer {
             WireAnswer::Plain(answer) => answer.outcome(),
             WireAnswer::Found { .. } | WireAnswer::Story(_) => "ok",

@@ -12,6 +12,8 @@ use raftctl_observe::{Level, Log};
 use raftctl_storage::layout::{self, FileError, OldNode};
 use raftctl_storage::restore::is_after_restore;
 use raftctl_system::threads::Threads;
+use raftctl_transport::host_names::is_loopback;
+use raftctl_transport::identity::host_of;
 use raftctl_transport::presence::answers_at;
 use tokio::sync::watch;
 
@@ -83,9 +85,13 @@ impl EventLoop {
 fn problem(own: Option<&str>, found: &Found, mut callers: Vec<String>) -> Option<Problem> {
     let running = found.as_deref().unwrap_or_default();
     callers.retain(|caller| running.iter().all(|old| old.address != *caller));
-    let fix = match callers.is_empty() && running.iter().all(|old| old.host.is_some()) {
-        true => "stop them for good, and keep their data: raftctl cluster up FILE",
-        false => "stop and disable their services; `cluster up` does that on the hosts that it knows",
+    let fix = if callers.is_empty() && running.iter().all(|old| old.host.is_some()) {
+        "stop them for good, and keep their data: raftctl cluster up FILE"
+    } else if running.is_empty() && callers.iter().all(|caller| is_loopback(host_of(caller))) {
+        "they run on the same machine as this cluster: find the old cluster there with `raftctl cluster ls`, and stop \
+         it with `raftctl cluster down NAME`, which keeps its data"
+    } else {
+        "stop them on their machines, and disable their services; `raftctl explain E0615` has the commands"
     };
     let all: Vec<String> = running.iter().map(OldNode::to_string).chain(callers).collect();
     if all.is_empty() {
@@ -125,5 +131,12 @@ mod tests {
         assert!(message.ends_with(": n2 on h2 (a:1), n3 (b:1), c:1"), "{message}");
         assert!(problem(Some("n1"), &Ok(Vec::new()), Vec::new()).is_none());
         assert!(problem(Some("n1"), &Err(FileError::Missing { path: "x".into() }), Vec::new()).is_some());
+    }
+
+    #[test]
+    fn old_nodes_on_the_same_machine_are_stopped_as_a_local_cluster() {
+        let fix = |caller: &str| problem(Some("n1"), &Ok(Vec::new()), vec![caller.to_owned()]).unwrap().fix;
+        assert!(fix("127.0.0.1:7102").contains("raftctl cluster down NAME"));
+        assert!(fix("10.0.0.2:7101").contains("disable their services"));
     }
 }

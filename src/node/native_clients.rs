@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
-use raftctl_kv::api::{Answer, ClientId, Refused, RequestBody, Response};
+use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{has_author, prefixes_of};
 use raftctl_kv::state_machine::{Need, Prefixes, Verdict};
@@ -83,6 +83,19 @@ impl NativeClients {
             connection.principal.load.count_writes(writes, bytes);
         }
         refusals
+    }
+
+    /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members and
+    /// the CAs, and not for the invitations, the names of other clients, or the history of the settings.
+    pub fn redact(&self, client: ClientId, answer: &mut WireAnswer) {
+        let WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) = answer else {
+            return;
+        };
+        if self.prefixes(client).is_some() {
+            config.trust.invitations.clear();
+            config.trust.revoked.clear();
+            config.settings_history.clear();
+        }
     }
 
     pub fn note_answered(&mut self, now: Time, client: ClientId, response: &WireResponse) {

@@ -63,6 +63,7 @@ mod program_tools;
 mod program_totals;
 mod programs;
 mod quoting;
+mod reaching;
 mod reading;
 mod recovery;
 mod released;

@@ -62,6 +62,8 @@ fn a_limited_identity_reaches_only_its_keys_over_the_native_protocol() {
         "put shop/a 1 --lease 7",
         "snapshot save stolen.snap",
         "metrics",
+        "token list",
+        "config history",
         "call {}",
         "call --read {}",
         "config set limits.history_changes=9999",
@@ -75,6 +77,9 @@ fn a_limited_identity_reaches_only_its_keys_over_the_native_protocol() {
     assert_prints(&mut shell, &piped, r#""ok":true"#);
     assert_prints(&mut shell, "shop get shop/open --at 1s", "it needs the log");
     assert_prints(&mut shell, "shop events", "shop is limited");
+    shell.ok("raftctl token create --name newcomer && raftctl cert revoke billing");
+    let listed = shell.ok("shop member list && shop cert show -o json");
+    assert!(listed.contains("n1") && !listed.contains("newcomer") && !listed.contains("billing"), "{listed}");
     assert_prints(&mut shell, "shop leases show 7", "E0519");
     assert_eq!(shell.ok("shop leases list | tail -n +2 | cut -d ' ' -f 1"), "0000000000000008");
     shell.ok("shop leases keep-alive 8 --once && shop leases revoke 8 && shop status");

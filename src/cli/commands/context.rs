@@ -10,6 +10,7 @@ use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::base::files::private_temporary_dir;
+use crate::connection::remote;
 use crate::targets::identity_secret;
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::selection::{self, Used};
@@ -47,7 +48,7 @@ Examples:
   raftctl context add prod --endpoint n1.example:7101,n2.example:7101 --identity ./ops
 
 --endpoint takes one or more nodes; the others are discovered. --identity is a directory with cert.pem, key.pem and
-ca.pem, which are copied. The cluster is not contacted: check the connection with `raftctl status --cluster prod`.
+ca.pem, which are copied. If no node answers, the context is still saved, and the next command discovers the others.
 
 `--identity -` reads a Kubernetes Secret from stdin, as `cert issue --out -` prints it. See
 docs/operate/kubernetes.md.")]
@@ -146,6 +147,12 @@ fn add(context: &Context, name: &str, force: bool) -> Result<(), Failure> {
         }
         None => saved_contexts::save(&context.environment, name, &endpoints, identity)?,
     };
+    // A context with hosts knows all members, and may need SSH to reach them.
+    if !saved.has_hosts()
+        && let Err(failure) = remote::learn_members(context, name)
+    {
+        context.printer.alert(format_args!("{name}: the other members are not known yet: {failure}"));
+    }
     let SavedContext { cluster_id, .. } = saved;
     context.printer.note(format_args!("{name}: saved, for the cluster with ID {cluster_id}"));
     print_result(context, Some(name), "saved")

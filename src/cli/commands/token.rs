@@ -12,7 +12,7 @@ use crate::base::arguments::{are_on_one_machine, node_name, timeout};
 use crate::base::facts;
 use crate::connection::admin;
 use crate::connection::invitations::{invitations, invite, table};
-use crate::connection::members;
+use crate::connection::{members, remote};
 use crate::targets::selection;
 use crate::terminal::output::object;
 
@@ -130,6 +130,7 @@ fn create(context: &Context, arguments: &CreateArgs) -> Result<Exit, Failure> {
 }
 
 fn list(context: &Context) -> Result<Exit, Failure> {
+    remote::refuse_limited(context, "the request for the invitations")?;
     let view = members::look(context)?;
     let listed = invitations(&view);
     if !context.printer.is_table() {

@@ -27,6 +27,7 @@ use raftctl_system::sockets::is_udp_address_used;
 use raftctl_transport::identity::{Authority, ClientRole, Identity, IdentityError, Subject};
 use tokio::runtime::Runtime;
 
+use crate::base::arguments::GlobalArguments;
 use crate::connection::first_contact::{IDENTIFY_TIMEOUT, identify_until};
 use crate::connection::{renewal, tunnel};
 use crate::processes::interrupt::Interrupt;
@@ -49,6 +50,9 @@ const SILENCE_MAX: Duration = Duration::from_millis(1_500);
 
 /// Time for the nodes to answer over UDP before their hosts are reached over SSH.
 const DIRECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Time for the endpoints of a new context to name the other members. The context is saved in any case.
+const LEARN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Usual time for which a local cluster may be without a process: another command may be restarting it.
 const RESTART_TIMEOUT: Duration = Duration::from_millis(500);
@@ -88,7 +92,7 @@ pub fn block_on_request<'a, T: 'a>(
 ) -> Result<T, Failure> {
     block_unless_interrupted(work, move || {
         Failure::new(Code::Interrupted, format!("{what} was interrupted"))
-            .cause("a change that was already sent may or may not have been applied; reads have no effect")
+            .cause("if it was already sent, it may or may not have been applied")
             .fix(repeat_only_if_harmless())
     })
 }
@@ -181,6 +185,15 @@ pub fn read_with_client<T>(
     work: impl AsyncFnOnce(&mut Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     block_on_read(what, with_client(context, node, work))
+}
+
+/// Refuses a limited identity. Nodes leave out of the configuration what it may not know, so a list would seem empty.
+pub fn refuse_limited(context: &Context, what: &str) -> Result<(), Failure> {
+    // The request itself reports an identity that cannot be read.
+    let Ok(identity) = Identity::load(&selection::target(context)?.identity) else { return Ok(()) };
+    let Some(prefixes) = &identity.facts().prefixes else { return Ok(()) };
+    let because = format!("this identity is limited to keys that begin with {prefixes}");
+    Err(failure(what, &ClientError::Forbidden { because }))
 }
 
 /// The options for any number of clients of the selected cluster; the same errors as `open`.
@@ -516,6 +529,24 @@ async fn endpoints(context: &Context, target: &Target, identity: &Identity) -> R
     Ok(members)
 }
 
+/// Asks the endpoints of a context once for the addresses of all members, and saves those.
+///
+/// # Errors
+/// No node answers soon, or it does not accept the identity.
+pub fn learn_members(context: &Context, name: &str) -> Result<(), Failure> {
+    // A time limit of the user would make the first contact wait for nodes that do not run yet.
+    let global =
+        GlobalArguments { identity: None, timeout: None, ..context.global.for_cluster(name, &context.environment) };
+    let context = context.with(global);
+    let target = selection::target(&context)?;
+    let identity = Identity::load(&target.identity)
+        .map_err(|error| Failure::new(Code::InvalidIdentity, "cannot use the identity").because(&error))?;
+    block_on_read("the request for the members", async {
+        let learnt = tokio::time::timeout(LEARN_TIMEOUT, endpoints(&context, &target, &identity)).await;
+        learnt.unwrap_or_else(|_| Err(unavailable("no endpoint answers"))).map(drop)
+    })
+}
+
 /// `identify_all` over UDP if that is open, and otherwise over SSH.
 async fn identify_on_hosts(
     context: &Context,
@@ -537,10 +568,10 @@ async fn identify_on_hosts(
     identify_all(context, target, identity).await.map_err(|failure| match failure.code {
         Code::NoEffect => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
         Code::CertificateRefused if target.identity == saved.identity => failure.fix((
-            "for a new identity: ",
+            "to get a new identity over SSH: ",
+            raftctl("cluster status").with("FILE"),
+            "\nif the error remains, as after a revocation, first delete the context: ",
             raftctl("context rm").with(&saved.name),
-            ", then ",
-            raftctl("cluster up").with("FILE"),
         )),
         _ => failure,
     })

@@ -5,6 +5,7 @@ use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use clap::ArgMatches;
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 
@@ -30,6 +31,10 @@ impl Line {
     pub(super) fn with_next_name(&self, context: &Context) -> Result<Option<Vec<OsString>>, Failure> {
         // Commands such as `cluster up` take the name of a new cluster, and would ignore the rest of the file.
         if let Some(file) = cluster_files(&self.matches).first().filter(|_| self.facts_of_cluster_command().is_some()) {
+            if command_in(&self.matches).0 == ["cluster", "down"] && is_unknown_on_hosts(context, file)? {
+                // This command reaches the hosts through the file, even if none of them can give it a context.
+                return Ok(None);
+            }
             let name = self.connect(context, file)?.map_or_else(|| cluster_of_file(file, &context.environment), Ok)?;
             return Ok(self.replace(file, &name, cluster_files));
         }
@@ -52,10 +57,16 @@ impl Line {
     fn connect(&self, context: &Context, file: &str) -> Result<Option<String>, Failure> {
         let (spec, environment) = (read_cluster_file(file)?, &context.environment);
         let is_local = selection::find(&selection::home(environment)?, &spec.cluster).is_some();
-        if !spec.has_hosts() || is_local || !self.facts_of_cluster_command().is_some_and(|facts| facts.only_reads) {
+        if !spec.has_hosts() || is_local {
             return Ok(None);
         }
         let has_context = saved_contexts::find(&saved_contexts::home(environment)?, &spec.cluster)?.is_some();
+        if !self.facts_of_cluster_command().is_some_and(|facts| facts.only_reads) {
+            let status = raftctl("cluster status").with(quoted_path(Path::new(file)));
+            let unknown =
+                Failure::new(Code::UnknownCluster, format!("this machine has no context for {}", spec.cluster));
+            return if has_context { Ok(None) } else { Err(unknown.fix(("to get one over SSH: ", status))) };
+        }
         if has_context && command_in(&self.matches).0 != ["cluster", "status"] {
             return Ok(None);
         }
@@ -109,6 +120,14 @@ impl Line {
             (find(&matches).len() < find(&self.matches).len()).then_some(words)
         })
     }
+}
+
+/// Whether the file has hosts, and this machine has neither a context nor a local cluster of its name.
+fn is_unknown_on_hosts(context: &Context, file: &str) -> Result<bool, Failure> {
+    let (spec, environment) = (read_cluster_file(file)?, &context.environment);
+    let is_local = selection::find(&selection::home(environment)?, &spec.cluster).is_some();
+    let has_context = saved_contexts::find(&saved_contexts::home(environment)?, &spec.cluster)?.is_some();
+    Ok(spec.has_hosts() && !is_local && !has_context)
 }
 
 /// The words of the command, and its arguments.

@@ -204,7 +204,7 @@ fn cluster_in(file: &str) -> Result<String, Failure> {
     Ok(read(file)?.cluster)
 }
 
-pub(super) fn read(file: &str) -> Result<spec::Spec, Failure> {
+pub fn read(file: &str) -> Result<spec::Spec, Failure> {
     spec::read(&Source::File(file.into()), None, &[]).map_err(|error| Failure::from(&error))
 }
 

@@ -25,7 +25,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::act::{Supplies, act};
 use raftctl_hosts::binaries::Binaries;
-use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT};
+use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT, Locking};
 use raftctl_hosts::session::Agent;
 use raftctl_hosts::{readiness, scratch_directory};
 use raftctl_kv::api::problems::Severity;
@@ -95,8 +95,9 @@ impl<'a> HostMachines<'a> {
             _ if is_succeeded => Agent::ForReplacement,
             _ => Agent::Installed,
         };
-        let lock_timeout = (!options.only_looks).then(|| context.timeout_or(LOCK_TIMEOUT));
-        let mut fleet = Fleet::new(cluster, Binaries::new(options.binaries)?, agent, lock_timeout);
+        let locking = Locking { timeout: context.timeout_or(LOCK_TIMEOUT), holder: wording::lock_holder(&goal) };
+        let locking = (!options.only_looks).then_some(locking);
+        let mut fleet = Fleet::new(cluster, Binaries::new(options.binaries)?, agent, locking);
         fleet.seeks_survivors = matches!(goal, Goal::Recovered(_));
         let file = options.file.map(Route::of_file);
         visit::survey(context, &mut fleet, file.as_deref())?;
@@ -342,8 +343,7 @@ impl Backend for HostMachines<'_> {
         }
         let mut fleet = self.fleet.borrow_mut();
         if needs.moved && hosts.cluster_id().is_none() {
-            let named = self.context.with(self.context.global.for_cluster(&hosts.cluster, &self.context.environment));
-            fleet.hosts.has_majority = leadership::find(&named, None).ok().map(|leader| leader.is_some());
+            fleet.hosts.has_majority = visit::has_leader_elsewhere(self.context, &hosts);
         }
         if needs.offers {
             fleet.add_offers()?;

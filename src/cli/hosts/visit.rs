@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use raftctl_cluster::plan::addresses::is_on_answering_host;
 use raftctl_cluster::plan::finding::Warning;
-use raftctl_cluster::plan::observed::{Leader, NoLeader};
+use raftctl_cluster::plan::observed::{Leader, NoLeader, Observed};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::survey::Known;
 use raftctl_cluster::plan::{Patience, old_nodes, processes};
@@ -19,7 +20,7 @@ use super::access::{Access, saved_context};
 use super::wording::{self, Words};
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
-use crate::connection::{members, remote};
+use crate::connection::{leadership, members, remote};
 use crate::targets::saved_contexts::SavedContext;
 use crate::terminal::progress::with_spinner;
 
@@ -98,6 +99,17 @@ pub(super) fn ask_leader(access: &Access, patience: Patience) -> Result<Leader, 
         let settings = Shared::of(&settings.map_err(|error| remote::failure(WHAT, &error))?).facts();
         Ok(Leader { name: None, config, settings })
     })
+}
+
+/// Whether the cluster of the context has a leader, although none of these hosts has a node. None if no node answers.
+pub(super) fn has_leader_elsewhere(context: &Context, hosts: &Observed) -> Option<bool> {
+    let saved = saved_context(context, &hosts.cluster).ok()??;
+    if saved.addresses().iter().all(|address| is_on_answering_host(hosts, address)) {
+        return None;
+    }
+    // With a time limit, the first contact would wait that long for the nodes to start.
+    let global = GlobalArguments { timeout: None, ..context.global.for_cluster(&saved.name, &context.environment) };
+    leadership::find(&context.with(global), None).ok().map(|leader| leader.is_some())
 }
 
 pub(super) fn why_no_leader(failure: &Failure) -> NoLeader {

@@ -44,6 +44,16 @@ pub struct Difference {
     pub variables: Vec<String>,
 }
 
+/// The value in the cluster for a member whose data is not where the file places its node.
+const LOST: &str = "not on the host in the file";
+
+impl Difference {
+    /// Whether a new node takes the place of the member with its name, because that is lost or on another host.
+    pub fn replaces_member(&self) -> bool {
+        self.was.as_deref() == Some(LOST)
+    }
+}
+
 /// Keys for the addresses of a node; each node has its own values.
 const ADDRESSES: [&str; 2] = ["listen", "advertise"];
 
@@ -248,13 +258,7 @@ impl Comparison<'_> {
             let key = format!("nodes.{}", node.name);
             match replaces.as_ref().filter(|_| edited) {
                 Some(old) if *old == node.name => {
-                    found.add_membership(
-                        key,
-                        Some("not on the host in the file".to_owned()),
-                        word(node.role),
-                        true,
-                        &node.name,
-                    );
+                    found.add_membership(key, Some(LOST.to_owned()), word(node.role), true, &node.name);
                 }
                 Some(old) => {
                     found.cancel_removal(old);

@@ -6,6 +6,7 @@
 
 mod binary;
 mod checks;
+mod lock;
 mod look;
 mod node;
 mod owner;
@@ -21,8 +22,7 @@ mod trust;
 mod units;
 mod wire;
 
-use std::fs::{File, TryLockError};
-use std::io::{Read as _, Write as _};
+use std::fs::File;
 
 use serde::Serialize;
 use serde_json::Value;
@@ -36,7 +36,7 @@ use raftctl_diagnostic::Failure;
 use self::wire::{Wire, failed};
 use crate::protocol::{Locked, Request};
 
-/// The file that a command locks while it changes this host. It has the id of that command's session.
+/// The file that a command locks while it changes this host.
 const LOCK_FILE: &str = "/run/raftctl-host.lock";
 
 struct Agent {
@@ -71,7 +71,10 @@ impl Agent {
         }
         let Agent { wire, store, listener, .. } = self;
         match request {
-            Request::Lock { session } => value(self.lock(session)),
+            Request::Lock { session, holder } => value(self.lock(session, &holder)),
+            Request::LockHolder => {
+                value(lock::holder(LOCK_FILE.as_ref()).map_err(failed(format!("cannot read {LOCK_FILE}"))))
+            }
             Request::Look { cluster, data_dir } => {
                 value(wire::or_give_up(|| look::look(store, &cluster, data_dir.as_deref()).map(look::with_users_unit)))
             }
@@ -114,26 +117,10 @@ impl Agent {
         }
     }
 
-    fn lock(&mut self, session: u64) -> Result<Locked, Failure> {
-        let (id, mut holder) = (session.to_string(), String::new());
-        let mut try_lock = || -> std::io::Result<Locked> {
-            // Other users must not be able to open it, and so to hold it.
-            let mut options = File::options();
-            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-            let mut file = options.read(true).append(true).create(true).open(LOCK_FILE)?;
-            match file.try_lock() {
-                Ok(()) => {
-                    file.set_len(0).and_then(|()| file.write_all(id.as_bytes()))?;
-                    self.lock = Some(file);
-                    Ok(Locked::Yes)
-                }
-                Err(TryLockError::WouldBlock) => {
-                    file.read_to_string(&mut holder)?;
-                    Ok(if holder == id { Locked::BySameSession } else { Locked::ByOther })
-                }
-                Err(TryLockError::Error(error)) => Err(error),
-            }
-        };
-        try_lock().map_err(failed(format!("cannot lock {LOCK_FILE}")))
+    fn lock(&mut self, session: u64, holder: &str) -> Result<Locked, Failure> {
+        let (locked, file) =
+            lock::take(LOCK_FILE.as_ref(), session, holder).map_err(failed(format!("cannot lock {LOCK_FILE}")))?;
+        self.lock = self.lock.take().or(file);
+        Ok(locked)
     }
 }

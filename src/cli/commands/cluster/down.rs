@@ -5,26 +5,32 @@ use std::path::Path;
 use raftctl_cluster::drive::{Driver, Halt};
 use raftctl_cluster::local::link_target;
 use raftctl_cluster::plan::Goal;
+use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
+use super::over_ssh;
 use super::this_machine::ThisMachine;
 use crate::Context;
-use crate::base::arguments::{GlobalArguments, cluster_name_or_file};
+use crate::base::arguments::{GlobalArguments, cluster_name_or_file, is_cluster_file};
 use crate::base::facts;
 use crate::entry::corrections::stop_or_remove;
+use crate::entry::surroundings;
+use crate::hosts::machines::Options;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::refuse_unreadable;
 use crate::targets::joined::refuse_managed;
 use crate::targets::saved_contexts::SavedContext;
 use crate::targets::selection::{self, LocalCluster};
+use crate::terminal::plan::{self, Line, Plan};
 
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
 #[command(add = facts::handles_nodes())]
 #[command(after_help = "\
 Examples:
   raftctl cluster down
+  raftctl cluster down demo --purge --dry-run
   raftctl cluster down demo --purge
   raftctl cluster down --all")]
 pub struct Args {
@@ -44,13 +50,30 @@ pub struct Args {
     /// Skip the confirmation
     #[arg(long)]
     pub yes: bool,
+
+    /// Show what would be stopped and deleted, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+}
+
+impl Args {
+    fn goal(&self) -> Goal {
+        if self.purge { Goal::Purged } else { Goal::Stopped(Vec::new()) }
+    }
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+    let options = Options { yes: arguments.yes, only_looks: arguments.dry_run, ..Options::default() };
+    if let Some(spec) = file_with_hosts(context, &arguments)? {
+        return over_ssh::take_down(context, &spec.cluster, arguments.goal(), Options { file: Some(&spec), ..options });
+    }
     if let Some((named, saved)) = on_hosts(context, &arguments)? {
-        return super::over_ssh::down(&named, &saved, arguments.purge, arguments.yes);
+        return over_ssh::down(&named, &saved, arguments.goal(), options);
     }
     let clusters = local_clusters(context, &arguments)?;
+    if arguments.dry_run {
+        return preview(context, &clusters, &arguments);
+    }
     if context.global.verbose && !arguments.purge {
         context.printer.note("the data is kept: -v only prints details, and --purge deletes it");
     }
@@ -102,13 +125,7 @@ fn local_clusters(context: &Context, arguments: &Args) -> Result<Vec<LocalCluste
             .cause(cause)
             .fix(stop_or_remove(node)));
     }
-    if let Some((name, other)) =
-        arguments.name.as_ref().zip(context.global.cluster.as_ref()).filter(|(one, two)| one != two)
-    {
-        return Err(
-            Failure::new(Code::Usage, format!("{name} and --cluster {other} differ")).fix("use only one of them")
-        );
-    }
+    refuse_two_names(context, arguments)?;
     let clusters = match (&arguments.name, arguments.all) {
         (_, true) => selection::clusters(&home)?,
         (Some(name), false) => vec![selection::named(&home, name).map_err(without_guess)?],
@@ -119,9 +136,26 @@ fn local_clusters(context: &Context, arguments: &Args) -> Result<Vec<LocalCluste
         (None, false) => vec![selection::local_cluster_to_change(context).map_err(without_guess)?.0],
     };
     if let ([chosen], None, false) = (&clusters[..], &arguments.name, arguments.all) {
-        crate::entry::surroundings::note_unused_file(context, &chosen.name, "cluster down");
+        surroundings::note_unused_file(context, &chosen.name, "cluster down");
     }
     Ok(clusters)
+}
+
+fn refuse_two_names(context: &Context, arguments: &Args) -> Result<(), Failure> {
+    match (&arguments.name, &context.global.cluster) {
+        (Some(name), Some(other)) if name != other => {
+            Err(Failure::new(Code::Usage, format!("{name} and --cluster {other} differ")).fix("use only one of them"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The file of a cluster on hosts for which this machine has no context. `entry::names` has replaced all other files.
+fn file_with_hosts(context: &Context, arguments: &Args) -> Result<Option<Spec>, Failure> {
+    let mut named = arguments.name.iter().chain(&context.global.cluster);
+    let Some(file) = named.find(|word| is_cluster_file(word) && !arguments.all) else { return Ok(None) };
+    refuse_two_names(context, arguments)?;
+    surroundings::read(file).map(Some)
 }
 
 /// The cluster on hosts that the arguments mean, with a context that selects it. `--all` means only local clusters.
@@ -143,8 +177,8 @@ enum NotDown {
 /// Stops a cluster, or removes it with all its data. Returns its nodes.
 fn take_down(context: &Context, cluster: &LocalCluster, arguments: &Args) -> Result<Vec<NodeOutcome>, NotDown> {
     refuse_managed(cluster).and_then(|()| refuse_unreadable(cluster)).map_err(NotDown::Failed)?;
-    let (goal, outcome) =
-        if arguments.purge { (Goal::Purged, "removed") } else { (Goal::Stopped(Vec::new()), "stopped") };
+    let goal = arguments.goal();
+    let outcome = if arguments.purge { "removed" } else { "stopped" };
     // If only a link to another cluster is removed, its nodes stay as they are.
     let is_kept = arguments.purge && link_target(cluster).is_some();
     let nodes =
@@ -159,6 +193,37 @@ fn take_down(context: &Context, cluster: &LocalCluster, arguments: &Args) -> Res
         selection::deselect(context, &cluster.name).map_err(NotDown::Failed)?;
     }
     Ok(nodes.iter().map(|node| NodeOutcome::new(&node.name, outcome)).collect())
+}
+
+/// Prints the plans that `take_down` would carry out.
+fn preview(context: &Context, clusters: &[LocalCluster], arguments: &Args) -> Result<Exit, Failure> {
+    let (mut lines, mut refused) = (Vec::new(), None);
+    for cluster in clusters {
+        selection::advise_about(context, selection::About::Local(cluster.name.clone()));
+        match planned_steps(context, cluster, arguments.goal()) {
+            Ok(steps) => lines.extend(steps),
+            Err(failure) => refused = refused.or(Some(failure)),
+        }
+    }
+    if lines.is_empty() && refused.is_none() {
+        context.printer.note("no node is running");
+    }
+    let names: Vec<&str> = clusters.iter().map(|cluster| cluster.name.as_str()).collect();
+    plan::show(context, &Plan::of(&names.join(" "), lines, Vec::new(), refused.as_ref()))
+}
+
+fn planned_steps(context: &Context, cluster: &LocalCluster, goal: Goal) -> Result<Vec<Line>, Failure> {
+    refuse_managed(cluster).and_then(|()| refuse_unreadable(cluster))?;
+    let is_purged = matches!(goal, Goal::Purged);
+    let machine = ThisMachine::new(context, cluster, goal.clone());
+    let mut driver = Driver::new(goal);
+    let round = driver.look(&machine).map_err(|halt| machine.failure(halt, "the stop"))?;
+    driver.check(&machine, &round).map_err(|halt| machine.failure(halt, "the stop"))?;
+    // Both goals stop every node. Only the removal of a link to another cluster leaves them as they are.
+    let is_kept = is_purged && link_target(cluster).is_some();
+    let running = round.observed.sites.iter().filter(|site| site.has_process() && !is_kept);
+    let stops = running.map(|site| Line::plain(format!("stop {} of {}", site.route, cluster.name)));
+    Ok(stops.chain(machine.questions(&round.plan.questions)?).collect())
 }
 
 /// The cluster to delete if the command line names none: it must be the only one.

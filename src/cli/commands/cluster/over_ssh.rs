@@ -3,7 +3,7 @@
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Route, Site};
-use raftctl_cluster::plan::{FileGoal, Goal, has_created};
+use raftctl_cluster::plan::{FileGoal, Goal, Observed, has_created};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -187,18 +187,44 @@ pub(super) fn change_nodes(
     Ok(Exit::Done)
 }
 
-pub(super) fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes: bool) -> Result<Exit, Failure> {
-    require_name(context, saved)?;
-    let (cluster, goal) = (&saved.name, if is_purged { Goal::Purged } else { Goal::Stopped(Vec::new()) });
-    let machines = HostMachines::connect(context, cluster, goal, Options { yes, ..Options::default() })?;
+/// The nodes that these actions stop; none if they stop no node.
+fn stopped_by(actions: &[Action]) -> Option<Vec<Route>> {
+    actions.iter().find_map(|action| match action {
+        Action::Site(SiteAction::Stop(routes) | SiteAction::StopAll(routes)) => Some(routes.clone()),
+        _ => None,
+    })
+}
+
+/// Refuses a file that is outdated, or that of another cluster, before all nodes are stopped or deleted.
+fn refuse_unlisted(hosts: &Observed) -> Result<(), Failure> {
+    let Some((site, _)) = hosts.nodes().find(|(site, _)| !site.route.is_listed) else { return Ok(()) };
+    Err(Failure::new(Code::OtherFile, format!("the cluster {} does not match this file", hosts.cluster))
+        .cause(format!("it has a node on {}, which is not in the file", site.route.destination))
+        .fix("use its current file"))
+}
+
+/// `take_down` for the cluster of a context.
+pub(super) fn down(context: &Context, saved: &SavedContext, goal: Goal, options: Options<'_>) -> Result<Exit, Failure> {
+    if !options.only_looks {
+        require_name(context, saved)?;
+    }
+    take_down(context, &saved.name, goal, options)
+}
+
+/// Stops or deletes all nodes. The file in `options` names the hosts if this machine has no context.
+pub(super) fn take_down(context: &Context, cluster: &str, goal: Goal, options: Options<'_>) -> Result<Exit, Failure> {
+    let is_purged = matches!(goal, Goal::Purged);
+    let Options { file, only_looks, .. } = options;
+    let machines = HostMachines::connect(context, cluster, goal, options)?;
+    if file.is_some() {
+        refuse_unlisted(&machines.fleet().hosts)?;
+    }
+    if only_looks {
+        let (_, shown, _) = machines.preview()?;
+        return plan::show(context, &shown);
+    }
     let (_, done) = machines.run()?;
-    let stopped = done.into_iter().find_map(|action| {
-        if let Action::Site(SiteAction::Stop(routes) | SiteAction::StopAll(routes)) = action {
-            Some(routes)
-        } else {
-            None
-        }
-    });
+    let stopped = stopped_by(&done);
     let all: Vec<Route> = machines.fleet().hosts.sites.iter().map(|site| site.route.clone()).collect();
     let routes = if is_purged { all } else { stopped.clone().unwrap_or_default() };
     let (printer, hosts) = (&context.printer, listed(&routes));
@@ -206,6 +232,9 @@ pub(super) fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes
         selection::deselect(context, cluster)?;
         match stopped {
             Some(_) => printer.note(format_args!("{cluster}: removed from {hosts}; other hosts were not changed")),
+            None if file.is_some() => {
+                printer.alert(format_args!("{cluster}: nothing is deleted; it has no node on {hosts}"))
+            }
             None => printer.alert(format_args!("{cluster}: only the context is deleted; it has no node on {hosts}")),
         }
     } else {
@@ -215,6 +244,6 @@ pub(super) fn down(context: &Context, saved: &SavedContext, is_purged: bool, yes
         ));
     }
     let nodes = routes.iter().map(|route| NodeOutcome::new(&route.node, if is_purged { "removed" } else { "stopped" }));
-    outcomes::print_with_warnings(context, vec![(cluster.clone(), nodes.collect())], machines.findings.all())
+    outcomes::print_with_warnings(context, vec![(cluster.to_owned(), nodes.collect())], machines.findings.all())
         .map(|()| Exit::Done)
 }

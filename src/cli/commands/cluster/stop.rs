@@ -8,10 +8,11 @@ use raftctl_diagnostic::{Exit, Failure};
 use raftctl_storage::layout::RunFile;
 
 use super::nodes::NodesArgs;
-use super::over_ssh;
 use super::this_machine::ThisMachine;
+use super::{down, over_ssh};
 use crate::Context;
 use crate::base::facts;
+use crate::hosts::machines::Options;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::targets::selection;
 
@@ -34,7 +35,7 @@ const REAP_TIMEOUT: Duration = Duration::from_secs(3);
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if let Some(saved) = selection::on_hosts(context)? {
         return match &arguments.nodes.names[..] {
-            [] => over_ssh::down(context, &saved, false, false),
+            [] => over_ssh::down(context, &saved, Goal::Stopped(Vec::new()), Options::default()),
             names => over_ssh::change_nodes(
                 context,
                 &saved,
@@ -45,8 +46,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     }
     if arguments.nodes.names.is_empty() {
         let (cluster, _) = selection::local_cluster_to_change(context)?;
-        let all = super::down::Args { name: Some(cluster.name), all: false, purge: false, yes: false };
-        return super::down::run(context, all);
+        let all = down::Args { name: Some(cluster.name), ..down::Args::default() };
+        return down::run(context, all);
     }
     let (cluster, nodes) = arguments.nodes.select(context)?;
     crate::targets::joined::refuse_managed(&cluster)?;

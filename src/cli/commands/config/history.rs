@@ -72,6 +72,7 @@ pub(super) fn run(context: &Context) -> Result<Exit, Failure> {
 }
 
 async fn request(context: &Context, client: &mut Client) -> Result<Vec<SettingsRevision>, Failure> {
+    remote::refuse_limited(context, REQUEST)?;
     let answer = client.settings_history(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
     answer.map_err(|error| remote::failure(REQUEST, &error))
 }

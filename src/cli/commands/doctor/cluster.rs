@@ -67,7 +67,7 @@ pub(super) fn check(context: &Context) -> Result<ClusterFindings, Failure> {
         result.findings.push(certificate(&node.name, &layout::identity_dir(&node.directory)));
     }
     if target.cluster.is_none() || nodes.iter().any(selection::is_node_running) {
-        remote::block_on_request("the check of the cluster", check_nodes(context, &target, &mut result))?;
+        remote::block_on_read("the check of the cluster", check_nodes(context, &target, &mut result))?;
     }
     Ok(result)
 }

@@ -90,7 +90,7 @@ pub(super) fn measure_disk(context: &Context, directory: Option<&Path>) -> Resul
     };
     let temporary = Temporary::beside(&directory.join(".doctor"));
     let path = temporary.path().to_path_buf();
-    let times = remote::block_on_request("the disk check", async {
+    let times = remote::block_on_read("the disk check", async {
         let (sender, times) = tokio::sync::oneshot::channel();
         // The send fails only if the user has interrupted the check.
         threads::start(move || drop(sender.send(time_writes(&path))))?;

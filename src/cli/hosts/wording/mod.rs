@@ -11,7 +11,7 @@ use raftctl_hosts::fleet::Fleet;
 
 pub use self::actions::step;
 pub use self::halts::names_binaries;
-pub use self::progress::{activity, notice, notice_for};
+pub use self::progress::{activity, lock_holder, notice, notice_for};
 pub use self::questions::purged_directories;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::observed::Observed;

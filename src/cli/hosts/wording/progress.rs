@@ -1,5 +1,6 @@
 //! What a command prints while it works on hosts.
 
+use raftctl_cluster::check::user_name;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::SiteAction;
 use raftctl_hosts::fleet::{Machine, Notice, OLD_AGENT_FIX};
@@ -23,6 +24,23 @@ pub fn activity(action: &SiteAction) -> String {
     }
 }
 
+/// The description of this command for those that wait for its locks.
+pub fn lock_holder(goal: &Goal) -> String {
+    let command = match goal {
+        Goal::File(_) | Goal::Pods(_) => "cluster up",
+        Goal::Voters { .. } => "cluster scale",
+        Goal::Running(_) => "cluster start",
+        Goal::Stopped(names) if !names.is_empty() => "cluster stop",
+        Goal::Stopped(_) | Goal::Purged => "cluster down",
+        Goal::Restarted { .. } => "cluster restart",
+        Goal::Upgraded | Goal::RolledBack { .. } | Goal::Finished => "cluster upgrade",
+        Goal::Recovered(_) => "recover",
+    };
+    let user = std::env::var("USER").unwrap_or_else(|_| user_name(rustix::process::getuid().as_raw()));
+    let system = rustix::system::uname();
+    format!("`{command}` of {user} on {} (process {})", system.nodename().to_string_lossy(), std::process::id())
+}
+
 /// As `notice`, without the steps that mean nothing for this goal.
 pub fn notice_for(context: &Context, goal: &Goal, event: Notice<'_>) {
     match (&event, goal) {
@@ -34,7 +52,7 @@ pub fn notice_for(context: &Context, goal: &Goal, event: Notice<'_>) {
 pub fn notice(context: &Context, notice: Notice<'_>) {
     let printer = &context.printer;
     match notice {
-        Notice::WaitingForLock(route) => printer.note(format_args!("{route}: waiting for another command")),
+        Notice::WaitingForLock(route, holder) => printer.note(format_args!("{route}: waiting for {holder}")),
         Notice::OldAgent(route) => {
             printer.alert(format_args!(
                 "{route}: the agent of raftctl 0.2 trusts other users of the host; {OLD_AGENT_FIX}"
@@ -54,7 +72,10 @@ pub fn notice(context: &Context, notice: Notice<'_>) {
             }
             printer.note(format_args!("{route}: stopped"));
         }
-        Notice::Disabled(route) => printer.note(format_args!("{route}: stopped for good")),
+        // The name of the node may belong to another machine in the new cluster.
+        Notice::Disabled(route) => {
+            printer.note(format_args!("the old cluster's node on {} is stopped for good", route.destination));
+        }
         Notice::Retired { machine, purge } => {
             printer.note(format_args!("{}: {}", machine.site.route, retired(machine, purge)))
         }

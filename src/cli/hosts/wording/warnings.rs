@@ -61,7 +61,9 @@ impl Words<'_> {
             Warning::MayReturn(route) => (
                 "old-node-may-return",
                 format!(
-                    "{route} may still have the old cluster; keep it off or wipe it, because a majority of the old nodes would accept writes again"
+                    "the host {} does not answer, and may still have a node of the old cluster; keep that machine off \
+                     or wipe it, because a majority of the old nodes would accept writes again",
+                    route.destination
                 ),
             ),
             Warning::OldNodeRuns(old) => (

@@ -110,6 +110,9 @@ pub fn difference(difference: &Difference) -> String {
         Cost::Members => "changes the members".to_owned(),
         Cost::Restart => format!("restarts {who}"),
     };
+    if difference.replaces_member() {
+        return format!("{key}: the member has no data where the file places it, so a new {is} replaces it ({cost})");
+    }
     let variables = match variables.as_slice() {
         [] => String::new(),
         names => format!("; set by ${}", names.join(" $")),

@@ -158,6 +158,8 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure 
         report.problems.first().map_or_else(|| or.to_owned(), |problem| problem.message.clone())
     };
     match error {
+        // The next plan observes what has become of the request, so the user need not find that out.
+        WorkError::RequestFailed(failure) if failure.code == Code::Interrupted => Failure::interrupted(work),
         WorkError::RequestFailed(failure) | WorkError::NodeFailed(failure) => failure,
         WorkError::Start(error) => start_failure(context, error),
         WorkError::Stop(error) => error.into(),
@@ -225,4 +227,18 @@ fn node_needed(node: &str, report: &ClusterReport) -> Failure {
     Failure::new(Code::QuorumAtRisk, format!("{node} was not restarted, because the cluster would lose its quorum"))
         .cause(judgement.because.clone().or(doubts).unwrap_or(cause))
         .fix(fix)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::arguments::{Environment, GlobalArguments};
+
+    #[test]
+    fn an_interrupted_request_of_a_plan_is_finished_by_the_same_command() {
+        let context = Context::new(GlobalArguments::default(), Environment::default());
+        let request = Failure::new(Code::Interrupted, "the invitation was interrupted").fix("do not repeat it");
+        let failure = work_failure(&context, "the change", WorkError::RequestFailed(request));
+        assert_eq!(failure.fix_text(), "run the same command again to finish");
+    }
 }

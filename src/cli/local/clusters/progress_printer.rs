@@ -82,8 +82,8 @@ impl<'a> ProgressPrinter<'a> {
             }
             Progress::Renamed { node, to } => printer
                 .note(format_args!("{node}: the data of an earlier node with this name was moved to {}", to.display())),
-            Progress::WaitingForRestart { cluster } => {
-                printer.note(format_args!("{cluster}: waiting for another restart to finish"));
+            Progress::WaitingForRestart { cluster, holder } => {
+                printer.note(format_args!("{cluster}: waiting for another restart, by {holder}"));
             }
             Progress::LeaderChanged { from, leader } => printer.note(format_args!("{from}: {leader} leads now")),
             Progress::Ready { cluster, leader, is_complete } => {

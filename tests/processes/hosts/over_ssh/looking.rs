@@ -25,6 +25,11 @@ fn an_identity_that_cannot_be_used_is_renewed_over_ssh() {
     let Some(machines) = Machines::with_cluster(1, ONE) else { return };
     machines.write("ann/.contexts/prod/identity/cert.pem", "");
     assert_has(&machines.ok("submit put colour green --cluster prod").stderr, &["the context has a new identity"]);
+
+    assert_eq!(machines.colleague("cluster status prod.yaml").exit, 0);
+    machines.ok("cert revoke bob --cluster prod");
+    let said = machines.colleague("get colour --cluster prod").stderr;
+    assert!(said.contains("raftctl cluster status FILE") && !said.contains("cluster up"), "{said}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
+use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -25,11 +26,20 @@ fn a_damaged_node_is_stopped_and_deleted() {
 
 #[test]
 #[ignore = "thorough"]
-fn the_file_of_a_namesake_on_other_hosts_deletes_nothing() {
+fn a_file_deletes_only_the_cluster_on_its_own_hosts_and_needs_no_context() {
     let Some(machines) = Machines::with_cluster(1, ONE) else { return };
     machines.write("drill.yaml", "cluster: prod\nnodes: [{name: a, host: h9}]");
     machines.fails("cluster down drill.yaml --purge --yes", &["drill.yaml"]);
+    let preview = machines.colleague("cluster down prod.yaml --purge --dry-run").stdout;
+    assert_has(&preview, &["stop n1 (h1)", "/var/lib/raftctl/prod  [DELETES DATA]"]);
     machines.on(1, "systemctl is-active raftctl-prod-n1");
+
+    // The colleague has no context. The second purge finds no node, and must not wait for one.
+    assert_eq!(machines.colleague("cluster down prod.yaml --purge --yes").exit, 0);
+    assert!(is_empty(&machines, 1));
+    let began = Instant::now();
+    machines.ok("cluster down prod --purge --yes");
+    assert!(began.elapsed() < Duration::from_secs(120), "it has waited for RAFTCTL_TIMEOUT");
 }
 
 #[test]
