@@ -219,10 +219,10 @@ fn planned_steps(context: &Context, cluster: &LocalCluster, goal: Goal) -> Resul
     let mut driver = Driver::new(goal);
     let round = driver.look(&machine).map_err(|halt| machine.failure(halt, "the stop"))?;
     driver.check(&machine, &round).map_err(|halt| machine.failure(halt, "the stop"))?;
-    // Both goals stop every node. Only the removal of a link to another cluster leaves them as they are.
+    // A local plan stops the cluster as a whole. Only the removal of a link leaves the nodes as they are.
     let is_kept = is_purged && link_target(cluster).is_some();
-    let running = round.observed.sites.iter().filter(|site| site.has_process() && !is_kept);
-    let stops = running.map(|site| Line::plain(format!("stop {} of {}", site.route, cluster.name)));
+    let running = selection::nodes(cluster)?.into_iter().filter(|node| selection::is_node_running(node) && !is_kept);
+    let stops = running.map(|node| Line::plain(format!("stop {} of {}", node.name, cluster.name)));
     Ok(stops.chain(machine.questions(&round.plan.questions)?).collect())
 }
 

@@ -110,11 +110,9 @@ fn advice(context: &Context, file: Option<&Path>, nodes: &[Node]) -> Result<Advi
         "add --http with an address such as 10.0.0.7:7180 to the command of each node, and restart it";
     let addresses: Vec<String> = nodes.iter().map(|node| node.address.clone()).collect();
     let is_local = are_on_one_machine(&addresses);
-    let http = match addresses.iter().any(|address| address.starts_with('[')) {
-        _ if is_local => "127.0.0.1:0",
-        true => "\"[::]:7180\"",
-        false => "0.0.0.0:7180",
-    };
+    let has_ipv6 = addresses.iter().any(|address| address.starts_with('['));
+    let on_all_addresses = if has_ipv6 { "\"[::]:7180\"" } else { "0.0.0.0:7180" };
+    let http = if is_local { "127.0.0.1:0" } else { on_all_addresses };
     let edit = format!("set `http: {http}` in the cluster file");
     if file.is_some() {
         let edit = if is_local { "give each node its own `http` port in the file" } else { &edit };
