@@ -215,11 +215,14 @@ impl<'a, O: Objects> Reader<'a, O> {
         }
     }
 
-    /// Reads every object that any restore may need, except those in known gaps. Returns their size.
-    pub fn read_all(&mut self) -> Result<u64> {
+    /// Reads every object that any restore may need, except those in known gaps. Returns their size. `progress` gets
+    /// the number of objects that were read, and that of all.
+    pub fn read_all(&mut self, progress: &dyn Fn(u64, u64)) -> Result<u64> {
         let mut bytes = 0;
         let mut survey = Survey::new(&self.catalog, &self.head);
-        for name in self.intact().names() {
+        let names: Vec<Name> = self.intact().names().collect();
+        for (done, &name) in (0..).zip(&names) {
+            progress(done, names.len() as u64);
             match self.objects.get(name) {
                 Ok(content) => {
                     bytes += content.len() as u64;

@@ -454,7 +454,7 @@ fn objects_from_before_a_gap_are_still_missed() {
     assert_eq!((steady.archiver.spans().len(), &steady.archiver.head().damage), (2, &None));
     let oldest = steady.logs()[0];
     steady.store.delete(oldest).unwrap();
-    assert!(Reader::open(&steady.store).unwrap().read_all().is_err());
+    assert!(Reader::open(&steady.store).unwrap().read_all(&|_, _| {}).is_err());
     steady.run(15).unwrap();
     assert!(steady.archiver.head().damage.is_some());
 }

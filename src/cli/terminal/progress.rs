@@ -124,8 +124,9 @@ impl Progress {
     pub fn set_total(&self, total: u64) {
         if let Some(shared) = &self.0 {
             let mut display = shared.display();
-            display.total = Some(total);
-            display.remove_bar();
+            if display.total.replace(total) != Some(total) {
+                display.remove_bar();
+            }
         }
     }
 

@@ -10,7 +10,7 @@ use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, replay_archive};
 use serde::Serialize;
 
 use crate::Context;
-use crate::terminal::progress::with_spinner;
+use crate::terminal::progress::Progress;
 
 /// Times are in RFC 3339, UTC.
 #[derive(Serialize)]
@@ -48,7 +48,12 @@ impl ArchiveView {
 /// Reads all objects, and restores the newest state. Returns that state, and the size of the objects.
 pub(super) fn verify(context: &Context, archive: &Archive) -> Result<(ChosenState, u64), Failure> {
     let mut reader = archive.reader()?;
-    let read = with_spinner(context, "reading all objects", || reader.read_all());
+    let progress = Progress::of_items(context, "reading the archive", "objects", None);
+    let read = reader.read_all(&|done, total| {
+        progress.set_total(total);
+        progress.set_done(done);
+    });
+    drop(progress);
     let bytes = read.map_err(|error| archive.failure(error, &reader.spans()))?;
     let spans = reader.spans();
     let is_restorable = |index: &u64| spans.iter().any(|span| (span.first..=span.last).contains(index));
