@@ -73,6 +73,6 @@ impl ClusterView {
 
 /// Advice for a client that may be on the smaller side of a partition.
 fn hidden_majority() -> Advice {
-    let check = "if they run, they may accept writes behind a network partition, so ask one of them directly; see ";
-    (check, raftctl("explain").with(Code::NotWritable)).into()
+    let check = "if they run, they may accept writes behind a network partition, so ask one of them directly";
+    (check, "; if they are lost for good: ", raftctl("explain").with(Code::NotWritable)).into()
 }

@@ -61,7 +61,7 @@ fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster() {
     for host in ["n2", "n3"] {
         machines.bed.ok("off", &[host]);
     }
-    wait_until("the quorum is lost", || machines.run("status --cluster prod").stdout.contains("recover"));
+    wait_until("the quorum is lost", || machines.run("status --cluster prod").stdout.contains("explain E0701"));
     reader.follow("docs/emergencies/lost-quorum.md", &["## 2.", "## 3.", "## 4."]);
     assert_eq!(machines.status()["voters"], 3);
 }
@@ -87,8 +87,9 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
         machines.wipe(host);
         machines.install(host, "/usr/local/bin/raftctl");
     }
-    wait_until("status names the way on", || machines.ssh(1, "raftctl status").stdout.contains("raftctl recover"));
-    assert_has(&machines.ssh(1, "raftctl submit put colour red --timeout 2s").stderr, &["raftctl recover"]);
+    wait_until("status names the way on", || machines.ssh(1, "raftctl status").stdout.contains("explain E0701"));
+    assert_has(&machines.ssh(1, "raftctl submit put colour red --timeout 2s").stderr, &["explain E0701"]);
+    assert_has(&machines.on(1, "raftctl explain E0701"), &["partition", "--help"]);
     reader.follow(RECOVER_BY_HAND, &["## 2.", "## 3.", "## 4.", "## 5.", "## 6."]);
     assert_they_serve(&machines);
 }
