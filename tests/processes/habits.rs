@@ -228,6 +228,8 @@ fn the_advice_for_a_guess_works_when_it_is_typed() {
         ("backup status", "status"),
         ("cluster upp", "cluster up --help"),
         ("remove node n2", "member remove n2 --plan"),
+        ("config set election-timeout 1s", "config set raft.election_timeout=1s"),
+        ("expire colour 3600", "lease colour 3600s"),
         ("flush", "delete --all --dry-run"),
     ] {
         let (printed, exit) = reader.run(&format!("raftctl {guess}"));

@@ -64,6 +64,21 @@ fn a_bad_row_is_named_before_anything_is_written() {
 }
 
 #[test]
+fn a_key_that_the_identity_may_not_write_stops_the_import_before_it_begins() {
+    let home = Home::alone(&[]);
+    let identity = home.0.path().join("shop-identity").display().to_string();
+    home.ok(&["cert", "issue", "--role", "client", "--name", "shop", "--prefix", "shop/", "--out", &identity]);
+    let status = home.json(&["status"]);
+    let limited =
+        ["--endpoint", status["members"][0]["address"].as_str().expect("it has one"), "--identity", &identity];
+    let rows = "key,value\nshop/a,1\nbill/b,2\n";
+    let refused = submit(&home, "data.csv", rows, &limited);
+    assert!(refused.stderr.contains("E0304") && refused.stderr.contains("line 3"), "{refused:?}");
+    assert_eq!(home.ok(&["scan"]).stdout, "");
+    assert_eq!(submit(&home, "data.csv", rows, &[&limited[..], &["--prefix", "shop/"]].concat()).exit, 0);
+}
+
+#[test]
 fn the_last_of_several_rows_wins_on_request() {
     let home = Home::alone(&[]);
     let rows: String = (1..=500).map(|number| format!("A={number}\n")).collect::<Vec<_>>().concat();
@@ -108,6 +123,7 @@ fn a_file_of_commands_runs_whatever_its_name() {
     }
     assert_eq!(submit(&home, "data.csv", "key,value\nincr a,b=c\n", &["--from-line", "2"]).exit, 0);
     assert_eq!(home.ok(&["get", "a,b=c"]).stdout, "4\n");
+    assert_eq!(submit(&home, "empty", "", &["--prefix", "p/"]).exit, 0);
     let refused = submit(&home, "commands", "put a 1\n", &["--prefix", "p/"]);
     assert!(refused.exit == 2 && home.run(&["get", "a"]).exit == 3, "{refused:?}");
 }

@@ -3,12 +3,13 @@
 use std::ops::Range;
 use std::path::Path;
 
+use clap::error::ContextKind;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 
 use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
 use crate::base::facts;
-use crate::entry::habits::{command_places, refusal_of, translated};
+use crate::entry::habits::{command_places, context_text, refusal_of, translated};
 use crate::entry::help;
 use crate::targets::selection;
 use crate::text::typed_line::TypedLine;
@@ -148,6 +149,20 @@ pub fn own_options_after_separator(line: &TypedLine) -> Vec<Range<usize>> {
         Some(at..line.0.len().min(at + 1 + usize::from(takes_value && name == word)))
     });
     places.collect()
+}
+
+/// The line with the value that the parser's error proposes, such as `60s` for `60`, if that makes it valid.
+pub fn with_meant_value(error: &clap::Error, line: &TypedLine) -> Option<TypedLine> {
+    let wrong = context_text(error, ContextKind::InvalidValue)?;
+    let reason = std::error::Error::source(error)?.to_string();
+    let meant = reason.split_once("did you mean `")?.1.strip_suffix("`?")?;
+    // The same word may also be the key or the value.
+    line.0.iter().enumerate().find_map(|(at, word)| {
+        let option = word.strip_suffix(&wrong).filter(|start| start.is_empty() || start.ends_with('='))?;
+        let mut own = line.clone();
+        own.0[at] = format!("{option}{meant}");
+        refusal_of(&own).is_none().then_some(own)
+    })
 }
 
 /// The line as a command in advice.

@@ -8,7 +8,7 @@ use raftctl_diagnostic::advice::{Advice, raftctl};
 
 use crate::base::arguments::Environment;
 use crate::base::facts;
-use crate::entry::corrections::{command_line, value_of};
+use crate::entry::corrections::{command_line, value_of, with_meant_value};
 use crate::entry::habits::{command_places, context_text, translated};
 use crate::entry::help;
 use crate::targets::selection;
@@ -28,6 +28,7 @@ const SYNONYMS: &[(&str, &[&str])] = &[
     ("--at", &["--revision", "--version", "--as-of", "--time"]),
     ("--index", &["--entry", "--revision", "--rev"]),
     ("--keys-only", &["--keys", "--names", "-k"]),
+    ("--prefix", &["--recursive", "--recurse", "-r"]),
     ("--name", &["--user", "--client", "--id"]),
     ("--out", &["--dest", "--dir", "--to", "--file", "-f"]),
     ("--file", &["--csv", "--jsonl", "--env", "--input", "--from", "--import", "-i"]),
@@ -51,6 +52,7 @@ pub fn advice(error: &clap::Error, line: &TypedLine) -> Option<Advice> {
         ErrorKind::InvalidValue if wrong.starts_with("--output") => {
             for_format(line, command, &context_text(error, ContextKind::InvalidValue)?)
         }
+        ErrorKind::ValueValidation => with_meant_value(error, line).map(|own| command_line(&own).into()),
         ErrorKind::MissingRequiredArgument if command.get_name() == "put" => for_assignment(line),
         _ => None,
     }
@@ -157,15 +159,18 @@ fn for_format(line: &TypedLine, command: &clap::Command, format: &str) -> Option
     let flag = if format == "wide" { "--verbose".to_owned() } else { format!("--{format}") };
     let as_json = || valid(plain.clone().with(&["-o", "json"]));
     if command.get_name() == "scan" && ["csv", "tsv"].contains(&format) {
-        return Some((as_json()?, format!(" | jq -r '[.key, .value] | @{format}'")).into());
+        let convert = format!(" | jq -r '[.key, .value, .base64] | @{format}'");
+        return Some(("the third column marks binary rows, which are base64: ", as_json()?, convert).into());
     }
     // For many tools, `-o` names a file.
     if format.contains('.') {
         let file = quoted(format);
+        let redirected = || {
+            let printing = if format.contains(".json") { as_json() } else { valid(plain.clone()) };
+            Some((printing.filter(|_| facts::only_reads(command))?, format!(" > {file}")).into())
+        };
         let as_argument = valid(plain.clone().with(&[format])).filter(|_| command.get_name() == "save");
-        return valid(plain.clone().with(&["--out", format]))
-            .or(as_argument)
-            .or_else(|| Some((as_json().filter(|_| facts::only_reads(command))?, format!(" > {file}")).into()));
+        return valid(plain.clone().with(&["--out", format])).or(as_argument).or_else(redirected);
     }
     valid(plain.clone().with(&[&flag])).or_else(|| as_json().filter(|_| format.contains("json")))
 }

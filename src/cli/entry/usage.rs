@@ -403,6 +403,15 @@ mod tests {
             ("submit ptu k v", "submit put --help"),
             // Without a node, these commands would act on all of them.
             ("node restart", "cluster restart NODE"),
+            ("shutdown prod", "cluster down prod"),
+            ("reload --dry-run", "cluster restart NODE --rolling"),
+            ("reconnect n2", "cluster heal n2"),
+            // The arguments of another tool keep their meaning.
+            ("expire a 60", "lease a 60s"),
+            ("stepdown n1", "leader transfer"),
+            ("keys user/*", "scan user/ --keys-only"),
+            ("export user/", "scan user/ -o json"),
+            ("who-is-leader", "leader"),
             ("node stop 4", "cluster stop NODE"),
         ] {
             let failure = failure(&format!("raftctl {line}"));
@@ -475,7 +484,7 @@ mod tests {
         );
         let failure = super::tests::failure("raftctl --timeout 30 status");
         assert!(failure.what.contains("did you mean `30s`?"), "{}", failure.what);
-        assert_eq!(failure.fix_text(), "raftctl status --help");
+        assert_eq!(failure.fix_text(), "raftctl status --timeout 30s");
     }
 
     #[test]
@@ -490,6 +499,8 @@ mod tests {
             ("raftctl cluster up -n 5", "raftctl cluster up --nodes 5"),
             ("raftctl log -3", "raftctl log show --tail 3"),
             ("raftctl put --key a --value b", "raftctl put a b"),
+            ("raftctl put 60 60 --ttl 60", "raftctl put 60 60 --ttl 60s"),
+            ("raftctl config export -o a.yaml", "raftctl config export > a.yaml"),
             ("raftctl put a=5", "raftctl put a 5"),
             ("raftctl put a b c", "a value with blanks needs quotes: raftctl put a 'b c'"),
             ("raftctl get a -o raw", "raftctl get a --raw"),

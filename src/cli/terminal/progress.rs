@@ -9,6 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use rustix::fs::FileType;
 
 use crate::base::threads;
 use crate::terminal::bars;
@@ -75,10 +76,12 @@ impl Progress {
         Progress::start(context, what.into(), Unit::Items(plural), total)
     }
 
-    /// The progress of a plan.
+    /// The progress of a plan. A single step shows its own.
     pub fn of_steps(context: &Context, what: impl Into<String>, step_count: usize) -> Progress {
-        let unit = if step_count > 1 { Unit::Steps } else { Unit::Unknown };
-        Progress::start(context, what.into(), unit, Some(step_count as u64))
+        if step_count < 2 {
+            return Progress::hidden();
+        }
+        Progress::start(context, what.into(), Unit::Steps, Some(step_count as u64))
     }
 
     /// A progress that shows nothing.
@@ -100,6 +103,13 @@ impl Progress {
             }
         });
         Progress(Some(shared))
+    }
+
+    /// For work that also writes to stdout. If that is a pipe, there is no bar, because the next program may use the
+    /// terminal, as `less` does.
+    #[must_use]
+    pub fn beside_stream(self, context: &Context) -> Progress {
+        if context.printer.stdout_is_terminal() || is_stdout_a_file() { self } else { Progress::hidden() }
     }
 
     pub fn is_hidden(&self) -> bool {
@@ -138,16 +148,26 @@ impl Progress {
             display.remove_bar();
         }
     }
-}
 
-impl Drop for Progress {
-    fn drop(&mut self) {
+    /// Removes the bar for good.
+    pub fn finish(&self) {
         if let Some(shared) = &self.0 {
             let mut display = shared.display();
             display.has_ended = true;
             display.remove_bar();
         }
     }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        self.finish();
+    }
+}
+
+fn is_stdout_a_file() -> bool {
+    let status = rustix::fs::fstat(std::io::stdout());
+    status.is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::RegularFile)
 }
 
 impl Shared {

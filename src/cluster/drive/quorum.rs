@@ -128,8 +128,10 @@ pub(super) fn roll(backend: &dyn Backend, starts: &[Start], outage: Outage) -> R
     }
     let operator = backend.operator()?;
     let may_block_writes = outage != Outage::Never && safety::needs_every_voter(&operator.config()?);
+    let count_node = backend.show_progress(starts.len());
     let restart_node = |name: &str| {
-        backend.act(&SiteAction::Restart(starts.iter().filter(|start| start.route.node == name).cloned().collect()))
+        let own = starts.iter().filter(|start| start.route.node == name).cloned().collect();
+        backend.act(&SiteAction::Restart(own)).inspect(|()| count_node())
     };
     let names = starts.iter().map(|start| start.route.node.clone()).collect();
     rolling::restart(&*operator, names, &RestartOptions { restart_node: &restart_node, may_block_writes })

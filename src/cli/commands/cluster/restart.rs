@@ -20,6 +20,7 @@ use crate::connection::status_report;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::{ClusterOperator, check_restart, lock, wait_until_heard};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
+use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"))]
@@ -68,6 +69,11 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         let mut machine = ThisMachine::new(context, &cluster, restarted(&nodes, true));
         machine.catch_interrupts()?;
         machine.reach("the rolling restart")?;
+        context.printer.note(format_args!(
+            "{}: restarted {}, one at a time",
+            cluster.name,
+            counted(nodes.len(), "node")
+        ));
     } else {
         restart(context, &cluster, &nodes)?;
         if state.is_none() {

@@ -10,7 +10,7 @@ use raftctl_admin::settings::CHANGE;
 use raftctl_cluster::plan::comparison::{MemberDifference, member_differences};
 use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::shared_settings::{Difference, Shared, differences, needs_request, with_changes};
-use raftctl_cluster::spec::{self, MemberRole, Source, Spec, WITNESS, is_shared};
+use raftctl_cluster::spec::{self, MemberRole, OF_CLUSTER, Source, Spec, WITNESS, is_shared};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::Member;
@@ -101,9 +101,10 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
     if let Some(at) = arguments.settings.iter().position(|word| !has_value(&word)) {
         let key = &arguments.settings[at];
         let value = arguments.settings.get(at + 1).filter(|word| !has_value(word)).map_or("VALUE", String::as_str);
+        let meant = meant_setting(key).unwrap_or(key);
         return Err(Failure::new(Code::Usage, format!("`{key}` has no value"))
             .cause("a setting and its value must be one argument")
-            .fix(raftctl("config set").with(quoted(&format!("{key}={value}")))));
+            .fix(raftctl("config set").with(quoted(&format!("{meant}={value}")))));
     }
     if let Some(program) = arguments.settings.iter().find_map(|one| one.strip_prefix("program=")) {
         return Err(Failure::new(Code::Usage, "each node has its own program").fix((
@@ -112,11 +113,24 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
         )));
     }
     if let Some(other) = arguments.settings.iter().find(|one| !is_shared(one)) {
+        if let Some((key, value)) = other.split_once('=')
+            && let Some(meant) = meant_setting(key)
+        {
+            return Err(Failure::new(Code::Usage, format!("there is no setting `{key}`"))
+                .fix(raftctl("config set").with(quoted(&format!("{meant}={value}")))));
+        }
         return Err(Failure::new(Code::Usage, format!("`{other}` is not a cluster-wide setting"))
             .cause("only `witness` and the keys under `raft:` and `limits:` are; others belong to a single node")
             .fix(("for settings of a single node, see: ", raftctl("node").with("--help"))));
     }
     change(context, arguments.dry_run, Change::Values(arguments.settings.clone()), |_| Vec::new())
+}
+
+/// The cluster-wide setting whose name the user has typed without its section, or with hyphens.
+fn meant_setting(typed: &str) -> Option<&'static str> {
+    let name = typed.replace('-', "_").to_lowercase();
+    let mut keys = OF_CLUSTER.iter().map(|setting| setting.key);
+    keys.find(|key| *key == name || key.split_once('.').is_some_and(|(_, short)| short == name))
 }
 
 pub(super) fn apply(context: &Context, arguments: &ApplyArgs) -> Result<Exit, Failure> {

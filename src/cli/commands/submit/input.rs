@@ -4,7 +4,7 @@
 //! checked before the first write. Data from a pipe is therefore copied to a temporary file.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, Cursor, Read, Seek as _};
+use std::io::{self, BufRead as _, BufReader, Cursor, IsTerminal as _, Read, Seek as _};
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::quoting::quoted_path;
@@ -23,6 +23,9 @@ use crate::text::hints::did_you_mean;
 /// Maximum number of bytes that are read to find the first line with content.
 const PEEK_BYTES_MAX: u64 = 1024 * 1024;
 
+/// Words with which people begin a command that `submit` does not take.
+const OTHER_FIRST_WORDS: [&str; 7] = ["raftctl", "submit", "etcdctl", "get", "del", "set", "SET"];
+
 /// A file or stdin, before anything was read.
 pub(super) struct Source {
     /// Its name in messages.
@@ -33,15 +36,19 @@ pub(super) struct Source {
 }
 
 pub(super) enum Input {
-    Commands {
-        bytes: Box<dyn Read + Send>,
-        /// Known for a regular file.
-        size_bytes: Option<u64>,
-    },
-    Data {
-        file: File,
-        format: InputFormat,
-    },
+    Commands(Commands),
+    Data { file: File, format: InputFormat },
+}
+
+pub(super) struct Commands {
+    pub bytes: Box<dyn Read + Send>,
+    /// Known for a regular file.
+    pub size_bytes: Option<u64>,
+    /// Whether a person types them.
+    pub is_terminal: bool,
+    /// Whether there are only blank lines and comments.
+    pub is_empty: bool,
+    pub looks_like_data: bool,
 }
 
 impl Source {
@@ -59,9 +66,7 @@ impl Source {
     }
 
     /// Blocks until the first line with content has arrived, and for data from a pipe until its end.
-    ///
-    /// With `skips_lines`, the user expects invalid lines among commands, so any command near the beginning counts.
-    pub(super) fn recognize(self, named: Option<InputFormat>, skips_lines: bool) -> Result<Input, Failure> {
+    pub(super) fn recognize(self, named: Option<InputFormat>) -> Result<Input, Failure> {
         let unreadable = |error: io::Error| files::unreadable(Code::LinesUnreadable, &self.name, &error);
         let metadata = self.file.as_ref().map(File::metadata).transpose().map_err(unreadable)?;
         let size_bytes = metadata.filter(std::fs::Metadata::is_file).map(|metadata| metadata.len());
@@ -70,19 +75,24 @@ impl Source {
             None => Box::new(io::stdin()),
         };
         let mut recorded = Recorded { source: Blocking(bytes), bytes: Vec::new() };
-        let mut formats = lines_with_content(&mut recorded).map(|line| format_of(&line, self.path.as_deref()));
-        let mut found = formats.next().unwrap_or(InputFormat::Commands);
-        if skips_lines && found != InputFormat::Commands && formats.any(|format| format == InputFormat::Commands) {
-            found = InputFormat::Commands;
-        }
-        drop(formats);
+        let first_line = first_line_with_content(&mut recorded);
+        let found = first_line.as_ref().map_or(InputFormat::Commands, |line| format_of(line, self.path.as_deref()));
+        let is_empty = first_line.is_none() && (recorded.bytes.len() as u64) < PEEK_BYTES_MAX;
         if let Some(failure) = self.refusal_of_binary(&recorded.bytes) {
             return Err(failure);
         }
         let format = named.unwrap_or(found);
         let mut whole = Cursor::new(recorded.bytes).chain(recorded.source);
         if format == InputFormat::Commands {
-            return Ok(Input::Commands { bytes: Box::new(whole), size_bytes });
+            let is_terminal = self.file.is_none() && io::stdin().is_terminal();
+            let looks_like_data = found != InputFormat::Commands;
+            return Ok(Input::Commands(Commands {
+                bytes: Box::new(whole),
+                size_bytes,
+                is_terminal,
+                is_empty,
+                looks_like_data,
+            }));
         }
         let mut file = match &self.file {
             Some(file) if size_bytes.is_some() => file.try_clone().map_err(unreadable)?,
@@ -126,12 +136,12 @@ impl<R: Read> Read for Recorded<R> {
     }
 }
 
-/// The first lines that are neither blank nor comments. They end at an error, which the reader of the format meets
-/// again, and reports with its line.
-fn lines_with_content(bytes: impl Read) -> impl Iterator<Item = Vec<u8>> {
+/// The first line that is neither blank nor a comment. After an error there is none: the reader of the format meets that
+/// error again, and reports it with its line.
+fn first_line_with_content(bytes: impl Read) -> Option<Vec<u8>> {
     let lines = BufReader::new(TextReader::new(bytes)).take(PEEK_BYTES_MAX).split(b'\n').map_while(Result::ok);
-    let lines = lines.map(|line| text::trim_line(&line).to_vec());
-    lines.filter(|line| line.trim_ascii().first().is_some_and(|first| *first != b'#'))
+    let mut lines = lines.map(|line| text::trim_line(&line).to_vec());
+    lines.find(|line| line.trim_ascii().first().is_some_and(|first| *first != b'#'))
 }
 
 /// A command wins over the name of the file, because files of commands may have any name. A line that fits no format
@@ -145,14 +155,17 @@ fn format_of(first_line: &[u8], path: Option<&Path>) -> InputFormat {
     }
     let extension = path.and_then(Path::extension).unwrap_or_default().to_string_lossy().to_lowercase();
     let is_csv_by_name = ["csv", "tsv"].contains(&extension.as_str());
-    let is_json_by_name = ["json", "jsonl", "ndjson"].contains(&extension.as_str());
+    // The key in a line of `scan` may contain `=`. In a .env file, a tab comes before a comment.
+    let is_pair_with_tab = matches!(content.split('\t').collect::<Vec<_>>()[..], [key, value] if !value.trim_start().starts_with(['#', '=']) && !key.trim_end().ends_with('=') && key != "export");
     if resembles_command(content.split(['=', ',', ';', '\t', '|']).next().unwrap_or_default()) && !is_csv_by_name {
         InputFormat::Commands
-    } else if is_json_by_name || content.starts_with(['{', '[']) && !is_ini_section(content) {
+    } else if ["jsonl", "ndjson"].contains(&extension.as_str()) && content != "[" {
+        InputFormat::Jsonl
+    } else if extension == "json" || content.starts_with(['{', '[']) && !is_ini_section(content) {
         InputFormat::Json
     } else if content == export::YAML_SEPARATOR {
         InputFormat::Yaml
-    } else if is_csv_by_name || content.starts_with("sep=") && content.len() <= "sep=;".len() {
+    } else if is_csv_by_name || is_pair_with_tab || content.starts_with("sep=") && content.len() <= "sep=;".len() {
         InputFormat::Csv
     } else if dotenv::is_assignment(content) {
         InputFormat::Env
@@ -166,7 +179,7 @@ fn format_of(first_line: &[u8], path: Option<&Path>) -> InputFormat {
 /// Whether the text before the first delimiter looks like a command with a mistake.
 fn resembles_command(text: &str) -> bool {
     let Some((word, _)) = text.trim().split_once(' ') else { return false };
-    did_you_mean(&word.to_lowercase(), OPERATIONS).is_some() || word.eq_ignore_ascii_case("set")
+    did_you_mean(&word.to_lowercase(), OPERATIONS).is_some() || OTHER_FIRST_WORDS.contains(&word)
 }
 
 fn is_ini_section(line: &str) -> bool {
@@ -212,6 +225,9 @@ mod tests {
             ("---", InputFormat::Yaml),
             ("ptu a b,c", InputFormat::Commands),
             ("PUT a b,c", InputFormat::Commands),
+            ("raftctl put a 1,2", InputFormat::Commands),
+            ("a=b\tvalue", InputFormat::Csv),
+            ("A=1\t# one", InputFormat::Env),
             ("[database]", InputFormat::Commands),
         ] {
             assert_eq!(format_of(line.as_bytes(), None), format, "{line}");

@@ -5,7 +5,6 @@
 //! the open lines, so that the result of every line that was read is known.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::io::Read;
 use std::time::{Duration, Instant};
 
 use indicatif::HumanCount;
@@ -15,6 +14,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::{self, TextError};
 use tokio::sync::mpsc;
 
+use super::input::Commands;
 use super::key_order::KeyOrder;
 use super::line_ranges::LineRanges;
 use super::{LinesArgs, WRITE_TIMEOUT};
@@ -37,17 +37,13 @@ const CAUSES_MAX: usize = 20;
 /// Maximum number of separate ranges of failed lines that are remembered; a run with more of them ends early.
 const RANGES_MAX: usize = 100_000;
 
-/// `size_bytes` is known for a regular file.
-pub(super) fn run(
-    context: &Context,
-    arguments: &LinesArgs,
-    source: Box<dyn Read + Send>,
-    size_bytes: Option<u64>,
-) -> Result<Exit, Failure> {
-    let mut lines = read_lines(source, LINE_BYTES_MAX)?;
+pub(super) fn run(context: &Context, arguments: &LinesArgs, commands: Commands) -> Result<Exit, Failure> {
+    let mut lines = read_lines(commands.bytes, LINE_BYTES_MAX)?;
     let mut run = Run::new(context, arguments);
     let what = if arguments.dry_run { "checking the commands" } else { "running the commands" };
-    let progress = Progress::of_bytes(context, what, size_bytes);
+    // A spinner would erase what the user types.
+    let progress =
+        if commands.is_terminal { Progress::hidden() } else { Progress::of_bytes(context, what, commands.size_bytes) };
     if arguments.dry_run {
         remote::block_on_read("the check", run.check_all(&mut lines, &progress))?;
         drop(progress);
@@ -59,7 +55,14 @@ pub(super) fn run(
         Ok(Ticket::of_all_writes(client).expect("the session was opened above"))
     }))?;
     drop(progress);
-    run.report(ticket)
+    run.report(Some(ticket))
+}
+
+/// Ends a command that was interrupted before the format of its input was known.
+pub(super) fn report_interrupt_before_first_line(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure> {
+    let mut run = Run::new(context, arguments);
+    run.interrupt();
+    run.report(None).map_err(|failure| failure.cause("nothing was written").fix("run the same command again"))
 }
 
 struct Run<'a> {
@@ -446,7 +449,8 @@ impl<'a> Run<'a> {
         format!("{text}. Line {first} is the first that is not confirmed.")
     }
 
-    fn report(self, ticket: Ticket) -> Result<Exit, Failure> {
+    /// `ticket` is none if nothing was sent.
+    fn report(self, ticket: Option<Ticket>) -> Result<Exit, Failure> {
         let Tally { applied, failed, unknown, .. } = self.tally;
         let printer = &self.context.printer;
         self.print_warnings();
@@ -467,7 +471,7 @@ impl<'a> Run<'a> {
                     // Those of them that were sent, and may still be applied.
                     unknown_lines: self.results.unknown.to_vec(),
                     // What `--settle` takes to end that.
-                    ticket: (unknown > 0).then(|| ticket.to_string()),
+                    ticket: ticket.filter(|_| unknown > 0).map(|ticket| ticket.to_string()),
                     // Lines that were applied although they come after the first one that was not.
                     applied_after: first.map_or_else(Vec::new, |first| self.results.applied.after(first).to_vec()),
                     // The line at which reading stopped early.
@@ -499,10 +503,8 @@ impl<'a> Run<'a> {
 
 impl Results {
     /// How to continue so that no line takes effect twice; `next` is the first line that was not parsed.
-    fn advice(&self, next: Option<u64>, ticket: Ticket) -> Advice {
-        if self.unknown.is_empty() {
-            return self.resumption(next).into();
-        }
+    fn advice(&self, next: Option<u64>, ticket: Option<Ticket>) -> Advice {
+        let Some(ticket) = ticket.filter(|_| !self.unknown.is_empty()) else { return self.resumption(next).into() };
         let lines = self.unknown.to_sentence();
         let then = format!("; then read the keys of {lines} to see what was applied, and {}", self.resumption(next));
         (format!("{lines} can still be applied, so first run: "), ticket.command(), then).into()
@@ -549,7 +551,7 @@ mod tests {
              not lines 2-3, already applied"
         );
         let ticket = format!("{}-0123abcd", "7".repeat(32));
-        let unknown = results(&[1], &[2], &[2]).advice(None, ticket.parse().unwrap()).to_string();
+        let unknown = results(&[1], &[2], &[2]).advice(None, ticket.parse().ok()).to_string();
         assert!(unknown.contains(&format!("submit --settle {ticket}; then read the keys of line 2")), "{unknown}");
         assert!(!unknown.contains("--from-line"), "{unknown}");
         assert_eq!(results(&[1], &[], &[]).resumption(Some(2)), "resume with --from-line 2");

@@ -173,33 +173,56 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
 fn submit_file(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure> {
     let source = Source::open(arguments.file.as_deref())?;
     let name = source.name.clone();
-    let named_format = arguments.input_format;
+    if !arguments.dry_run {
+        // The input may be a terminal, so a missing cluster is reported before anything is read.
+        selection::target(context)?;
+    }
+    // A file of commands may have any text in the lines that these options pass over.
     let skips_lines = arguments.keep_going || arguments.from_line.is_some();
-    let input = remote::block_on(async {
-        if !arguments.dry_run {
-            // The input may be a terminal, so a missing cluster is reported before anything is read.
-            remote::options(context, None).await?;
+    let named_format = arguments.input_format.or(skips_lines.then_some(InputFormat::Commands));
+    let Some(input) = recognize(source, named_format)? else {
+        return lines::report_interrupt_before_first_line(context, arguments);
+    };
+    match input {
+        Input::Data { file, format } => {
+            let is_format_named = named_format.is_some();
+            import::run(
+                context,
+                arguments,
+                DataFile { name, file, format, is_format_named, arguments: arguments.data.clone() },
+            )
         }
+        Input::Commands(commands) if arguments.data != DataArgs::default() && !commands.is_empty => {
+            let reason = if skips_lines {
+                "--keep-going and --from-line are only for commands"
+            } else {
+                "its first line does not look like CSV, JSON or NAME=value"
+            };
+            Err(Failure::new(Code::Usage, format!("options for files of data cannot be used with {name}"))
+                .cause(format!("it is read as commands, because {reason}"))
+                .fix("omit those options; if the file has data, name its format, such as --input-format csv"))
+        }
+        Input::Commands(commands) => {
+            if commands.looks_like_data && arguments.input_format.is_none() {
+                context.printer.note("--keep-going and --from-line are for commands; to import data, omit them");
+            }
+            lines::run(context, arguments, commands)
+        }
+    }
+}
+
+/// `Source::recognize`; none after Ctrl-C.
+fn recognize(source: Source, named_format: Option<InputFormat>) -> Result<Option<Input>, Failure> {
+    remote::block_on(async {
         let mut interrupt = ctrl_c()?;
         let (sender, recognized) = tokio::sync::oneshot::channel();
         // A read of stdin cannot be interrupted, only abandoned.
-        threads::start(move || drop(sender.send(source.recognize(named_format, skips_lines))))?;
+        threads::start(move || drop(sender.send(source.recognize(named_format))))?;
         tokio::select! {
-            input = recognized => input.expect("the thread sends its result"),
-            _ = interrupt.next() => Err(Failure::new(Code::Interrupted, "interrupted").cause("nothing was written")),
+            input = recognized => input.expect("the thread sends its result").map(Some),
+            _ = interrupt.next() => Ok(None),
         }
-    })?;
-    match input {
-        Input::Data { file, format } => {
-            import::run(context, arguments, DataFile { name, file, format, arguments: arguments.data.clone() })
-        }
-        Input::Commands { .. } if arguments.data != DataArgs::default() => {
-            Err(Failure::new(Code::Usage, format!("options for files of data cannot be used with {name}"))
-                .cause("it is read as commands, because its first line does not look like CSV, JSON or NAME=value")
-                .fix("omit those options; if the file has data, name its format, such as --input-format csv"))
-        }
-        Input::Commands { bytes, size_bytes } => lines::run(context, arguments, bytes, size_bytes),
-    }
+    })
 }
 
 /// Sends one write, and prints its result.

@@ -13,7 +13,6 @@ use raftctl_kv::codec::text::values::{self, ItemView};
 use raftctl_kv::state_machine::{Order, RangeQuery};
 use raftctl_raft::Index;
 use raftctl_recovery::earlier_state::ProgramUse;
-use rustix::fs::FileType;
 
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
@@ -157,11 +156,11 @@ struct Export {
 
 impl Export {
     fn new(context: &Context) -> Export {
-        // The next program in a pipe may draw on the same terminal, as `submit -` and `less` do.
-        let is_file = rustix::fs::fstat(std::io::stdout())
-            .is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::RegularFile);
-        let progress =
-            if is_file { Progress::of_items(context, "exporting", "keys", None) } else { Progress::hidden() };
+        let progress = if context.printer.stdout_is_terminal() {
+            Progress::hidden()
+        } else {
+            Progress::of_items(context, "exporting", "keys", None).beside_stream(context)
+        };
         Export { progress, began: Instant::now(), key_count: 0 }
     }
 

@@ -8,9 +8,10 @@ use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 
 use self::table::GUESSES;
+use self::vocabulary::FILLERS;
 use crate::Cli;
 use crate::base::facts;
-use crate::entry::habits;
+use crate::entry::{corrections, habits};
 use crate::text::hints::did_you_mean;
 use crate::text::typed_line::TypedLine;
 
@@ -55,13 +56,14 @@ pub fn meaning_of(attempt: &Attempt<'_>) -> Option<Meaning> {
     let intentions = intentions();
     let word = attempt.word.to_lowercase();
     // `add-node` is two words, unless it is known as one.
-    let parts: Vec<String> = word.split(['-', '_', ':']).map(str::to_owned).collect();
-    let typed = if is_known(&intentions, &word) { vec![word] } else { parts };
+    let parts: Vec<String> =
+        word.split(['-', '_', ':']).filter(|part| !FILLERS.contains(part)).map(str::to_owned).collect();
+    let typed = if is_known(&intentions, &word) || parts.is_empty() { vec![word] } else { parts };
     let skipped = attempt.parents.iter().take_while(|parent| GENERAL_PARENTS.contains(&parent.as_str())).count();
     let mut words = [attempt.parents, &typed].concat();
     let own_count = words.len();
     let following = attempt.arguments.iter().take(PHRASE_WORDS_MAX).map(|word| word.to_lowercase());
-    words.extend(following.take_while(|word| is_known(&intentions, word)));
+    words.extend(following.take_while(|word| is_known(&intentions, word) || FILLERS.contains(&word.as_str())));
     let required: Vec<usize> = (skipped..own_count).collect();
     let (best, used_count) = best_matches(&intentions, &words, &required)?;
     Some(meaning(&best, &attempt.arguments[used_count - own_count..]).0)
@@ -183,7 +185,7 @@ fn meaning(intentions: &[Intention], arguments: &[String]) -> (Meaning, bool) {
     for way @ (case, pattern) in &ways {
         let needs_arguments = pattern.split(' ').any(is_placeholder);
         if !(fitting.contains(way) || takes_arguments && needs_arguments) {
-            lines.push((case, unfilled(pattern)));
+            lines.push((case, unfilled(pattern, !arguments.is_empty())));
         }
     }
     let is_only_line = lines.len() == 1;
@@ -212,16 +214,16 @@ fn has_typed_placeholder(pattern: &str) -> bool {
 
 /// Whether a word of the user can stand for a placeholder.
 fn fits(placeholder: &str, word: &str) -> bool {
-    let is_path = word.contains(['.', '/']);
+    let is_path = word.contains('.') || word.starts_with('/') || word.contains("://");
+    let is_data_file = [".json", ".jsonl", ".csv", ".txt", ".yaml"].iter().any(|extension| word.ends_with(extension));
     let is_yaml = [".yaml", ".yml"].iter().any(|extension| word.ends_with(extension));
     match placeholder.trim_matches(['[', ']']) {
         "N" => word.parse::<u64>().is_ok(),
-        "NODE" | "NAME" => word.starts_with(char::is_alphabetic) && !is_path,
+        "NODE" | "NAME" => word.starts_with(char::is_alphabetic) && !word.contains(['.', '/']),
         "FILE" | "DIR" | "PATH" => is_path,
         "YAML" => is_yaml,
         "BACKUP" => is_path && !is_yaml,
-        // A pattern of another tool would be taken literally.
-        "PREFIX" => !word.contains('*') && word != "/",
+        "PREFIX" => !["", "/"].contains(&word) && !word.contains('*') && !is_data_file,
         _ => true,
     }
 }
@@ -233,6 +235,10 @@ fn filled(pattern: &str, arguments: &[String]) -> Option<CommandLine> {
     let first = arguments.first()?;
     // The argument may follow an option of another tool, as in `apply -f FILE`.
     let value = if ["-f", "--file"].contains(&first.as_str()) { arguments.get(1)? } else { first };
+    // Other tools take a pattern such as `user/*` where raftctl takes a prefix.
+    if let Some(prefix) = first.strip_suffix('*').filter(|_| pattern.contains("PREFIX")) {
+        return filled(pattern, &[&[prefix.to_owned()], &arguments[1..]].concat());
+    }
     if !value.starts_with('-') && !fits(&words[position?], value) {
         return None;
     }
@@ -241,25 +247,40 @@ fn filled(pattern: &str, arguments: &[String]) -> Option<CommandLine> {
     let own = if follows_option && value != first { &arguments[1..] } else { arguments };
     let at = position.unwrap_or(words.len());
     words.splice(at..at, own.iter().cloned());
-    let command = unfilled(pattern).command;
+    let command = command_of(pattern);
     let (line, refusal) = habits::translated(TypedLine(words));
+    let corrected = refusal.as_ref().and_then(|error| corrections::with_meant_value(error, &line));
+    let is_accepted = refusal.is_none() || corrected.is_some();
+    let line = corrected.unwrap_or(line);
     let rest: Vec<String> = line.0.iter().skip(command.split(' ').count()).map(|word| quoted(word)).collect();
     // Only the user's own word may choose what a command acts on.
     let has_lost_target =
         value.starts_with('-') && pattern.split(' ').any(|word| is_placeholder(word) && !word.starts_with('['));
-    let is_valid = refusal.is_none() && line.0.join(" ").starts_with(&*command) && !has_lost_target;
+    let is_valid = is_accepted && line.0.join(" ").starts_with(&command) && !has_lost_target;
     is_valid.then(|| raftctl(command).with(rest.join(" ")))
 }
 
-/// The line with its placeholders, except for those that may be left out.
-fn unfilled(pattern: &str) -> CommandLine {
-    let words: Vec<&str> = pattern.split(' ').filter(|word| !word.starts_with('[')).collect();
+/// The words of the command with which a line begins.
+fn command_of(pattern: &str) -> String {
+    let words: Vec<&str> = pattern.split(' ').collect();
     let root = Cli::command();
     let is_command = |count: &usize| facts::command(&root, &words[..*count].join(" ")).is_some();
-    let command_count = (1..=words.len()).take_while(is_command).last().unwrap_or(words.len());
-    let shown = |word: &&str| if ["YAML", "BACKUP"].contains(word) { "FILE".to_owned() } else { (*word).to_owned() };
-    raftctl(words[..command_count].join(" "))
-        .with(words[command_count..].iter().map(shown).collect::<Vec<_>>().join(" "))
+    words[..(1..=words.len()).take_while(is_command).last().unwrap_or(words.len())].join(" ")
+}
+
+/// The line with its placeholders. Optional ones are left out, unless a command that changes something would then act
+/// on more than the user has named.
+fn unfilled(pattern: &str, has_unused_arguments: bool) -> CommandLine {
+    let command = command_of(pattern);
+    let needs_target =
+        has_unused_arguments && !facts::command(&Cli::command(), &command).is_some_and(facts::only_reads);
+    let arguments = pattern[command.len()..].split_whitespace().filter(|word| needs_target || !word.starts_with('['));
+    let shown = arguments.map(|word| match word.trim_matches(['[', ']']) {
+        "YAML" | "BACKUP" => "FILE",
+        other => other,
+    });
+    let arguments = shown.collect::<Vec<_>>().join(" ");
+    raftctl(command).with(arguments)
 }
 
 /// One phrase of each entry of the table, as a user would type it.
@@ -300,6 +321,19 @@ mod tests {
             let is_class = |class: &&str| vocabulary::words().any(|word| vocabulary::class_of(word) == *class);
             assert!(words.iter().copied().filter(|word| is_placeholder(word)).all(|word| is_class(&word)), "{phrase}");
             assert!(words.len() <= PHRASE_WORDS_MAX && known.insert(words), "{phrase}");
+        }
+    }
+
+    #[test]
+    fn a_line_that_changes_something_has_a_place_for_its_target() {
+        let root = Cli::command();
+        for (_, pattern) in GUESSES.iter().flat_map(|guess| guess.ways) {
+            let Some(command) = facts::command(&root, &command_of(pattern)) else { continue };
+            let has_default_target = command.get_positionals().any(|argument| !argument.is_required_set());
+            let is_harmless = facts::only_reads(command) || pattern.contains("--help") || pattern.contains("--dry-run");
+            let is_of_nodes = command.get::<facts::Facts>().is_some_and(|facts| facts.place == facts::Place::Nodes);
+            let has_placeholder = pattern.split(' ').any(is_placeholder);
+            assert!(!(has_default_target && is_of_nodes) || is_harmless || has_placeholder, "{pattern}");
         }
     }
 

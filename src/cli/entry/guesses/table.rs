@@ -59,12 +59,13 @@ pub const GUESSES: &[Guess] = &[
     guess(&["flush", "flushall", "flushdb", "clear", "truncate", "reset", "REMOVE all", "REMOVE all KEY"],
         "without --dry-run, these commands delete data", &[
         ("for all keys", "delete --all --dry-run"), ("for a new, empty cluster", "cluster up --fresh --dry-run")]),
-    guess(&["expire", "ttl", "setex", "SET ttl"], "a key expires after its TTL, which needs a unit", &[
-        ("to set the TTL of a key", "lease KEY 30s"), ("to write a key with a TTL", "put KEY VALUE --ttl 30s"),
-        ("for the time that is left", "leases list")]),
+    guess(&["expire", "SET ttl"], "`lease` sets the TTL of a key", &[("", "lease KEY DURATION")]),
+    guess(&["ttl", "SHOW ttl"], "a key with a TTL has a lease", &[
+        ("for the time that is left", "leases list"), ("to set a TTL", "lease --help")]),
+    guess(&["setex"], "`put --ttl` writes a key that expires", &[("", "put --help")]),
     guess(&["increment", "inc", "incrby"], "`incr` adds to a number", &[("", "incr KEY")]),
     guess(&["decr", "decrement", "dec", "decrby"], "`incr` also adds negative numbers", &[("", "incr KEY -1")]),
-    guess(&["setnx", "swap"], "`cas` writes a key only if a condition holds", &[
+    guess(&["setnx"], "`cas` writes a key only if a condition holds", &[
         ("if the key must be new", "cas KEY VALUE --absent"), ("for other conditions", "cas --help")]),
     guess(&["copy", "cp", "rename", "mv", "move", "transaction", "tx", "begin", "multi", "commit"],
         "read the value with `get`; a transaction then writes and deletes several keys at once", &[("", "txn --help")]),
@@ -77,14 +78,14 @@ pub const GUESSES: &[Guess] = &[
         "`submit -f` imports CSV, JSON, JSON Lines and .env files; without --dry-run, it writes their keys",
         &[("", "submit -f FILE --dry-run")]),
     guess(&["EXPORT", "EXPORT KEY", "EXPORT all", "EXPORT json"], "`scan` exports keys, and `submit -f` imports them again", &[
-        ("for keys and values", "scan [PREFIX] -o json"), ("for a backup of the whole cluster", "snapshot save FILE")]),
+        ("for keys and values", "scan [PREFIX] -o json"), ("for a backup of the whole cluster", "snapshot save backup.snap")]),
     guess(&["unlock", "locks", "SHOW locks"], "the holder of a lock has the oldest key below NAME/", &[("", "scan PREFIX --sort created")]),
     guess(&["repl", "console", "interactive", "cli", "sh", "exec"], "`shell` takes commands interactively", &[("", "shell")]),
     guess(&["invoke"], "`call` calls your program", &[("", "call REQUEST")]),
 
     // Clusters
     guess(&["INIT", "INIT CLUSTER", "quickstart", "demo", "dev"], "`cluster up` creates a cluster, with or without a file", &[
-        ("for a cluster on this machine", "cluster up -d"), ("to write a cluster file first", "config init [YAML]")]),
+        ("for a cluster on this machine", "cluster up -d [YAML]"), ("to write a cluster file first", "config init [YAML]")]),
     guess(&["ADD CLUSTER"], "`cluster up` creates a cluster, or starts an existing one", &[("", "cluster up -d --name NAME")]),
     guess(&["apply", "create"], "`cluster up` applies a cluster file", &[
         ("for a file", "cluster up -d YAML"), ("without a file", "cluster up -d --name NAME")]),
@@ -92,14 +93,14 @@ pub const GUESSES: &[Guess] = &[
         ("for a cluster", "cluster up -d [YAML]"), ("for a stopped node", "cluster start NODE"),
         ("for a node in the foreground", "node --help")]),
     guess(&["STOP", "STOP CLUSTER", "STOP all"], "`cluster down` keeps the data, unless you add --purge", &[
-        ("for the cluster", "cluster down"), ("for one node", "cluster stop NODE")]),
+        ("for a cluster", "cluster down [NAME]"), ("for one node", "cluster stop NODE")]),
     guess(&["REMOVE CLUSTER"], "`cluster down NAME` stops a cluster, and --purge also deletes its data", &[("", "cluster down NAME")]),
     guess(&["CLUSTER", "SHOW CLUSTER", "term", "quorum", "topology", "SHOW term", "lag", "uptime"], "`status` shows the selected cluster", &[
         ("for its leader, term and nodes", "status"), ("for all local clusters", "cluster ls")]),
     guess(&["resize", "grow", "shrink", "expand", "cluster size"], "`cluster scale` changes the size of a local cluster", &[("", "cluster scale N")]),
-    guess(&["rollout", "rolling", "reload"], "`cluster restart --rolling` restarts one node at a time", &[("", "cluster restart --rolling")]),
+    guess(&["rollout", "rolling", "reload"], "`cluster restart --rolling` restarts one node at a time", &[("", "cluster restart [NODE] --rolling")]),
     guess(&["upgrade", "downgrade", "cluster rollback", "update CLUSTER"], "`cluster upgrade` changes the binary on hosts", &[
-        ("on hosts", "cluster upgrade --dry-run"), ("on this machine, with the new binary", "cluster restart --rolling")]),
+        ("on hosts", "cluster upgrade --dry-run"), ("on this machine, with the new binary", "cluster restart [NODE] --rolling")]),
     guess(&["compact", "compaction", "defrag", "gc", "vacuum", "compact LOG", "truncate LOG", "REMOVE LOG"],
         "nodes compact their logs by themselves, and have nothing to defragment", &[("for the size of the logs", "log stat")]),
     guess(&["diff", "compare", "plan"], "`log diff` compares logs, and `cluster diff` compares a cluster with its file", &[
@@ -133,18 +134,21 @@ pub const GUESSES: &[Guess] = &[
         &[("", "member allow-stop NODE")]),
     guess(&["SHOW LEADER", "LEADER", "who LEADER"], "`leader` prints the name of the leader", &[
         ("for its name", "leader"), ("to let another node lead", "leader transfer --to NODE")]),
-    guess(&["SWITCH LEADER", "SET LEADER", "transfer", "stepdown", "step-down", "step-down LEADER", "resign", "failover", "handover", "election",
-        "elect LEADER", "ADD LEADER", "campaign", "vote", "reelect"], "`leader transfer` hands leadership to another node", &[
+    guess(&["SWITCH LEADER", "SET LEADER", "transfer", "handover", "elect LEADER", "ADD LEADER", "campaign", "vote"],
+        "`leader transfer` hands leadership to another node", &[
         ("to a certain node", "leader transfer --to NODE"), ("to any other node", "leader transfer")]),
+    guess(&["stepdown", "stepdown LEADER", "step-down", "step-down LEADER", "resign", "resign LEADER", "failover", "election", "reelect"],
+        "`leader transfer` hands leadership to another node", &[("", "leader transfer")]),
 
     // Faults and tests
     guess(&["crash", "fail", "crash NODE"], "`cluster kill` kills nodes of a local cluster", &[("", "cluster kill NODE")]),
     guess(&["partition", "split", "disconnect", "cut", "network", "partition NODE"], "`cluster isolate` cuts a node's network links", &[
-        ("to cut them", "cluster isolate NODE"), ("to restore them", "cluster heal")]),
-    guess(&["reconnect", "unisolate"], "`cluster heal` restores network links", &[("", "cluster heal")]),
+        ("to cut them", "cluster isolate NODE"), ("to restore them", "cluster heal [NODE]")]),
+    guess(&["reconnect", "unisolate"], "`cluster heal` restores network links", &[("", "cluster heal [NODE]")]),
     guess(&["slow", "delay", "netem", "latency"], "`cluster fault` makes links and disks slow", &[("", "cluster fault --help")]),
-    guess(&["chaos", "test", "fuzz", "jepsen", "simulate", "simulation"], "these commands test a temporary or a simulated cluster under faults", &[
-        ("with real nodes", "check linearizable --local 3 --kill --isolate"), ("in the simulator", "sim run --help")]),
+    guess(&["chaos", "test", "fuzz", "jepsen", "simulate", "simulation"], "faults can be injected into a local cluster, a temporary one, or a simulated one", &[
+        ("for latency or packet loss in your local cluster", "cluster fault --help"),
+        ("for a test with a temporary cluster", "check linearizable --local 3 --kill --isolate"), ("in the simulator", "sim run --help")]),
     guess(&["benchmark", "perf", "performance", "stress", "loadtest", "load test"], "`bench` measures throughput and latency",
         &[("on a temporary cluster", "bench --local 3")]),
 
@@ -172,11 +176,12 @@ pub const GUESSES: &[Guess] = &[
         &[("", "snapshot save --help")]),
 
     // Access
-    guess(&["ADD USER", "ADD CERT", "useradd", "adduser", "enable USER", "SET USER", "grant"],
+    guess(&["ADD USER", "ADD CERT", "useradd", "adduser", "SET USER", "grant"],
         "a person or an application gets a certificate with a role; see docs/operate/client-access.md",
-        &[("", "cert issue --role client --name NAME --out ./new-identity")]),
-    guess(&["USER", "SHOW USER", "CERT", "SHOW CERT", "CHECK CERT", "whoami", "enable CERT"],
-        "certificates say who may use the cluster; see docs/operate/client-access.md", &[
+        &[("to read and write all keys", "cert issue --role client --name NAME --out ./new-identity"),
+        ("to read only the keys below shop/", "cert issue --role reader --name NAME --prefix shop/ --out ./new-identity")]),
+    guess(&["USER", "SHOW USER", "CERT", "SHOW CERT", "CHECK CERT", "whoami", "enable CERT", "enable USER"],
+        "every client always needs a certificate, which says what it may do; see docs/operate/client-access.md", &[
         ("to list them", "cert show"), ("for a new one", "cert issue --help")]),
     guess(&["REMOVE USER", "REMOVE CERT", "ban"], "`cert revoke` locks a client out", &[("", "cert revoke NAME")]),
     guess(&["renew", "renew CERT", "update CERT", "refresh CERT"], "`cert rotate` renews the certificates of the nodes", &[("", "cert rotate --help")]),

@@ -40,7 +40,7 @@ const CLASSES: &[(&str, &[&str])] = &[
     ("START", &["start", "run", "launch", "boot", "serve", "up"]),
     ("STOP", &["stop", "shutdown", "halt", "terminate", "quit", "down"]),
     ("CHECK", &["check", "verify", "validate", "lint", "health", "healthy", "healthcheck", "ping", "ready", "fsck"]),
-    ("SWITCH", &["switch", "use", "select", "move", "transfer", "stepdown", "resign", "failover", "handover"]),
+    ("SWITCH", &["switch", "use", "select", "move", "transfer", "handover"]),
     ("FOLLOW", &["follow", "tail", "monitor", "stream", "subscribe", "listen", "watch", "observe"]),
     ("IMPORT", &["import", "load", "seed", "ingest", "upload", "bulk", "batch", "populate"]),
     ("EXPORT", &["export", "dump", "download", "extract"]),
@@ -76,6 +76,9 @@ const CLASSES: &[(&str, &[&str])] = &[
     ("TOKEN", &["token", "invite", "invitation"]),
     ("LEASE", &["lease"]),
 ];
+
+/// Words that add nothing to a guess, as in `who-is-leader`.
+pub const FILLERS: [&str; 4] = ["is", "the", "my", "me"];
 
 /// Whether a typed word is this word of a phrase, or belongs to this class.
 pub fn matches(phrase_word: &str, typed: &str) -> bool {

@@ -26,10 +26,15 @@ pub struct Checked {
     largest_value: (u64, u64),
 }
 
-/// `is_cancelled` ends the check early.
-pub fn check(data: &DataFile, progress: &Progress, is_cancelled: &dyn Fn() -> bool) -> Result<Checked, Failure> {
+/// `prefixes` are those to which the identity is limited, if it is. `is_cancelled` ends the check early.
+pub fn check(
+    data: &DataFile,
+    prefixes: &[String],
+    progress: &Progress,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Checked, Failure> {
     let mut seen = SeenKeys::default();
-    let mut sort_error = None;
+    let mut failure = None;
     let mut row_count = 0;
     let mut first_rows = Vec::new();
     let mut largest_value = (0, 0);
@@ -38,8 +43,13 @@ pub fn check(data: &DataFile, progress: &Progress, is_cancelled: &dyn Fn() -> bo
             let cause = format!("the key has {} bytes, and the limit is {KEY_SIZE_MAX}", row.key.len());
             return Err(ReadError::invalid(row.line, cause));
         }
-        sort_error = seen.add(&row.key, row.line).err();
-        if sort_error.is_some() || is_cancelled() {
+        let is_allowed = prefixes.is_empty() || prefixes.iter().any(|prefix| row.key.starts_with(prefix.as_bytes()));
+        failure = if is_allowed {
+            seen.add(&row.key, row.line).err().map(|error| cannot_sort(&error))
+        } else {
+            Some(outside_prefixes(data, &row, prefixes))
+        };
+        if failure.is_some() || is_cancelled() {
             return Err(ReadError::Cancelled);
         }
         row_count += 1;
@@ -51,8 +61,8 @@ pub fn check(data: &DataFile, progress: &Progress, is_cancelled: &dyn Fn() -> bo
         }
         Ok(())
     });
-    if let Some(error) = sort_error {
-        return Err(cannot_sort(&error));
+    if let Some(failure) = failure {
+        return Err(failure);
     }
     let reading = read.map_err(|error| data.failure(error))?;
     let duplicates = seen.into_duplicates().map_err(|error| cannot_sort(&error))?;
@@ -74,6 +84,13 @@ impl Checked {
             .cause(format!("it has {size_bytes} bytes, and the cluster's limit is {}", size_text(limit_bytes)))
             .fix(("split the value, or raise the limit to at most 4 MiB: ", raise)))
     }
+}
+
+fn outside_prefixes(data: &DataFile, row: &Row, prefixes: &[String]) -> Failure {
+    let key = printable(&row.key, true);
+    Failure::new(Code::PermissionDenied, format!("the key in line {} of {} is not allowed", row.line, data.name))
+        .cause(format!("`{key}` is outside the prefixes of your identity: {}", prefixes.join(" ")))
+        .fix("correct the key, add --prefix, or use another identity")
 }
 
 fn cannot_sort(error: &std::io::Error) -> Failure {

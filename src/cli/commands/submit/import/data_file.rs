@@ -10,6 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::TextReader;
 
+use super::json::Single;
 use super::rows::{NamedColumns, ReadError, Reading, Row, Sink};
 use super::{DataArgs, csv, dotenv, export, json};
 use crate::base::files;
@@ -23,6 +24,8 @@ pub struct DataFile {
     pub name: String,
     pub file: File,
     pub format: InputFormat,
+    /// Whether the user has chosen the format.
+    pub is_format_named: bool,
     pub arguments: DataArgs,
 }
 
@@ -61,10 +64,12 @@ impl DataFile {
         };
         let columns = NamedColumns { key: arguments.key_column.as_deref(), value: arguments.value_column.as_deref() };
         let options = csv::Options { columns, delimiter: arguments.delimiter, has_no_header: arguments.no_header };
+        let json_options = |single| json::Options { columns, single, is_base64: arguments.base64 };
         match self.format {
             InputFormat::Csv => csv::read(&open, options, sink),
-            InputFormat::Json => json::read(&open, columns, false, sink),
-            InputFormat::Jsonl => json::read(&open, columns, true, sink),
+            InputFormat::Json if self.is_format_named => json::read(&open, json_options(Single::Map), sink),
+            InputFormat::Json => json::read(&open, json_options(Single::Unknown), sink),
+            InputFormat::Jsonl => json::read(&open, json_options(Single::Record), sink),
             InputFormat::Env => dotenv::read(open()?, sink),
             InputFormat::Scan => export::read_table(open()?, sink),
             InputFormat::Yaml => export::read_yaml(open()?, sink),
@@ -101,6 +106,9 @@ pub fn same_command_with(option: &str) -> String {
     let mut line = TypedLine::of_this_process();
     if let Some((name, _)) = option.split_once(' ') {
         line = line.omit(name);
+    }
+    if option.starts_with("--input-format") {
+        line = line.omit("--delimiter");
     }
     line.0.retain(|word| word != "--dry-run");
     format!("{line} {option} --dry-run")

@@ -21,12 +21,12 @@ pub fn read(text: impl BufRead, sink: &mut Sink<'_>) -> Result<Reading, ReadErro
             continue;
         }
         let (name, rest) = assignment(content).ok_or_else(|| ReadError::invalid(line, "expected NAME=value"))?;
-        let quote = rest.trim_start().chars().next().filter(|first| ['"', '\''].contains(first));
+        let quote = rest.trim_start().chars().next().filter(|first| ['"', '\'', '`'].contains(first));
         let value = match quote {
             Some(quote) => quoted_value(&mut lines, &rest.trim_start()[1..], quote)?,
             None => unquoted_value(rest).to_owned(),
         };
-        if quote != Some('\'') && has_variable(rest) {
+        if quote != Some('\'') && has_variable(if value.contains('\n') { &value } else { rest }) {
             reading.warn(line, "variables such as ${HOME} are stored as text, not expanded");
         }
         sink(Row::new(line, name, value))?;
@@ -67,7 +67,7 @@ fn quoted_value(lines: &mut Lines<impl BufRead>, start: &str, quote: char) -> Re
                 }
                 return Ok(value);
             }
-            let escape = signs.as_str().chars().next().filter(|_| sign == '\\' && quote == '"').and_then(escaped);
+            let escape = if sign == '\\' { escape_at(signs.as_str(), quote) } else { None };
             if escape.is_some() {
                 signs.next();
             }
@@ -81,7 +81,17 @@ fn quoted_value(lines: &mut Lines<impl BufRead>, start: &str, quote: char) -> Re
     }
 }
 
-/// What a backslash and this character stand for.
+/// What a backslash before `text` stands for, together with the first character; none if the backslash is literal.
+fn escape_at(text: &str, quote: char) -> Option<char> {
+    if quote == '"' {
+        return escaped(text.chars().next()?);
+    }
+    // Docker Compose reads `'Let\'s go'`. In `'C:\data\'`, the last quote ends the value.
+    let rest = text.strip_prefix(quote)?.trim_start();
+    (!rest.is_empty() && !rest.starts_with('#')).then_some(quote)
+}
+
+/// What a backslash and this character stand for in double quotes.
 fn escaped(sign: char) -> Option<char> {
     match sign {
         'n' => Some('\n'),
@@ -101,7 +111,8 @@ fn is_windows_path(text: &str) -> bool {
 
 fn has_variable(text: &str) -> bool {
     let is_variable = |at: usize| {
-        !text[..at].ends_with('\\') && text[at + 1..].starts_with(|next: char| next == '{' || next.is_ascii_uppercase())
+        !text[..at].ends_with('\\')
+            && text[at + 1..].starts_with(|next: char| next == '{' || next.is_ascii_alphabetic())
     };
     text.match_indices('$').any(|(at, _)| is_variable(at))
 }
@@ -119,6 +130,7 @@ mod tests {
             ("A=#ff0000 # red\nB=a#b\nC= # none", "1 A=#ff0000 | 2 B=a#b | 3 C="),
             (r#"A="x # \"y\"\n\d" # note"#, "1 A=x # \"y\"\n\\d"),
             (r"A='C:\new $HOME'", r"1 A=C:\new $HOME"),
+            ("A='Let\\'s go'\nB='C:\\d\\'\nC=`{\"a\":'b'}`", "1 A=Let's go | 2 B=C:\\d\\ | 3 C={\"a\":'b'}"),
             (r"A=C:\new", r"1 A=C:\new"),
             ("A=\"one \r\n\r\n# two\"\r\nB=2", "1 A=one \n\n# two | 4 B=2"),
             ("A=1\nB: 2\n", "invalid line 2: expected NAME=value"),

@@ -31,21 +31,42 @@ enum Shape {
     Sequence,
 }
 
-/// `open` returns the text from its beginning. `has_records` says that a single object is a record, too.
+/// What a file with only one object holds, if its names allow both readings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Single {
+    Unknown,
+    Map,
+    Record,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Options<'a> {
+    pub columns: NamedColumns<'a>,
+    pub single: Single,
+    /// Whether the user has said that keys and values are base64.
+    pub is_base64: bool,
+}
+
+impl Options<'_> {
+    fn has_named_columns(&self) -> bool {
+        self.columns.key.is_some() || self.columns.value.is_some()
+    }
+}
+
+/// `open` returns the text from its beginning.
 pub fn read<R: BufRead>(
     open: &dyn Fn() -> Result<R, ReadError>,
-    named: NamedColumns<'_>,
-    has_records: bool,
+    options: Options<'_>,
     sink: &mut Sink<'_>,
 ) -> Result<Reading, ReadError> {
-    let shape = shape_of(open()?, has_records || named.key.is_some() || named.value.is_some())?;
+    let shape = shape_of(open()?, if options.has_named_columns() { Single::Record } else { options.single })?;
     let format = match shape {
         Shape::Map => "a JSON object of keys and values",
         Shape::List => "a JSON list",
         Shape::Lines | Shape::Sequence => "JSON Lines",
     };
     let place = Place::default();
-    let mut rows = Rows { named, sink, place: &place, reading: Reading::of(format), failure: None };
+    let mut rows = Rows { options, sink, place: &place, reading: Reading::of(format), failure: None };
     if shape == Shape::Lines {
         rows.read_lines(open()?)?;
         return Ok(rows.reading);
@@ -63,7 +84,7 @@ pub fn read<R: BufRead>(
     }
 }
 
-fn shape_of(text: impl BufRead, has_records: bool) -> Result<Shape, ReadError> {
+fn shape_of(text: impl BufRead, single: Single) -> Result<Shape, ReadError> {
     let place = Place::default();
     let mut placed = Placed { text, place: &place };
     // The text may begin with any amount of white space.
@@ -76,14 +97,23 @@ fn shape_of(text: impl BufRead, has_records: bool) -> Result<Shape, ReadError> {
         Some(_) => return Err(ReadError::invalid(first_line, "expected a JSON object, or a list of objects")),
     }
     let mut parser = serde_json::Deserializer::from_reader((&b"{"[..]).chain(placed));
-    let names = parser.deserialize_map(KnownNames(&place)).map_err(|error| syntax_error(error, first_line, &place))?;
+    let (names, name_count) =
+        parser.deserialize_map(KnownNames(&place)).map_err(|error| syntax_error(error, first_line, &place))?;
     let is_one_line = place.line() == first_line;
     let has = |name: &str| names.contains(&name);
     if has("header") && has("kvs") {
         let fix = "jq -c '.kvs[] | {key, value: (.value // \"\"), base64: true}' FILE | raftctl submit -";
         return Err(ReadError::Unsupported { cause: "it is the output of `etcdctl get -w json`", fix });
     }
-    let is_record = has_records || has("key") && has("value") || has("schema") && has("key") || parser.end().is_err();
+    let is_pair = has("key") && has("value");
+    let is_exported = has("schema") && has("key");
+    let is_record = single == Single::Record || is_exported || is_pair && name_count == 2 || parser.end().is_err();
+    if !is_record && single == Single::Unknown && (is_pair || has("id")) {
+        let cause = "the only object could be one row, or a key for each of its names".to_owned();
+        let choices = [("one row", "--input-format jsonl"), ("a key for each name", "--input-format json")];
+        let choices = choices.map(|(case, option)| (case, option.to_owned())).to_vec();
+        return Err(ReadError::Ambiguous { line: first_line, cause, choices });
+    }
     Ok(match (is_record, is_one_line) {
         (false, _) => Shape::Map,
         (true, true) => Shape::Lines,
@@ -146,32 +176,34 @@ impl<R: BufRead> Read for Placed<'_, R> {
     }
 }
 
-/// Finds the names in an object that show what kind of object it is.
+/// Finds the names in an object that show what kind of object it is, and counts all its names.
 struct KnownNames<'a>(&'a Place);
 
 impl<'de> Visitor<'de> for KnownNames<'_> {
-    type Value = Vec<&'static str>;
+    type Value = (Vec<&'static str>, u64);
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Vec<&'static str>, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Self::Value, A::Error> {
         let mut found = Vec::new();
+        let mut count = 0;
         while let Some(name) = members.next_key::<String>()? {
-            let mut known = ["key", "value", "schema", "header", "kvs"].into_iter();
+            let mut known = ["key", "value", "id", "schema", "header", "kvs"].into_iter();
             let new = known.find(|known| name.eq_ignore_ascii_case(known) && !found.contains(known));
             found.extend(new);
+            count += 1;
             members.next_value::<IgnoredAny>()?;
             self.0.row_bytes.set(0);
         }
-        Ok(found)
+        Ok((found, count))
     }
 }
 
 /// Makes rows of what the parser finds.
 struct Rows<'a, 'b> {
-    named: NamedColumns<'a>,
+    options: Options<'a>,
     sink: &'a mut Sink<'b>,
     place: &'a Place,
     reading: Reading,
@@ -246,7 +278,20 @@ impl Rows<'_, '_> {
             return Err(ReadError::invalid(line, "this output of raftctl has no value; export with `scan -o json`"));
         }
         let names: Vec<&str> = fields.keys().map(String::as_str).collect();
-        self.named.choose(&names).map_err(|(cause, option)| {
+        let has = |wanted: &str| names.iter().any(|name| name.eq_ignore_ascii_case(wanted));
+        let is_decided = self.options.is_base64 || self.options.has_named_columns() || has("base64");
+        if has("key") && has("mod_revision") && !is_decided {
+            let cause = "etcd exports keys and values as base64".to_owned();
+            return Err(ReadError::Ambiguous { line, cause, choices: vec![("such an export", "--base64".to_owned())] });
+        }
+        if has("key") && has("flags") && has("value") && !self.options.has_named_columns() {
+            let fix = "jq -c '.[] | {key: (.key // .Key | @base64), value: (.value // .Value // \"\"), base64: true}' FILE | raftctl submit -";
+            return Err(ReadError::Unsupported {
+                cause: "it looks like an export of Consul, whose values are base64",
+                fix,
+            });
+        }
+        self.options.columns.choose(&names).map_err(|(cause, option)| {
             let example = quoted(names.first().unwrap_or(&"NAME"));
             ReadError::Ambiguous {
                 line,
@@ -314,7 +359,8 @@ mod tests {
     use super::*;
 
     fn rows(text: &str) -> String {
-        found_by(|sink| read(&|| Ok(text.as_bytes()), NamedColumns::default(), false, sink))
+        let options = Options { columns: NamedColumns::default(), single: Single::Unknown, is_base64: false };
+        found_by(|sink| read(&|| Ok(text.as_bytes()), options, sink))
     }
 
     #[test]
@@ -356,6 +402,10 @@ mod tests {
                 "invalid line 1: this output of raftctl has no value",
             ),
             (r#"[{"name":"Ann","age":7}]"#.to_owned(), "ambiguous line 1: --key-column age"),
+            (r#"{"id":7,"name":"Ann"}"#.to_owned(), "ambiguous line 1: --input-format jsonl or --input-format json"),
+            (r#"{"host":"h","key":"k","value":"5"}"#.to_owned(), "ambiguous line 1: --input-format jsonl or"),
+            (r#"[{"key":"YQ==","value":"MQ==","mod_revision":2}]"#.to_owned(), "ambiguous line 1: --base64"),
+            (r#"[{"key":"a","flags":0,"value":"MQ=="}]"#.to_owned(), "unsupported: it looks like an export of Consul"),
             (r#"{"header":{},"kvs":[]}"#.to_owned(), "unsupported: it is the output of `etcdctl"),
         ] {
             assert!(rows(&text).starts_with(wanted), "{text:?}: {}", rows(&text));

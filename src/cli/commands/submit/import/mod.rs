@@ -10,16 +10,18 @@ use raftctl_client::Client;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::values::as_text;
+use raftctl_transport::identity::{ClientRole, Identity, Subject};
 
 use self::check::Checked;
 pub(super) use self::data_file::DataFile;
-use self::rows::{Columns, Row};
+use self::rows::{Columns, Reading, Row};
 use self::send::{Limits, Outcome};
 use super::{InputFormat, LinesArgs, WRITE_TIMEOUT};
 use crate::Context;
 use crate::connection::remote;
 use crate::connection::requests::write::settle::Ticket;
 use crate::processes::interrupt::Interrupt;
+use crate::targets::selection;
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::Progress;
 use crate::text::words::{counted_in_groups, took};
@@ -27,6 +29,7 @@ use crate::text::words::{counted_in_groups, took};
 mod check;
 mod csv;
 mod csv_records;
+mod csv_sample;
 mod data_file;
 pub(super) mod dotenv;
 mod duplicates;
@@ -82,10 +85,7 @@ pub(super) fn run(context: &Context, arguments: &LinesArgs, data: DataFile) -> R
     let began = Instant::now();
     let interrupt = Interrupt::listen()?;
     let checked = check_rows(context, &data, &interrupt).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
-    context.printer.note(description(&data, &checked));
-    for (warning, line) in &checked.reading.warnings {
-        context.printer.alert(format_args!("line {line}: {warning}"));
-    }
+    print_reading(context, &data, &checked.reading);
     if arguments.dry_run {
         return preview(context, &data, &checked, &interrupt);
     }
@@ -134,7 +134,20 @@ fn refuse_unused_options(arguments: &LinesArgs, data: &DataFile) -> Result<(), F
 fn check_rows(context: &Context, data: &DataFile, interrupt: &Interrupt) -> Result<Checked, Failure> {
     let size_bytes = data.file.metadata().map_err(|error| data.failure(error.into()))?.len();
     let progress = Progress::new(context, "checking the rows", size_bytes);
-    check::check(data, &progress, &|| interrupt.is_over())
+    check::check(data, &writable_prefixes(context)?, &progress, &|| interrupt.is_over())
+}
+
+/// The prefixes to which the identity is limited; none if it may write all keys. An identity that cannot be read is
+/// reported by the first request.
+fn writable_prefixes(context: &Context) -> Result<Vec<String>, Failure> {
+    let identity = selection::target(context).ok().and_then(|target| Identity::load(&target.identity).ok());
+    let Some(identity) = identity else { return Ok(Vec::new()) };
+    if let Subject::Client { role: ClientRole::Reader, name } = identity.subject() {
+        return Err(Failure::new(Code::PermissionDenied, "the import is not allowed")
+            .cause(format!("{name} is a reader"))
+            .fix("use an identity with the role client"));
+    }
+    Ok(identity.facts().prefix_list())
 }
 
 /// The cluster's `limits.max_value_size`.
@@ -149,20 +162,23 @@ async fn value_limit(context: &Context, client: &mut Client, interrupt: &Interru
     }
 }
 
-/// Says how the file is read.
-fn description(data: &DataFile, checked: &Checked) -> String {
-    let reading = &checked.reading;
+/// Says how the file is read, and what is left out.
+fn print_reading(context: &Context, data: &DataFile, reading: &Reading) {
+    let printer = &context.printer;
     let name = |column: &str| format!("`{}`", printable(column.as_bytes(), true));
     let mut text = format!("{} is {}", data.name, reading.format);
     if let Some(Columns { key, value }) = &reading.columns {
         let value = value.as_deref().map_or_else(|| "the whole row as JSON".to_owned(), name);
         text = format!("{text}; the key is {}, and the value is {value}", name(key));
     }
-    if !reading.ignored.is_empty() {
-        let ignored: Vec<String> = reading.ignored.iter().map(|column| name(column)).collect();
-        text = format!("{text}\nnot imported: {}", ignored.join(", "));
+    printer.note(text);
+    let ignored: Vec<String> = reading.ignored.iter().map(|column| name(column)).collect();
+    if !ignored.is_empty() && data.arguments.value_column.is_none() {
+        printer.alert(format_args!("not imported: {}", ignored.join(", ")));
     }
-    text
+    for (warning, line) in &reading.warnings {
+        printer.alert(format_args!("line {line}: {warning}"));
+    }
 }
 
 /// A dry run needs no cluster, so that a file can be checked anywhere.
@@ -172,7 +188,9 @@ fn preview(context: &Context, data: &DataFile, checked: &Checked, interrupt: &In
     match remote::block_on(remote::with_client(context, None, ask)) {
         Ok(limit_bytes) => checked.check_value_sizes(data, limit_bytes)?,
         Err(failure) if failure.code == Code::Interrupted => return Err(failure),
-        Err(failure) => printer.alert(format_args!("the sizes of the values were not checked: {}", failure.what)),
+        Err(failure) => {
+            printer.alert(format_args!("the file was not checked against the cluster's limits: {}", failure.what))
+        }
     }
     if !printer.is_table() {
         return print_document(context, data, checked, &Outcome::default(), None).map(|()| Exit::Done);
