@@ -1447,7 +1447,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cluster__subcmd__down)
-            opts="-o -q -v -h --all --purge --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --all --purge --yes --dry-run --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -5004,7 +5004,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__log__subcmd__show)
-            opts="-f -o -q -v -h --index --term --kind --key --prefix --session --since --until --size --text --reverse --limit --tail --follow --csv --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-f -o -q -v -h --index --term --kind --key --prefix --session --since --until --size --text --reverse --limit --tail --all --follow --csv --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -7227,12 +7227,16 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__submit)
-            opts="-f -o -q -v -h --file --in-flight --keep-going --from-line --settle --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help - put delete append incr cas txn lease"
+            opts="-f -o -q -v -h --settle --file --input-format --dry-run --in-flight --keep-going --from-line --prefix --key-column --value-column --no-header --delimiter --base64 --last-wins --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help - put delete append incr cas txn lease"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --settle)
+                    COMPREPLY=()
+                    return 0
+                    ;;
                 --file)
                     local oldifs
                     if [ -n "${IFS+x}" ]; then
@@ -7263,6 +7267,10 @@ _raftctl() {
                     fi
                     return 0
                     ;;
+                --input-format)
+                    COMPREPLY=($(compgen -W "csv json jsonl env scan yaml commands" -- "${cur}"))
+                    return 0
+                    ;;
                 --in-flight)
                     COMPREPLY=()
                     return 0
@@ -7271,7 +7279,19 @@ _raftctl() {
                     COMPREPLY=()
                     return 0
                     ;;
-                --settle)
+                --prefix)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --key-column)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --value-column)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --delimiter)
                     COMPREPLY=()
                     return 0
                     ;;

@@ -40,7 +40,7 @@ complete -c raftctl -n "__fish_raftctl_needs_command" -s h -l help -d 'Print hel
 complete -c raftctl -n "__fish_raftctl_needs_command" -s V -l version -d 'Print version'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "node" -d 'Run one node in the foreground'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "generate" -d 'Generate files for systemd, Docker Compose, Kubernetes or Prometheus'
-complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "submit" -d 'Write data: put, delete, append, incr, cas, txn, lease, or many commands from a file'
+complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "submit" -d 'Write data: put, delete, append, incr, cas, txn, lease, or import a file'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "get" -d 'Print the value of a key'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "scan" -d 'List keys and values'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "watch" -d 'Watch a key or a prefix for changes'
@@ -213,10 +213,21 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s f -l file -d 'File with one command per line; `-` is stdin' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l settle -d 'Make an unknown outcome final, and print it; the error of the write has the ticket' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s f -l file -d 'File of data (CSV, JSON, JSON Lines, .env), or with one command per line; `-` is stdin' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l input-format -d 'Format of the file [default: detected from its content]' -r -f -a "csv\t'A table, separated by commas, semicolons, tabs or vertical bars'
+json\t'An object of keys and values, or a list of objects'
+jsonl\t'One object in each line, as `scan -o json` prints them'
+env\t'NAME=value in each line'
+scan\t'The output of `scan`'
+yaml\t'The output of `scan -o yaml`'
+commands\t'One command in each line'"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l in-flight -d 'Maximum requests in flight [default: 1024]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l from-line -d 'Skip the lines before this one, to resume an earlier run [default: 1]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l settle -d 'Make an unknown outcome final, and print it; the error of the write has the ticket' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l prefix -d 'Put this before every key, such as users/' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l key-column -d 'Column or JSON field with the key [default: `key` or `id`]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l value-column -d 'Column or JSON field with the value [default: `value`, or the whole row as JSON]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l delimiter -d 'Character between the columns of a CSV file, or `tab` [default: detected]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
@@ -227,7 +238,11 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l dry-run -d 'Check the file without writing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l keep-going -d 'Continue after a line that failed'
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l no-header -d 'The CSV file has no header, only a key and a value in each row'
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l base64 -d 'The keys and values in the file are base64'
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l last-wins -d 'Accept several rows with the same key, and keep the value of the last one'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -1292,6 +1307,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l reverse -d 'Show the newest entries first'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l all -d 'Show each entry of bookkeeping, such as elections and starts of nodes; any filter does so too'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s f -l follow -d 'Keep printing new entries until interrupted, or until --limit is reached'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l csv -d 'Print comma-separated values with a header line; times, keys and values are as with -o json'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
@@ -2150,6 +2166,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l all -d 'Stop all local clusters'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l purge -d 'Also delete data, identities and logs (asks for confirmation)'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l yes -d 'Skip the confirmation'
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -l dry-run -d 'Show what would be stopped and deleted, and change nothing'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from down" -s h -l help -d 'Print help (see more with \'--help\')'

@@ -7,7 +7,7 @@ use clap::error::ContextKind;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 
-use crate::base::arguments::{Environment, GlobalArguments, cluster_name};
+use crate::base::arguments::{Environment, GlobalArguments};
 use crate::base::facts;
 use crate::entry::habits::{command_places, context_text, refusal_of, translated};
 use crate::entry::help;
@@ -51,22 +51,16 @@ pub fn advice(line: &TypedLine, selection: &[String]) -> Option<Advice> {
             let own = with(&without("--print-value-only"), 0, &[])?;
             Some(("for keys and values, with a tab between them: ", own).into())
         }
-        ["describe", "node" | "nodes" | "member" | "pod", ..] => with(line, 2, &["inspect"]),
-        ["delete" | "rm" | "remove", "cluster", _] => with(line, 2, &["cluster", "down"]),
-        ["delete" | "rm" | "remove", "node" | "member", ..] | ["submit", "delete", "node" | "member", ..] => {
-            with(line, 2 + usize::from(words[0] == "submit"), &["member", "remove"])
-        }
-        ["rm", name, ..] if cluster_name(name).is_ok() => {
-            let (key, node) = (with(line, 1, &["submit", "delete"])?, with(line, 1, &["member", "remove"])?);
-            Some(("for a key: ", key, "\nfor a node: ", node).into())
-        }
+        // `delete` is a real command, whose key these words would be.
+        ["delete", "cluster", _] => with(line, 2, &["cluster", "down"]),
+        ["delete", "node" | "member", ..] => with(line, 2, &["member", "remove", "--plan"]),
+        ["submit", "delete", "node" | "member", ..] => with(line, 3, &["member", "remove", "--plan"]),
         ["cluster", "rm" | "remove" | "delete" | "destroy" | "purge", name, ..] => {
             let global = GlobalArguments { cluster: value_of(selection, "--cluster"), ..GlobalArguments::default() };
             selection::cluster_with_node(&global, &Environment::read(), name).map(|_| stop_or_remove(name))
         }
         ["cluster", "up", ..] if has("--scale") => scale(line, &words),
         ["leader", "transfer", _, ..] => with(line, 2, &["leader", "transfer", "--to"]),
-        ["transfer", _, ..] => with(line, 1, &["leader", "transfer", "--to"]),
         ["unlock", name, ..] => {
             let queue = raftctl("scan").with(quoted(&format!("{name}/"))).with("--sort created");
             Some(("end the holder's process with Ctrl-C or `kill`; its key is the first in: ", queue).into())

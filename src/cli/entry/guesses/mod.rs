@@ -302,6 +302,7 @@ mod tests {
         for (_, pattern) in GUESSES.iter().flat_map(|guess| guess.ways) {
             let example = |word: &str| match word.trim_matches(['[', ']']) {
                 "N" => "3".to_owned(),
+                "DURATION" => "3s".to_owned(),
                 _ if is_placeholder(word) => "x".to_owned(),
                 _ => word.to_owned(),
             };
