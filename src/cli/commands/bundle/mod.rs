@@ -89,7 +89,7 @@ running. Offline commands read the bundle directly; FILE:NODE selects one node i
 it, compress it afterwards, for example with gzip.
 
 With --cluster CONTEXT, the running nodes send their status, events and metrics, and with --with-log their data. Their
-log files are not included. A bundle of local nodes on stdout omits the output of `inspect`, to save memory.
+log files are not included.
 
 With --redact-values the logs are rewritten: every byte of a value becomes x and the number of an incr becomes 0;
 keys, indexes, terms and times are kept. Snapshots contain values and are omitted, so the state before the first
@@ -188,12 +188,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     for node in &nodes {
         let mut may_open = FILES_OPEN_MAX / nodes.len();
         let mut files = of_node(node, &mut may_open);
-        // Stdout is the way out of a container, so it must work beside a node that uses most of the memory.
-        files.push(inspection(
-            context,
-            node,
-            arguments.is_printed().then_some("that needs as much memory as the node"),
-        ));
+        files.push(inspection(context, node, None));
         match &scratch_dir {
             Some(scratch_dir) => {
                 parts.extend(files.into_iter().map(|file| without_program_output(&node.name, file, &mut left_out)));
@@ -276,7 +271,7 @@ fn write_bundle(
             .fix("select fewer nodes"));
     }
     let unreadable = if arguments.is_printed() {
-        write_to(context, &parts, io::stdout().lock()).map_err(|error| {
+        write_to(&parts, io::stdout().lock(), &bundling(context, &parts).beside_stream(context)).map_err(|error| {
             Failure::new(Code::OutputFailed, "the bundle on stdout is incomplete")
                 .because(&error)
                 .fix("check the program that reads it, then create the bundle again")
@@ -526,14 +521,17 @@ fn json<T: Serialize>(value: &T) -> Vec<u8> {
 /// `write_to` for a new file, which is durable when this returns.
 fn write(context: &Context, parts: &[Part], path: &Path) -> io::Result<Vec<(String, Range<u64>)>> {
     let file = private_file::create(path)?;
-    let unreadable = write_to(context, parts, &file)?;
+    let unreadable = write_to(parts, &file, &bundling(context, parts))?;
     sync(&file)?;
     Ok(unreadable)
 }
 
+fn bundling(context: &Context, parts: &[Part]) -> Progress {
+    Progress::new(context, "bundling", parts.iter().map(Part::length_bytes).sum())
+}
+
 /// Writes the archive. Returns the ranges of files that could not be read.
-fn write_to(context: &Context, parts: &[Part], out: impl io::Write) -> io::Result<Vec<(String, Range<u64>)>> {
-    let progress = Progress::new(context, "bundling", parts.iter().map(Part::length_bytes).sum());
+fn write_to(parts: &[Part], out: impl io::Write, progress: &Progress) -> io::Result<Vec<(String, Range<u64>)>> {
     let now_s = u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or(0);
     let mut writer = Writer::new(BufWriter::new(out), now_s);
     let mut unreadable = Vec::new();
@@ -544,7 +542,7 @@ fn write_to(context: &Context, parts: &[Part], out: impl io::Write) -> io::Resul
             Content::Copied { from, open, offset, length_bytes } => {
                 let again = if open.is_none() { File::open(from).ok() } else { None };
                 let file = open.as_ref().or(again.as_ref()).map(|file| file as &dyn DiskFile);
-                let ranges = copy(&mut writer, file, *offset, *length_bytes, &progress)?;
+                let ranges = copy(&mut writer, file, *offset, *length_bytes, progress)?;
                 unreadable.extend(ranges.into_iter().map(|range| (from.display().to_string(), range)));
             }
         }
