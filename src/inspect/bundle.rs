@@ -14,7 +14,7 @@ use raftctl_storage::ustar::BLOCK_BYTES;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::identify::{Finding, INSIDE_MAX, IdentifyError, identify_on, push_inside};
+use super::identify::{Finding, IdentifyError, identify_on, push_all_inside};
 use super::log::{Progress, Source};
 
 /// Name of the list of files, at the top of a bundle.
@@ -158,7 +158,7 @@ pub(super) fn describe(
     place: &dyn Fn(&str) -> PathBuf,
     progress: &Progress<'_>,
 ) -> io::Result<Finding> {
-    let mut finding = Finding::new(path, "bundle", "a support bundle of a cluster");
+    let mut finding = Finding::new(path, "bundle", "a support bundle of a cluster").checked();
     match manifest(disk.as_ref(), &place(MANIFEST_FILE)) {
         Ok(manifest) => {
             finding = finding
@@ -176,9 +176,7 @@ pub(super) fn describe(
     let names = disk.list(&place(""))?.into_iter().filter(|name| name != MANIFEST_FILE);
     let (nodes, files): (Vec<PathBuf>, Vec<PathBuf>) =
         names.map(|name| place(&name)).partition(|inside| disk.list(inside).is_ok());
-    for inside in files.iter().chain(&nodes).take(INSIDE_MAX) {
-        push_inside(disk, &mut finding, inside, progress);
-    }
+    push_all_inside(disk, &mut finding, path, [files, nodes].concat(), progress);
     Ok(finding)
 }
 

@@ -11,9 +11,12 @@ use raftctl_storage::etcd_file::EtcdFile;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::identify::{Finding, LAST_CHANGES, UNCHECKED};
+use super::identify::{Finding, LAST_CHANGES};
 use super::log::Progress;
 use super::text::printable;
+
+/// Why a database, unlike a backup, cannot be checked in full.
+pub(super) const NO_CHECKSUM: &str = "its values have no checksum";
 
 /// Number of changes that are shown.
 const CHANGES_SHOWN: u64 = 5;
@@ -34,7 +37,7 @@ pub(super) fn describe(disk: &dyn Disk, path: &Path, progress: &Progress<'_>) ->
         Err(error) => return Ok(Some(finding.damaged(error.to_string()))),
     }
     let Some(stated) = file.sha256() else {
-        return Ok(Some(finding.fact(UNCHECKED, "its values have no checksum")));
+        return Ok(Some(finding.unchecked(NO_CHECKSUM)));
     };
     let mut computed = ring::digest::Context::new(&ring::digest::SHA256);
     file.read(&mut |part| {
@@ -45,7 +48,7 @@ pub(super) fn describe(disk: &dyn Disk, path: &Path, progress: &Progress<'_>) ->
         let damage = format!("{}: its content does not match the SHA-256 checksum at its end", path.display());
         finding = finding.damaged(damage);
     }
-    Ok(Some(finding))
+    Ok(Some(finding.checked()))
 }
 
 fn content(buckets: &BoltReader<'_>, changes_per_pass: u64) -> Result<Vec<(&'static str, Value)>, EtcdBackupError> {

@@ -47,6 +47,16 @@ pub fn format_of(disk: &dyn Disk, path: &Path) -> Option<Format> {
     }
 }
 
+/// The format whose magic number differs from these first bytes in exactly one byte, and the offset of that byte.
+pub(super) fn damaged_magic(start: &[u8]) -> Option<(Format, usize)> {
+    [(Format::Segment, SEGMENT_MAGIC), (Format::Snapshot, SNAPSHOT_MAGIC)].into_iter().find_map(|(format, magic)| {
+        let start = start.get(..magic.len())?;
+        let mut wrong = (0..magic.len()).filter(|at| start[*at] != magic[*at]);
+        let offset = wrong.next()?;
+        wrong.next().is_none().then_some((format, offset))
+    })
+}
+
 /// Whether a node gives this name to the file with its messages or its events.
 pub fn has_name_of_process_log(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();

@@ -1,11 +1,11 @@
 //! Identifies files and directories of raftctl, and describes their content. The content decides what a file is; its
 //! name counts only if the content is not enough. Private keys are listed, but never shown.
 
+mod credentials;
 mod log_overview;
 
-use std::fs;
+use std::collections::HashMap;
 use std::io;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -17,17 +17,17 @@ use raftctl_storage::layout::files::{self, Folder, KnownFile};
 use raftctl_storage::layout::{self, NodeFile, RunFile, parse_segment_name};
 use raftctl_storage::segment::{SEGMENT_MAGIC, SEGMENT_VERSION};
 use raftctl_storage::snapshot_file;
+use raftctl_storage::starts::{self, StartsError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use x509_parser::pem::Pem;
-use x509_parser::prelude::GeneralName;
 
+use self::log_overview::directories_above;
 pub(super) use self::log_overview::{LogOverview, settings_above};
 use super::entry::{ConfigView, time_text};
 use super::etcd_member::{self, EtcdMember};
 use super::export::EXPORT_SCHEMA;
-use super::format::{SNIFF_BYTES, begins_process_log};
+use super::format::{Format, SNIFF_BYTES, begins_process_log, damaged_magic};
 use super::log::{Progress, Source};
 use super::picture::SegmentPicture;
 use super::recovery_plan::Plan;
@@ -39,8 +39,17 @@ use super::{bundle, etcd_backup, snapshot};
 pub const LAST_ENTRIES: &str = "last_entries";
 pub const LAST_CHANGES: &str = "last_changes";
 
-/// The fact that says why a file without damage may still not be intact.
-pub const UNCHECKED: &str = "unchecked";
+/// The fact that says why a file without damage may still not be intact. Every finding has it until a reader claims
+/// to have checked the file.
+const UNCHECKED: &str = "unchecked";
+
+/// The value of that fact if no reader has said anything else.
+pub const NOT_READ: &str = "it was only identified";
+
+/// The fact that lists the parts of a snapshot whose digests were not compared with the state.
+pub const UNCHECKED_DIGESTS: &str = "unchecked_digests";
+
+const SEGMENT: &str = "a segment of a Raft log";
 
 const EXPORT: &str = "an export of a Raft log";
 
@@ -60,8 +69,8 @@ const NOT_BY_NAME: [KnownFile; 9] = [
 /// Largest text file that is read whole.
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
 
-/// Maximum number of listed entries of one directory.
-pub(super) const INSIDE_MAX: usize = 1_000;
+/// Maximum number of entries of one directory that are examined.
+const INSIDE_MAX: usize = 1_000;
 
 /// Description of one path.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -73,7 +82,7 @@ pub struct Finding {
     /// certificate private-key node-log node-events lock reserve in-use recovering superseded removed outdated starts
     /// set-aside temporary home bundle status inspection redacted recovery-scan recovery-plan story history document
     /// manifest etcd-member etcd-log etcd-snapshot`, and the other kinds in `storage::layout::files`; for a part of a
-    /// directory also `foreign other unreadable`.
+    /// directory also `foreign other unreadable omitted`.
     pub kind: &'static str,
     /// One sentence without a full stop.
     pub about: String,
@@ -129,12 +138,13 @@ pub(super) fn identify_on(
 }
 
 impl Finding {
+    /// A finding that counts as not checked, until `checked` or `damaged` is called.
     pub fn new(path: &Path, kind: &'static str, about: impl Into<String>) -> Finding {
         Finding {
             path: path.to_path_buf(),
             kind,
             about: about.into(),
-            facts: Vec::new(),
+            facts: vec![(UNCHECKED, NOT_READ.into())],
             damage: Vec::new(),
             picture: Vec::new(),
             inside: Vec::new(),
@@ -147,18 +157,50 @@ impl Finding {
         self
     }
 
+    /// Claims that all of the file was read and checked. For a directory, each part makes its own claim.
+    #[must_use]
+    pub fn checked(mut self) -> Finding {
+        self.facts.retain(|(name, _)| *name != UNCHECKED);
+        self
+    }
+
+    /// Says why the file was checked only in part.
+    #[must_use]
+    pub fn unchecked(self, reason: &str) -> Finding {
+        self.checked().fact(UNCHECKED, reason)
+    }
+
     #[must_use]
     pub fn damaged(mut self, damage: String) -> Finding {
         self.damage.push(damage);
-        self
+        self.checked()
+    }
+
+    /// Why this may not be intact, although it has no damage; none if it was checked.
+    pub fn why_unchecked(&self) -> Option<&str> {
+        self.facts.iter().find(|(name, _)| *name == UNCHECKED).and_then(|(_, reason)| reason.as_str())
+    }
+
+    /// A part of a directory that raftctl has not written, or that is damaged beyond recognition.
+    pub fn foreign(path: &Path) -> Finding {
+        Finding::new(path, "foreign", "not a raftctl file or directory").unchecked("its format is unknown")
+    }
+
+    /// Shortens the entries of a directory to those that are examined. The result stands for the others, if any.
+    pub fn omit_excess(directory: &Path, entries: &mut Vec<PathBuf>) -> Option<Finding> {
+        let count = entries.len().checked_sub(INSIDE_MAX).filter(|count| *count > 0)?;
+        entries.truncate(INSIDE_MAX);
+        let reason = format!("only the first {INSIDE_MAX} of its {} entries were examined", INSIDE_MAX + count);
+        let finding = Finding::new(directory, "omitted", "the omitted entries of a large directory");
+        Some(finding.fact("count", count).unchecked(&reason))
     }
 
     fn of_known(path: &Path, file: &KnownFile) -> Finding {
         Finding::new(path, file.kind, file.about)
     }
 
-    pub(super) fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> Finding {
-        Finding::new(path, "unreadable", format!("cannot read it: {error}"))
+    pub fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> Finding {
+        Finding::new(path, "unreadable", format!("cannot read it: {error}")).unchecked("it cannot be read")
     }
 
     /// The first part that could not be read, and so was not checked.
@@ -174,7 +216,7 @@ impl Finding {
 
 fn directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Result<Option<Finding>> {
     let has = |name: &str| disk.exists(&path.join(name)).unwrap_or(false);
-    if is_temporary(path) {
+    if has_temporary_name(path) && !has("node.yaml") && !has("hard_state") {
         return Ok(Some(temporary(path)));
     }
     if files::DAMAGED.has_name(&file_name(path)) {
@@ -191,31 +233,31 @@ fn directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::
         }
     }
     if has(bundle::INSPECTION_FILE) || has("node.yaml") {
-        let finding = Finding::new(path, "node-directory", "the directory of a node");
+        let finding = Finding::new(path, "node-directory", "the directory of a node").checked();
         return with_files_of(Folder::Node, disk, finding, progress).map(Some);
     }
     if has(bundle::MANIFEST_FILE) {
         return bundle::describe(disk, path, &|name| path.join(name), progress).map(Some);
     }
     if has("cluster.yaml") {
-        let mut finding = Finding::new(path, "cluster-directory", "a local cluster");
+        let mut finding = Finding::new(path, "cluster-directory", "a local cluster").checked();
         let parts = ["cluster.yaml", "ca", "client"].into_iter().filter(|name| has(name));
         parts.for_each(|name| push_inside(disk, &mut finding, &path.join(name), progress));
         return with_children(disk, finding, &path.join("nodes"), progress).map(Some);
     }
     if has("cert.pem") || has("ca.pem") {
-        let finding = Finding::of_known(path, &files::IDENTITY);
+        let finding = Finding::of_known(path, &files::IDENTITY).checked();
         return with_children(disk, finding, path, progress).map(Some);
     }
     let entries = sorted_entries(disk, path)?;
     if entries.iter().any(|entry| segment_like(entry)) {
         let overview = LogOverview::of_log(disk, path, progress);
         let finding = overview.with_owner(disk.as_ref(), Finding::of_known(path, &files::LOG));
-        let finding = with_doubt_about_end(overview.describe_with_entries(finding), overview.has_torn_write());
-        return with_segments(disk, finding, path, &overview, progress).map(Some);
+        let finding = overview.describe_with_entries(finding);
+        return Ok(Some(with_segments(disk, finding, path, &overview, progress)));
     }
     if entries.iter().any(|entry| snapshot_like(entry)) {
-        let finding = Finding::of_known(path, &files::SNAPSHOTS);
+        let finding = Finding::of_known(path, &files::SNAPSHOTS).checked();
         return with_children(disk, finding, path, progress).map(Some);
     }
     let is_cluster = |entry: &&PathBuf| disk.exists(&entry.join("cluster.yaml")).unwrap_or(false);
@@ -246,7 +288,7 @@ fn data_directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) ->
     }
     let finding = with_files_of(Folder::Data, disk, finding, progress)?;
     let finding = with_children(disk, finding, &layout::snapshot_dir(path), progress)?;
-    with_segments(disk, finding, &layout::log_dir(path), &overview, progress)
+    Ok(with_segments(disk, finding, &layout::log_dir(path), &overview, progress))
 }
 
 /// Adds everything in the directory of a node, or in its data directory, except for the log and the snapshots.
@@ -259,6 +301,7 @@ fn with_files_of(
     let mut paths = sorted_entries(disk, &finding.path)?;
     let known = |path: &Path| files::find(folder, &file_name(path));
     paths.sort_by_key(|path| files::ALL.iter().position(|file| Some(file) == known(path)).unwrap_or(usize::MAX));
+    let omitted = Finding::omit_excess(&finding.path, &mut paths);
     for path in paths {
         match known(&path) {
             Some(&(files::LOG | files::SNAPSHOTS)) => {}
@@ -270,6 +313,7 @@ fn with_files_of(
             _ => push_inside(disk, &mut finding, &path, progress),
         }
     }
+    finding.inside.extend(omitted);
     Ok(finding)
 }
 
@@ -280,7 +324,7 @@ fn with_children(
     progress: &Progress<'_>,
 ) -> io::Result<Finding> {
     match sorted_entries(disk, folder) {
-        Ok(paths) => paths.iter().for_each(|path| push_inside(disk, &mut finding, path, progress)),
+        Ok(paths) => push_all_inside(disk, &mut finding, folder, paths, progress),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => finding.inside.push(Finding::unreadable(folder, &error)),
     }
@@ -294,31 +338,47 @@ fn with_segments(
     folder: &Path,
     overview: &LogOverview,
     progress: &Progress<'_>,
-) -> io::Result<Finding> {
-    if disk.list(folder).is_ok() {
-        for path in sorted_entries(disk, folder)? {
-            let drawn = overview.pictures.iter().find(|picture| Path::new(&picture.file) == path);
-            match drawn {
-                Some(picture) => finding.inside.push(drawn_segment(&path, picture)),
-                None if overview.unreadable.iter().any(|listed| listed.path == path) => {}
-                None => push_inside(disk, &mut finding, &path, progress),
-            }
+) -> Finding {
+    let drawn: HashMap<&Path, &SegmentPicture> =
+        overview.pictures.iter().map(|picture| (Path::new(&picture.file), picture)).collect();
+    let mut others = Vec::new();
+    for path in sorted_entries(disk, folder).unwrap_or_default() {
+        match drawn.get(path.as_path()) {
+            Some(picture) => finding.inside.push(drawn_segment(&path, picture)),
+            None if overview.unreadable.iter().any(|listed| listed.path == path) => {}
+            None => others.push(path),
         }
     }
-    Ok(finding)
+    push_all_inside(disk, &mut finding, folder, others, progress);
+    finding
+}
+
+/// Adds these entries of `folder`, or as many as are examined.
+pub(super) fn push_all_inside(
+    disk: &Arc<dyn Disk>,
+    finding: &mut Finding,
+    folder: &Path,
+    mut paths: Vec<PathBuf>,
+    progress: &Progress<'_>,
+) {
+    let omitted = Finding::omit_excess(folder, &mut paths);
+    for path in paths {
+        push_inside(disk, finding, &path, progress);
+    }
+    finding.inside.extend(omitted);
 }
 
 /// Adds a part of a directory. A part that cannot be read, or is not from raftctl, is listed as such, so that the rest
 /// is shown.
-pub(super) fn push_inside(disk: &Arc<dyn Disk>, finding: &mut Finding, path: &Path, progress: &Progress<'_>) {
+fn push_inside(disk: &Arc<dyn Disk>, finding: &mut Finding, path: &Path, progress: &Progress<'_>) {
     finding.inside.push(match identify_on(disk, path, progress) {
         Ok(mut inside) => {
             inside.facts.retain(|(name, _)| ![LAST_ENTRIES, LAST_CHANGES].contains(name));
             inside
         }
-        Err(IdentifyError::Foreign { .. }) => Finding::new(path, "foreign", "not a raftctl file or directory"),
+        Err(IdentifyError::Foreign { .. }) => Finding::foreign(path),
         Err(IdentifyError::Read { source, .. }) => Finding::unreadable(path, &source),
-        Err(IdentifyError::Archive(error)) => Finding::new(path, "unreadable", error.to_string()),
+        Err(IdentifyError::Archive(error)) => Finding::unreadable(path, &error),
     });
 }
 
@@ -327,12 +387,12 @@ fn file(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Resul
     let name = name_in_bundle(disk.as_ref(), path);
     let opened = disk.open(path)?;
     let length = opened.length_bytes()?;
-    if !matches!(name.as_str(), "reset.key") {
+    if name != credentials::RESET_KEY {
         start.resize(SNIFF_BYTES, 0);
         let have = opened.read_at(&mut start, 0)?;
         start.truncate(have);
     }
-    if is_temporary(path) {
+    if is_unfinished(disk.as_ref(), path) {
         return Ok(Some(temporary(path)));
     }
     if let Some(known) = in_own_folder(path, &name) {
@@ -347,17 +407,23 @@ fn file(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Resul
     if snapshot::is_snapshot(&name, &start) {
         return Ok(Some(snapshot::snapshot(disk.as_ref(), path, &name, progress)));
     }
+    if let Some(finding) = with_damaged_magic(path, &start) {
+        return Ok(Some(finding));
+    }
     if let Some(finding) = etcd_backup::describe(disk.as_ref(), path, progress)? {
         return Ok(Some(finding));
     }
     if let Some(finding) = etcd_member::describe_lone_snapshot(disk.as_ref(), path, &start, length)? {
         return Ok(Some(finding));
     }
-    if contains(&start, b"PRIVATE KEY-----") || name == "reset.key" {
-        return Ok(Some(private_key(path)?));
+    if has_temporary_name(path) {
+        return Ok(Some(temporary(path)));
     }
-    if start.starts_with(b"-----BEGIN CERTIFICATE-----") {
-        return Ok(Some(certificate(path, &start)));
+    if let Some(finding) = credentials::describe(path, &name, &start) {
+        return Ok(Some(finding));
+    }
+    if files::STARTS.has_name(&name) {
+        return starts_file(disk.as_ref(), path).map(Some);
     }
     if begins_process_log(&start) || files::PROCESS_LOG.has_name(&name) {
         return node_log(path, length).map(Some);
@@ -384,7 +450,7 @@ fn in_own_folder(path: &Path, name: &str) -> Option<&'static KnownFile> {
 fn log_file(disk: &Arc<dyn Disk>, path: &Path, start: &[u8], progress: &Progress<'_>) -> Option<Finding> {
     if let Some(member) = EtcdMember::find(disk, path).filter(EtcdMember::has_log) {
         let overview = LogOverview::of_log(disk, path, progress);
-        return Some(with_doubt_about_end(member.describe_log(&overview), overview.has_torn_write()));
+        return Some(member.describe_log(&overview));
     }
     if start.starts_with(&SEGMENT_MAGIC) || segment_like(path) {
         return Some(segment(disk, path, progress));
@@ -396,13 +462,31 @@ fn log_file(disk: &Arc<dyn Disk>, path: &Path, start: &[u8], progress: &Progress
     })
 }
 
-/// Without the other files of its node, a log that was truncated looks like one that a crash has left.
-fn with_doubt_about_end(finding: Finding, may_be_truncated: bool) -> Finding {
-    if may_be_truncated { finding.fact(UNCHECKED, "its end may be missing") } else { finding }
+/// A segment or a snapshot that has one wrong byte in its magic number, and a name that says nothing.
+fn with_damaged_magic(path: &Path, start: &[u8]) -> Option<Finding> {
+    let (finding, offset) = match damaged_magic(start)? {
+        (Format::Segment, offset) => (Finding::new(path, "segment", SEGMENT), offset),
+        (_, offset) => (Finding::new(path, "snapshot", snapshot::ABOUT), offset),
+    };
+    let damage =
+        format!("{} at byte {offset}: header: the magic number of a {} is damaged", path.display(), finding.kind);
+    Some(finding.damaged(damage))
+}
+
+fn starts_file(disk: &dyn Disk, path: &Path) -> io::Result<Finding> {
+    let finding = Finding::of_known(path, &files::STARTS);
+    match starts::read(disk, disk::parent(path)) {
+        Ok(Some(_)) => Ok(finding.checked()),
+        Ok(None) => Ok(finding),
+        Err(StartsError::Io(error)) => Err(error),
+        Err(_) => Ok(finding.damaged(format!("{}: it has invalid contents", path.display()))),
+    }
 }
 
 fn text_file(disk: &Arc<dyn Disk>, path: &Path, name: &str) -> io::Result<Option<Finding>> {
-    let Ok(text) = text::decode(&disk::read_whole(disk.as_ref(), path, TEXT_BYTES_MAX)?) else { return Ok(None) };
+    let bytes = disk::read_whole(disk.as_ref(), path, TEXT_BYTES_MAX)?;
+    // Bytes that are no text must still count as damage in a file that a node needs.
+    let text = text::decode(&bytes).unwrap_or_default();
     if let Some(finding) = bundle::document(path, name, &text) {
         return Ok(Some(finding));
     }
@@ -415,16 +499,14 @@ fn text_file(disk: &Arc<dyn Disk>, path: &Path, name: &str) -> io::Result<Option
     match NodeFile::parse(&text) {
         Ok(node) => return Ok(Some(node_file(path, &node))),
         Err(error) if name == "node.yaml" => {
-            let mut finding = Finding::new(path, "node-file", "the unreadable settings of a node");
-            finding.damage.push(format!("{}: {error}", path.display()));
-            return Ok(Some(finding));
+            let finding = Finding::new(path, "node-file", "the unreadable settings of a node");
+            return Ok(Some(finding.damaged(format!("{}: {error}", path.display()))));
         }
         Err(_) => {}
     }
     if name == "run.json" {
-        let mut finding = Finding::new(path, "run-file", "an unreadable record of the process that ran here");
-        finding.damage.push(format!("{}: it has invalid contents", path.display()));
-        return Ok(Some(finding));
+        let finding = Finding::new(path, "run-file", "an unreadable record of the process that ran here");
+        return Ok(Some(finding.damaged(format!("{}: it has invalid contents", path.display()))));
     }
     let cluster = serde_yaml::from_str::<serde_yaml::Value>(&text).ok();
     let cluster_name = cluster.as_ref().and_then(|value| value.get("cluster")).and_then(|value| value.as_str());
@@ -463,6 +545,7 @@ fn document(path: &Path, schema: &str, text: &str) -> Finding {
                     .fact("lost", plan.lost)
             })
         }
+        "raftctl.item" => Finding::new(path, "document", "keys and values, as `raftctl scan` prints them"),
         "raftctl.story" => Finding::new(path, "story", "a recorded story; raftctl view plays it"),
         "raftctl.operation" => {
             Finding::new(path, "history", "operations of clients, for raftctl check linearizable --history")
@@ -478,7 +561,7 @@ fn document(path: &Path, schema: &str, text: &str) -> Finding {
 fn with_facts_of<T: DeserializeOwned>(finding: Finding, text: &str, add: fn(Finding, T) -> Finding) -> Finding {
     match serde_json::from_str(text) {
         _ if text.is_empty() => finding,
-        Ok(value) => add(finding, value),
+        Ok(value) => add(finding, value).unchecked("only its syntax was checked"),
         Err(error) => {
             let damage = format!("{}: {error}", finding.path.display());
             finding.damaged(damage)
@@ -488,9 +571,8 @@ fn with_facts_of<T: DeserializeOwned>(finding: Finding, text: &str, add: fn(Find
 
 fn segment(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> Finding {
     let in_place = LogOverview::of_segment_in_place(disk, path, progress);
-    let is_alone = in_place.is_none();
     let overview = in_place.unwrap_or_else(|| LogOverview::of_log(disk, path, progress));
-    let mut finding = overview.with_owner(disk.as_ref(), Finding::new(path, "segment", "a segment of a Raft log"));
+    let mut finding = overview.with_owner(disk.as_ref(), Finding::new(path, "segment", SEGMENT));
     if let Some(header) = overview.header {
         finding = finding
             .fact("storage_id", header.storage.to_string())
@@ -498,13 +580,13 @@ fn segment(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> Findin
             .fact("opened", header.cause.word())
             .fact("first_index", header.first.0);
     }
-    let finding = overview.describe_with_entries(finding.fact("format_version", SEGMENT_VERSION));
-    with_doubt_about_end(finding, is_alone && (overview.ends_abruptly || overview.has_torn_write()))
+    overview.describe_with_entries(finding.fact("format_version", SEGMENT_VERSION))
 }
 
 fn drawn_segment(path: &Path, picture: &SegmentPicture) -> Finding {
     let index = |index: Option<u64>| index.map_or(Value::Null, Value::from);
-    Finding::new(path, "segment", "a segment of a Raft log")
+    Finding::new(path, "segment", SEGMENT)
+        .checked()
         .fact("sequence", picture.sequence)
         .fact("opened", picture.opened)
         .fact("first", index(picture.first))
@@ -516,7 +598,9 @@ fn drawn_segment(path: &Path, picture: &SegmentPicture) -> Finding {
 /// Describes what a repair has moved out of a log. These parts are kept for people, and not checked.
 fn set_aside(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
     let mut finding = Finding::of_known(path, &files::DAMAGED);
-    for entry in sorted_entries(disk, path)? {
+    let mut entries = sorted_entries(disk, path)?;
+    finding.inside.extend(Finding::omit_excess(path, &mut entries));
+    for entry in entries {
         let inside = match disk.list(&entry).is_ok() {
             true => set_aside(disk, &entry)?,
             false => {
@@ -529,14 +613,22 @@ fn set_aside(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
     Ok(finding)
 }
 
-/// Whether a file is temporary by its name. Unfinished snapshots are not, because their content identifies them.
-fn is_temporary(path: &Path) -> bool {
-    let name = file_name(path);
-    name.ends_with(TEMPORARY_ENDING) && !name.ends_with(".snap.tmp")
+fn has_temporary_name(path: &Path) -> bool {
+    file_name(path).ends_with(TEMPORARY_ENDING)
+}
+
+/// Whether a node may still be writing this file. Elsewhere, the name of a temporary file means nothing.
+fn is_unfinished(disk: &dyn Disk, path: &Path) -> bool {
+    let has = |directory: &Path, file: KnownFile| disk.exists(&file.path_in(directory)).unwrap_or(false);
+    let is_of_node = |directory: &PathBuf| has(directory, files::SETTINGS) || has(directory, files::HARD_STATE);
+    has_temporary_name(path) && directories_above(disk, path).iter().any(is_of_node)
 }
 
 fn temporary(path: &Path) -> Finding {
-    Finding::new(path, "temporary", "a temporary file; never read, and deleted at the next start")
+    if file_name(path).ends_with(".snap.tmp") {
+        return Finding::new(path, "snapshot-part", "an unfinished snapshot; not used yet");
+    }
+    Finding::new(path, "temporary", "a temporary file; a node deletes its own at the next start")
         .fact("written", modified(path))
 }
 
@@ -555,10 +647,21 @@ fn newest_config_of_snapshots(disk: &Arc<dyn Disk>, path: &Path) -> Option<Confi
 }
 
 fn hard_state_file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
-    let inspection = hard_state::inspect_on(disk.as_ref(), path)?;
-    let mut finding = Finding::of_known(path, &files::HARD_STATE);
+    let mut inspection = hard_state::inspect_on(disk.as_ref(), path)?;
+    // Only the other files of a data directory show that it was closed, so nothing is assumed about a single copy.
+    let is_alone = !inspection.in_use && !disk.exists(&layout::log_dir(disk::parent(path)))?;
+    inspection.in_use |= is_alone;
+    let mut finding = Finding::of_known(path, &files::HARD_STATE).checked();
     match inspection.choose() {
         Ok(chosen) => {
+            if let Some(number) = chosen.damaged_slot {
+                let place = format!("{} at byte {}", path.display(), number * hard_state::SLOT_BYTES);
+                finding = if is_alone {
+                    finding.damaged(format!("{place}: hard state: one slot is invalid, and the other one is intact"))
+                } else {
+                    finding.unchecked("one of its two slots is damaged, or its write was interrupted")
+                };
+            }
             let slot = chosen.slot;
             finding = finding
                 .fact("format_version", HARD_STATE_VERSION)
@@ -571,7 +674,7 @@ fn hard_state_file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
                 .fact("updates", slot.counter)
                 .fact("closed_cleanly", slot.clean_end.is_some());
         }
-        Err(damage) => finding.damage.push(damage.to_string()),
+        Err(damage) => finding = finding.damaged(damage.to_string()),
     }
     for (number, slot) in inspection.slots.iter().enumerate() {
         let says = slot.as_ref().map_or_else(ToString::to_string, |slot| format!("intact, update {}", slot.counter));
@@ -582,6 +685,7 @@ fn hard_state_file(disk: &Arc<dyn Disk>, path: &Path) -> io::Result<Finding> {
 
 fn node_file(path: &Path, node: &NodeFile) -> Finding {
     Finding::of_known(path, &files::SETTINGS)
+        .checked()
         .fact("cluster", node.cluster.clone())
         .fact("cluster_id", node.cluster_id.to_string())
         .fact("name", node.name.clone())
@@ -597,6 +701,7 @@ fn run_file(disk: &dyn Disk, path: &Path, run: &RunFile) -> Finding {
     let alive = if disk.is_read_only() { None } else { run.is_alive().ok() };
     let alive = alive.map_or(Value::Null, Value::from);
     Finding::of_known(path, &files::RUN)
+        .checked()
         .fact("pid", run.pid)
         .fact("alive", alive)
         .fact("started", run.started.clone())
@@ -605,51 +710,6 @@ fn run_file(disk: &dyn Disk, path: &Path, run: &RunFile) -> Finding {
 
 fn node_log(path: &Path, length: u64) -> io::Result<Finding> {
     Ok(Finding::of_known(path, &files::PROCESS_LOG).fact("bytes", length).fact("written", modified(path)))
-}
-
-/// Says only that a private key exists and who may read it, never what is in it.
-fn private_key(path: &Path) -> io::Result<Finding> {
-    use std::os::unix::fs::PermissionsExt as _;
-    let metadata = fs::metadata(path).ok();
-    let mode = metadata.map_or(Value::Null, |found| format!("{:04o}", found.permissions().mode() & 0o777).into());
-    Ok(Finding::new(path, "private-key", "a private key, which is not shown").fact("mode", mode))
-}
-
-fn certificate(path: &Path, pem: &[u8]) -> Finding {
-    let mut finding = Finding::new(path, "certificate", "identifies its holder");
-    let parsed = Pem::iter_from_buffer(pem).next().and_then(Result::ok);
-    let Some(pem) = parsed else {
-        finding.damage.push(format!("{}: incomplete certificate", path.display()));
-        return finding;
-    };
-    let Ok(certificate) = pem.parse_x509() else {
-        finding.damage.push(format!("{}: cannot parse the certificate", path.display()));
-        return finding;
-    };
-    let names = certificate.subject_alternative_name().ok().flatten();
-    let names: Vec<String> =
-        names.map(|names| names.value.general_names.iter().filter_map(name_text).collect()).unwrap_or_default();
-    let time = |seconds: i64| jiff::Timestamp::from_second(seconds).map_or(Value::Null, |t| Value::from(t.to_string()));
-    let validity = certificate.validity();
-    finding
-        .fact("subject", certificate.subject().to_string())
-        .fact("issuer", certificate.issuer().to_string())
-        .fact("names", names)
-        .fact("authority", certificate.is_ca())
-        .fact("not_before", time(validity.not_before.timestamp()))
-        .fact("expires", time(validity.not_after.timestamp()))
-}
-
-fn name_text(name: &GeneralName<'_>) -> Option<String> {
-    match name {
-        GeneralName::URI(text) | GeneralName::DNSName(text) => Some((*text).to_owned()),
-        GeneralName::IPAddress(bytes) => {
-            let short = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
-            let address = short.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from));
-            address.ok().map(|address| address.to_string())
-        }
-        _ => None,
-    }
 }
 
 fn segment_like(path: &Path) -> bool {
@@ -674,11 +734,7 @@ fn file_name(path: &Path) -> String {
 }
 
 fn sorted_entries(disk: &Arc<dyn Disk>, folder: &Path) -> io::Result<Vec<PathBuf>> {
-    Ok(disk.list(folder)?.into_iter().take(INSIDE_MAX).map(|name| folder.join(name)).collect())
-}
-
-fn contains(bytes: &[u8], part: &[u8]) -> bool {
-    bytes.windows(part.len()).any(|window| window == part)
+    Ok(disk.list(folder)?.into_iter().map(|name| folder.join(name)).collect())
 }
 
 /// A path may have bytes that are no text. JSON shows them as �, like all messages.
@@ -692,38 +748,9 @@ fn as_map<S: serde::Serializer>(facts: &[(&'static str, Value)], serializer: S) 
 
 #[cfg(test)]
 mod tests {
-    use std::ffi::OsStr;
-    use std::os::unix::ffi::OsStrExt as _;
+    use std::fs;
 
     use super::*;
-
-    /// Certificate for n1.example, 192.0.2.1 and 2001:db8::1.
-    const CERTIFICATE: &str = "\
------BEGIN CERTIFICATE-----
-MIIBojCCAUigAwIBAgIUbfMAGj52HvKBM74uYa4MYdSlFEcwCgYIKoZIzj0EAwIw
-DTELMAkGA1UEAwwCbjEwIBcNMjYxMjIyMDgyOTU5WhgPMjEyNjExMjgwODI5NTla
-MA0xCzAJBgNVBAMMAm4xMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEbwymdx/L
-S0N24AkM987WdLTBWMDgtZbghJpl/U9pQjup+5EzIwLcWTBCLvBaVrq5SKS6OfXZ
-KxhMQe+iapeFiKOBgzCBgDAdBgNVHQ4EFgQUwiIG37hj4CDpq3056hbRUAySkvcw
-HwYDVR0jBBgwFoAUwiIG37hj4CDpq3056hbRUAySkvcwDwYDVR0TAQH/BAUwAwEB
-/zAtBgNVHREEJjAkggpuMS5leGFtcGxlhwTAAAIBhxAgAQ24AAAAAAAAAAAAAAAB
-MAoGCCqGSM49BAMCA0gAMEUCIQDeStD6G3gbx6V1icq0HvkzPM8wIgz3qOmYFdcN
-USHvPQIgVxrfEDTBcvhuPKTmn2ZU7z9mIxwvTo/sqLcZI/Tj9q0=
------END CERTIFICATE-----
-";
-
-    #[test]
-    fn a_certificate_is_described_with_all_its_names_and_addresses() {
-        let found = certificate(Path::new("cert.pem"), CERTIFICATE.as_bytes());
-        assert!(found.facts.contains(&("names", json!(["n1.example", "192.0.2.1", "2001:db8::1"]))), "{found:?}");
-    }
-
-    #[test]
-    fn a_path_that_is_no_text_can_be_written_as_json() {
-        let path = Path::new(OsStr::from_bytes(b"h\xe9ctor/cert.pem"));
-        let found = serde_json::to_value(certificate(path, CERTIFICATE.as_bytes())).unwrap();
-        assert_eq!(found["path"], "h\u{fffd}ctor/cert.pem");
-    }
 
     #[test]
     fn the_settings_of_a_node_are_identified_with_and_without_the_version_of_its_log() {

@@ -13,9 +13,9 @@
 //! writes a log as text and reads it back, and `redact` removes the values from a log. `identify` describes any file or
 //! directory, and `bundle` reads a support bundle. `survivor` reads what is left of a cluster, and `recovery_plan`
 //! plans how to continue from it. `outline` compares logs that are on different machines.
-//! `format` recognises a file by its first bytes, and `last_entries` keeps the end of a log. `snapshot` and
-//! `etcd_backup` describe files of these kinds. `node_logs` reads what nodes have logged, and `text` turns bytes into
-//! text that can be printed in one line.
+//! `format` recognises a file by its first bytes, `last_entries` keeps the end of a log, and `log_end` says whether
+//! that may be missing. `snapshot` and `etcd_backup` describe files of these kinds. `node_logs` reads what nodes have
+//! logged, and `text` turns bytes into text that can be printed in one line.
 //!
 //! These modules read what they can of running nodes, of copies and of damaged directories, and report the damage. Only
 //! `survivor` refuses a running node, and takes its lock for an instant to find out whether it runs. None of them
@@ -43,6 +43,7 @@ pub mod format;
 pub mod identify;
 pub mod last_entries;
 pub mod log;
+pub mod log_end;
 mod member_log;
 pub mod moment;
 pub mod node_logs;

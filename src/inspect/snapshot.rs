@@ -3,26 +3,25 @@
 use std::path::Path;
 
 use raftctl_kv::state_machine::Entry;
-use raftctl_storage::disk::{Disk, TEMPORARY_ENDING};
+use raftctl_storage::disk::Disk;
 use raftctl_storage::layout::{self, parse_partial_name, parse_snapshot_name};
 use raftctl_storage::snapshot_file::{self, SNAPSHOT_MAGIC, SnapshotError};
 use serde_json::{Value, json};
 
 use super::entry::{ConfigView, time_text};
-use super::identify::{Finding, LAST_CHANGES, modified, settings_above};
+use super::identify::{Finding, LAST_CHANGES, UNCHECKED_DIGESTS, modified, settings_above};
 use super::log::Progress;
 use super::text::printable;
+
+pub(super) const ABOUT: &str = "the state up to an entry";
 
 /// Whether a file is a complete or partial snapshot, by its first bytes or its name.
 pub(super) fn is_snapshot(name: &str, start: &[u8]) -> bool {
     start.starts_with(&SNAPSHOT_MAGIC) || parse_snapshot_name(name).is_some() || parse_partial_name(name).is_some()
 }
 
-/// Checks the whole file, unless a node is still writing or receiving it.
+/// Checks the whole file, unless a node is still receiving it.
 pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str, progress: &Progress<'_>) -> Finding {
-    if name.ends_with(TEMPORARY_ENDING) {
-        return Finding::new(path, "snapshot-part", "an unfinished snapshot; not used yet");
-    }
     if let Some(last) = parse_partial_name(name) {
         let length = disk.open(path).and_then(|file| file.length_bytes()).map_or(Value::Null, Value::from);
         return Finding::new(path, "snapshot-part", "a partly received snapshot; not used yet")
@@ -30,7 +29,7 @@ pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str, progress: &Prog
             .fact("last_term", last.term.0)
             .fact("received_bytes", length);
     }
-    let finding = with_header(disk, Finding::new(path, "snapshot", "the state up to an entry"));
+    let finding = with_header(disk, Finding::new(path, "snapshot", ABOUT));
     let (meta, overview) = match snapshot_file::overview(disk, path, progress) {
         Ok(found) => found,
         Err(SnapshotError::Io { source, .. }) => return Finding::unreadable(path, &source),
@@ -44,11 +43,13 @@ pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str, progress: &Prog
         }
     };
     let finding = finding
+        .checked()
         .fact("keys", overview.keys)
         .fact("sessions", overview.sessions)
         .fact("file_bytes", meta.size_bytes)
         .fact("digest", format!("{:016x}", meta.digest))
         .fact("digest_check", "whole")
+        .fact(UNCHECKED_DIGESTS, json!(["sessions", "leases", "history"]))
         .fact(LAST_CHANGES, overview.newest.iter().map(change).collect::<Value>());
     match parse_snapshot_name(name) {
         Some(named) if named != meta.last => {

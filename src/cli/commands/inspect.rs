@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::file_failures::{AFTER_FAILED_READ, cannot_read};
-use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::quoting::{path_argument, quoted_path};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::format::{Format, format_of};
@@ -27,8 +27,18 @@ mod summary;
 
 const AFTER_DAMAGED_COPY: &str = "keep this file, and copy it again from its source, or use another one";
 
-/// Maximum number of entries of one directory that are examined.
-const CHILDREN_MAX: usize = 1_000;
+/// With an older term and vote, a node could vote twice.
+const AFTER_DAMAGED_STATE: &str = "never put an older copy in its place; if the node's own file is damaged, replace \
+                                   the node as in docs/emergencies/damaged-node.md";
+
+const AFTER_DAMAGED_IDENTITY: &str = "copy it again from its source; if it is a node's only copy, replace the node as \
+                                      in docs/emergencies/damaged-node.md";
+
+const AFTER_UNKNOWN_FORMAT: &str = "specify a node, a segment, a snapshot, an export or a bundle; if it is a copy of \
+                                    one, its start is damaged, so copy it again from its source";
+
+/// Endings of the files of data that `submit -f` imports.
+const IMPORT_ENDINGS: [&str; 4] = [".csv", ".json", ".jsonl", ".env"];
 
 /// Identify raftctl files and directories, and show their contents
 #[derive(Clone, Debug, clap::Args)]
@@ -43,8 +53,9 @@ Examples:
   raftctl inspect demo.tar
   raftctl inspect with-log.tar:n1/data/hard_state
 
-The first line says whether anything is damaged; the exit code is then 7. For a log file, an export or a snapshot, it
-then shows whose it is, which entries and times it covers, and how it ends. Nodes, clusters and bundles are summarised.
+The first line says whether the path was checked, and whether anything is damaged; damage exits with 7. For a log file,
+an export or a snapshot, it then shows whose it is, which entries and times it covers, and how it ends. Nodes, clusters
+and bundles are summarised, with the files that were not checked.
 A diagram shows which parts of a log are covered by a snapshot, committed, synced, replaced, torn or damaged. -v lists
 every file and every field. Works while nodes are running, and changes nothing. Bundles are read directly; FILE:NODE
 selects one node in a bundle. Private keys are never printed.")]
@@ -63,7 +74,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     for argument in &arguments.paths {
         let path = &node_or_path(context, argument);
         let progress = Progress::new(context, format!("inspecting {}", argument.display()), bytes_to_read(path));
-        match identify_all(context, path, &|bytes| progress.advance(bytes)) {
+        match identify_all(path, &|bytes| progress.advance(bytes)) {
             Ok(found) => findings.extend(found),
             Err(error) => refused = refused.or(Some(refusal(&error))),
         }
@@ -74,23 +85,48 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         context.printer.document("raftctl.inspection/v1", &object! { findings: findings.clone() })?;
     }
     if let Some(damaged) = findings.iter().find(|finding| finding.is_damaged()) {
-        let failure = Failure::new(Code::Damaged, format!("{} is damaged", damaged.path.display()))
-            .cause(first_damage(damaged).unwrap_or_default());
-        let paths: Vec<String> = arguments.paths.iter().map(|path| quoted_path(path)).collect();
-        let rescue = raftctl("snapshot save").with(format_args!("rescued.db --from {}", paths.join(" ")));
-        return Err(match damaged.kind {
-            "etcd-member" => failure.fix(("keep a copy, and rescue the remaining data with ", rescue)),
-            "etcd-backup" | "document" | archive::OBJECT => failure.fix(AFTER_DAMAGED_COPY),
-            "snapshot" if Source::at(&damaged.path).data_dir().is_none() => failure.fix(AFTER_DAMAGED_COPY),
-            _ => failure.fix(AFTER_DAMAGE),
-        });
+        return Err(damage_failure(damaged, &arguments.paths));
     }
-    let unchecked = findings.iter().find_map(Finding::first_unreadable).map(|part| {
-        Failure::new(Code::Unreadable, format!("{} was not checked", part.path.display()))
-            .cause(part.about.clone())
-            .fix(AFTER_FAILED_READ)
-    });
-    refused.or(unchecked).map_or(Ok(Exit::Done), Err)
+    refused.or_else(|| findings.iter().find_map(unchecked_failure)).map_or(Ok(Exit::Done), Err)
+}
+
+/// The next step depends on the file that is damaged, not on the directory that was named.
+fn damage_failure(damaged: &Finding, arguments: &[PathBuf]) -> Failure {
+    let parts = damaged_parts(damaged);
+    let first = parts.iter().find_map(|part| part.damage.first());
+    let failure = Failure::new(Code::Damaged, format!("{} is damaged", damaged.path.display()))
+        .cause(first.cloned().unwrap_or_default());
+    // A log also reports the damage of its hard state. The last part with the same damage is the file itself.
+    let file = parts.iter().rfind(|part| part.damage.first() == first).unwrap_or(&damaged);
+    let paths: Vec<String> = arguments.iter().map(|path| quoted_path(path)).collect();
+    let rescue = raftctl("snapshot save").with(format_args!("rescued.db --from {}", paths.join(" ")));
+    match file.kind {
+        _ if damaged.kind == "etcd-member" => failure.fix(("keep a copy, and rescue the remaining data with ", rescue)),
+        "segment" | "log-directory" | "data-directory" | "etcd-log" => failure.fix(AFTER_DAMAGE),
+        "snapshot" if damaged.kind == "bundle" || Source::at(&file.path).data_dir().is_some() => {
+            failure.fix(AFTER_DAMAGE)
+        }
+        "hard-state" | "starts" => failure.fix(AFTER_DAMAGED_STATE),
+        "node-file" | "certificate" | "private-key" => failure.fix(AFTER_DAMAGED_IDENTITY),
+        _ => failure.fix(AFTER_DAMAGED_COPY),
+    }
+}
+
+/// The error for a file that could not be read, or that was passed over in a directory of backups.
+fn unchecked_failure(finding: &Finding) -> Option<Failure> {
+    if let Some(part) = finding.first_unreadable() {
+        let failure = Failure::new(Code::Unreadable, format!("{} was not checked", part.path.display()));
+        return Some(failure.cause(part.about.clone()).fix(AFTER_FAILED_READ));
+    }
+    match finding.kind {
+        "foreign" => Some(refusal(&IdentifyError::Foreign { path: finding.path.clone() })),
+        "omitted" => Some(
+            Failure::new(Code::Unreadable, format!("{} was not fully checked", finding.path.display()))
+                .cause(finding.why_unchecked().unwrap_or_default())
+                .fix(("name the files: ", raftctl("inspect").with(format_args!("{}/*", path_argument(&finding.path))))),
+        ),
+        _ => None,
+    }
 }
 
 fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
@@ -112,6 +148,9 @@ fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
             has_more = true;
         } else {
             details::print(context, finding, 0)?;
+            if summary::text(finding, "schema").starts_with("raftctl.item/") && finding.path.is_file() {
+                printer.next_step(file::check_import(&finding.path));
+            }
         }
     }
     if has_more {
@@ -120,26 +159,36 @@ fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What is at a path. A directory that is nothing by itself stands for the members of etcd below it, or else for the
-/// archives, segments and snapshots in it.
-fn identify_all(context: &Context, path: &Path, progress: &dyn Fn(u64)) -> Result<Vec<Finding>, IdentifyError> {
+/// What is at a path. A directory that is nothing by itself stands for the members of etcd below it, or else for its
+/// entries, if one of them holds data.
+fn identify_all(path: &Path, progress: &dyn Fn(u64)) -> Result<Vec<Finding>, IdentifyError> {
+    let error = match identify_one(path, progress) {
+        Err(error @ IdentifyError::Foreign { .. }) if path.is_dir() => error,
+        found => return found.map(|finding| vec![finding]),
+    };
+    let Sources { members, unused, .. } = Sources::find(&[path.to_path_buf()]);
+    if !members.is_empty() {
+        let others = unused.into_iter().map(|one| Ok(Finding::new(Path::new(&one.path), "other", one.reason)));
+        return members.iter().map(|member| identify_one(&member.path, progress)).chain(others).collect();
+    }
+    let mut entries = children(path);
+    if !entries.iter().any(|entry| holds_data(entry)) {
+        return Err(error);
+    }
+    let omitted = Finding::omit_excess(path, &mut entries);
+    Ok(entries.iter().map(|entry| identify_entry(entry, progress)).chain(omitted).collect())
+}
+
+/// An entry of a directory of backups. What cannot be identified is a finding too, so that the rest is shown.
+fn identify_entry(path: &Path, progress: &dyn Fn(u64)) -> Finding {
+    if path.exists() && !path.is_file() && !holds_data(path) {
+        return Finding::new(path, "other", "a directory or a special file; name it to inspect it");
+    }
     match identify_one(path, progress) {
-        Err(error @ IdentifyError::Foreign { .. }) if path.is_dir() => {
-            let Sources { members, unused, .. } = Sources::find(&[path.to_path_buf()]);
-            let parts: Vec<PathBuf> = if members.is_empty() {
-                children(path).into_iter().filter(|child| holds_data(child)).collect()
-            } else {
-                for one in &unused {
-                    context.printer.note(format_args!("not read: {}: {}", one.path, one.reason));
-                }
-                members.into_iter().map(|member| member.path).collect()
-            };
-            if parts.is_empty() {
-                return Err(error);
-            }
-            parts.iter().map(|part| identify_one(part, progress)).collect()
-        }
-        found => found.map(|finding| vec![finding]),
+        Ok(finding) => finding,
+        Err(IdentifyError::Foreign { .. }) => Finding::foreign(path),
+        Err(IdentifyError::Read { source, .. }) => Finding::unreadable(path, &source),
+        Err(IdentifyError::Archive(error)) => Finding::unreadable(path, &error),
     }
 }
 
@@ -165,7 +214,7 @@ fn holds_data(path: &Path) -> bool {
 
 fn children(directory: &Path) -> Vec<PathBuf> {
     let entries = directory.read_dir().into_iter().flatten().flatten();
-    let mut paths: Vec<PathBuf> = entries.take(CHILDREN_MAX).map(|entry| entry.path()).collect();
+    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     paths.sort();
     paths
 }
@@ -204,12 +253,20 @@ fn refusal(error: &IdentifyError) -> Failure {
         .fix(("specify a path, a node or a cluster; `", raftctl("cluster ls"), "` lists the clusters")),
         IdentifyError::Foreign { path } => {
             let unusable = format_of(&RealDisk, path).and_then(|format| unusable_file(path, format));
-            unusable.unwrap_or_else(|| Failure::new(Code::UnknownFormat, error.to_string()))
+            let failure = Failure::new(Code::UnknownFormat, error.to_string());
+            let may_be_import = IMPORT_ENDINGS.iter().any(|ending| path.to_string_lossy().ends_with(ending));
+            match unusable {
+                Some(unusable) => unusable,
+                None if may_be_import => failure.fix(file::check_import(path)),
+                None => failure.fix(AFTER_UNKNOWN_FORMAT),
+            }
         }
         IdentifyError::Archive(error) => archive_failure(error),
     }
 }
 
-fn first_damage(finding: &Finding) -> Option<String> {
-    finding.damage.first().cloned().or_else(|| finding.inside.iter().find_map(first_damage))
+/// The findings with damage of their own, each before its parts.
+fn damaged_parts(finding: &Finding) -> Vec<&Finding> {
+    let own = Some(finding).filter(|finding| !finding.damage.is_empty());
+    own.into_iter().chain(finding.inside.iter().flat_map(damaged_parts)).collect()
 }

@@ -12,6 +12,7 @@ use raftctl_storage::reader::{Damage, DamageKind};
 use serde_json::{Value, json};
 
 use super::super::entry::ConfigView;
+use super::super::etcd_backup::NO_CHECKSUM;
 use super::super::identify::{Finding, LogOverview};
 use super::super::unreadable::{is_unreadable, kind_of_problem};
 use super::request::{bytes_at, number_at};
@@ -131,8 +132,11 @@ impl EtcdMember {
             if let Some(revision) = checked.revision {
                 file = file.fact("revision", revision);
             }
-            file.damage.extend(checked.damage.map(|damage| damage.to_string()));
-            finding.inside.push(file);
+            finding.inside.push(match checked.damage {
+                Some(damage) => file.damaged(damage.to_string()),
+                None if kind == "etcd-snapshot" => file.checked(),
+                None => file.unchecked(NO_CHECKSUM),
+            });
         }
         if self.databases.is_empty() {
             finding = finding.damaged("there is no database".to_owned());
@@ -171,7 +175,9 @@ pub fn describe_lone_snapshot(
     let bytes = read_snapshot_file(disk, path)?;
     // Field 2 of the content has the members, and the index and the term of the last entry.
     Ok(Some(match content_of_snapshot(&bytes).and_then(|content| bytes_at(content, 2)) {
-        Some(metadata) => finding.fact("last", number_at(metadata, 2)).fact("last_term", number_at(metadata, 3)),
+        Some(metadata) => {
+            finding.checked().fact("last", number_at(metadata, 2)).fact("last_term", number_at(metadata, 3))
+        }
         None => finding.damaged(format!("{}: {WRONG_CHECKSUM}", path.display())),
     }))
 }

@@ -10,14 +10,15 @@ use raftctl_kv::codec::record::RECORD_VERSION;
 use raftctl_raft::{ClusterId, Index};
 use raftctl_storage::disk::Disk;
 use raftctl_storage::layout::{self, NodeFile};
-use raftctl_storage::reader::{Damage, Item, WalkError};
-use raftctl_storage::segment::{MARKER_BYTES, SEGMENT_HEADER_BYTES, SegmentHeader};
+use raftctl_storage::reader::{Damage, DamageKind, Item, WalkError};
+use raftctl_storage::segment::{SEGMENT_HEADER_BYTES, SegmentHeader};
 use serde_json::Value;
 
 use super::Finding;
 use crate::entry::ConfigView;
 use crate::last_entries::LastEntries;
 use crate::log::{Progress, Source, watch};
+use crate::log_end::LogEnd;
 use crate::picture::{SegmentMapBuilder, SegmentPicture};
 use crate::stat::{Counter, LogStat};
 use crate::unreadable::is_unreadable;
@@ -37,9 +38,8 @@ pub struct LogOverview {
     /// The name that a configuration in the log gives to the owner of the log.
     node_name: Option<String>,
     last_entries: LastEntries,
-    /// Whether the last file ends with its last record or marker. A node keeps zeros there, or says that the log
-    /// continues in the next segment.
-    pub(super) ends_abruptly: bool,
+    /// Whether the log may have been truncated.
+    may_lack_end: bool,
 }
 
 impl LogOverview {
@@ -78,19 +78,19 @@ impl LogOverview {
         let mut counter = Counter::new(source);
         let mut builder = SegmentMapBuilder::default();
         let mut packed_offset = source.is_export().then_some(SEGMENT_HEADER_BYTES as u64);
-        let mut file_bytes = 0;
+        let mut end = LogEnd::default();
         for mut item in items {
             counter.count(&item);
             if let Some(offset) = &mut packed_offset {
                 pack(&mut item, offset);
             }
             builder.note(&item);
-            if let Item::Segment(segment) = &item {
-                file_bytes = segment.length_bytes;
-            }
-            overview.take(item, file_bytes);
+            end.note(&item);
+            overview.take(item);
         }
-        let (mut stat, damage) = counter.finish(source)?;
+        overview.may_lack_end = end.may_be_missing(source);
+        let (mut stat, mut damage) = counter.finish(source)?;
+        drop_gaps_of_damaged_headers(source.disk(), &mut damage);
         stat.commit = stat.commit.max(commit.0);
         let snapshot = source.snapshots().first().map_or(Index(0), |snapshot| snapshot.last.index);
         overview.pictures = builder.finish(Index(stat.commit), snapshot);
@@ -111,15 +111,10 @@ impl LogOverview {
         }
     }
 
-    /// Takes an item of a file with this length.
-    fn take(&mut self, item: Item, file_bytes: u64) {
+    fn take(&mut self, item: Item) {
         match item {
-            Item::Segment(segment) => {
-                self.header = self.header.or(Some(segment.header));
-                self.ends_abruptly = file_bytes <= SEGMENT_HEADER_BYTES as u64;
-            }
-            Item::Record { offset, header, payload, .. } => {
-                self.ends_abruptly = file_bytes <= offset + header.total_bytes() as u64;
+            Item::Segment(segment) => self.header = self.header.or(Some(segment.header)),
+            Item::Record { header, payload, .. } => {
                 if header.kind == Kind::Config
                     && let Ok((config, _)) = decode_config(&payload)
                 {
@@ -130,15 +125,8 @@ impl LogOverview {
                 }
                 self.last_entries.push(header, payload);
             }
-            Item::Marker { offset, marker, .. } => {
-                self.ends_abruptly = !marker.continued && file_bytes <= offset.saturating_add(MARKER_BYTES as u64);
-            }
-            Item::Damage(_) | Item::TornTail { .. } | Item::Dead { .. } => {}
+            Item::Marker { .. } | Item::Damage(_) | Item::TornTail { .. } | Item::Dead { .. } => {}
         }
-    }
-
-    pub(super) fn has_torn_write(&self) -> bool {
-        self.stat.as_ref().is_some_and(|stat| stat.torn_bytes > 0)
     }
 
     /// Adds whose log this is. Segments have only ids, so the names may be unknown.
@@ -160,10 +148,11 @@ impl LogOverview {
     }
 
     pub fn describe(&self, mut finding: Finding) -> Finding {
-        finding.damage.extend(self.damage.iter().cloned());
+        finding = self.damage.iter().cloned().fold(finding, Finding::damaged);
         finding.inside.extend(self.unreadable.iter().cloned());
         finding.picture.clone_from(&self.pictures);
         let Some(stat) = &self.stat else { return finding };
+        let finding = if self.may_lack_end { finding.unchecked("its end may be missing") } else { finding.checked() };
         let health = match (self.damage.is_empty(), self.unreadable.is_empty()) {
             (true, true) => "whole",
             (true, false) => "unreadable",
@@ -190,6 +179,18 @@ impl LogOverview {
     }
 }
 
+/// A walk leaves out a segment whose header is damaged, and then reports a gap at the start of a file that exists.
+fn drop_gaps_of_damaged_headers(disk: &dyn Disk, damage: &mut Vec<Damage>) {
+    let is_gap = |place: &Damage| {
+        matches!(place.kind, DamageKind::Missing | DamageKind::Chain)
+            && place.offset == 0
+            && disk.exists(&place.file).unwrap_or(false)
+    };
+    if damage.iter().any(|place| place.kind == DamageKind::Header) {
+        damage.retain(|place| !is_gap(place));
+    }
+}
+
 /// Moves an item of an export to where it would be in a segment. Otherwise, the text around the records
 /// would be gaps in the picture.
 fn pack(item: &mut Item, next_offset: &mut u64) {
@@ -205,11 +206,15 @@ fn pack(item: &mut Item, next_offset: &mut u64) {
 
 /// The settings of the node in whose directory `path` lies, if that node belongs to this cluster.
 pub fn settings_above(disk: &dyn Disk, path: &Path, cluster: ClusterId) -> Option<NodeFile> {
+    let settings = directories_above(disk, path).iter().find_map(|dir| NodeFile::read_on(disk, dir).ok());
+    settings.filter(|settings| settings.cluster_id == cluster)
+}
+
+/// The directories that may be that of the node to which `path` belongs, the nearest first.
+pub(super) fn directories_above(disk: &dyn Disk, path: &Path) -> Vec<PathBuf> {
     // The deepest files are those in `data/log` and `data/snapshots`.
     const LEVELS: usize = 3;
-    let path = full_path(disk, path);
-    let mut above = path.ancestors().skip(1).take(LEVELS);
-    above.find_map(|dir| NodeFile::read_on(disk, dir).ok()).filter(|settings| settings.cluster_id == cluster)
+    full_path(disk, path).ancestors().skip(1).take(LEVELS).map(Path::to_path_buf).collect()
 }
 
 /// A path that names the directories above it. Paths in a bundle do so already.

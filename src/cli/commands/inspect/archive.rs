@@ -12,7 +12,7 @@ use raftctl_archive::rules::ArchiveError;
 use raftctl_archive::rules::names::Name;
 use raftctl_archive::seal;
 use raftctl_inspect::entry::time_text;
-use raftctl_inspect::identify::{Finding, LAST_ENTRIES, UNCHECKED};
+use raftctl_inspect::identify::{Finding, LAST_ENTRIES};
 use raftctl_inspect::last_entries::LastEntries;
 use raftctl_kv::codec::{RECORD_HEADER_BYTES, RecordHeader};
 use raftctl_raft::{ClusterId, Index};
@@ -73,7 +73,7 @@ fn folder(path: &Path) -> io::Result<Option<Finding>> {
         .fact("first", oldest_snapshot)
         .fact("last", newest.map(|(last, _)| last))
         .fact("last_time", newest.and_then(|(_, time_ms)| time_text(time_ms)))
-        .fact(UNCHECKED, "only the names of its objects were read");
+        .unchecked("only the names of its objects were read");
     Ok((objects > 0).then_some(finding))
 }
 
@@ -112,11 +112,9 @@ fn object(path: &Path) -> io::Result<Option<Finding>> {
         (Some(true), Some(Name::Log(log)), _) if file_bytes != seal::encrypted_bytes(log.bytes) => {
             damaged(finding, "it does not have the length that its name states")
         }
-        (Some(true), ..) => finding.fact(UNCHECKED, "it is encrypted"),
+        (Some(true), ..) => finding.unchecked("it is encrypted"),
         (Some(false), Some(name), Some(owner)) => with_content(finding, owner.id, name, file_bytes)?,
-        (Some(false), ..) => {
-            finding.fact(UNCHECKED, "its checksum needs the original names of the file and its folder")
-        }
+        (Some(false), ..) => finding.unchecked("its checksum needs the original names of the file and its folder"),
     }))
 }
 
@@ -146,9 +144,10 @@ fn with_content(finding: Finding, cluster: ClusterId, name: Name, file_bytes: u6
     let object = read_whole(&RealDisk, &finding.path, usize::try_from(file_bytes).unwrap_or(0))?;
     let mut content = match seal::open(None, cluster, name, object) {
         Ok(content) => Bytes::from(content),
-        Err(ArchiveError::Newer(_)) => return Ok(finding.fact(UNCHECKED, "a newer version of raftctl has written it")),
+        Err(ArchiveError::Newer(_)) => return Ok(finding.unchecked("a newer version of raftctl has written it")),
         Err(error) => return Ok(finding.damaged(error.to_string())),
     };
+    let finding = finding.checked();
     let Name::Log(log) = name else { return Ok(finding) };
     let mut last_entries = LastEntries::default();
     while !content.is_empty() {

@@ -11,7 +11,9 @@ use serde_json::Value;
 
 use super::archive;
 use super::details::value_text;
-use super::summary::{Row, fact, items, member_rows, print_remarks, print_rows, print_segments, text, time};
+use super::summary::{
+    Row, fact, items, member_rows, print_remarks, print_rows, print_segments, text, time, unchecked_rows,
+};
 use crate::Context;
 use crate::terminal::output::{Cell, Table};
 use crate::text::words::counted;
@@ -45,13 +47,14 @@ impl Content {
 
 pub(super) fn print(context: &Context, finding: &Finding, content: Content) -> Result<(), Failure> {
     print_remarks(context, finding)?;
-    let rows = match content {
+    let mut rows = match content {
         Content::Entries => entry_rows(finding),
         Content::Snapshot => snapshot_rows(finding),
         Content::EtcdBackup => etcd_backup_rows(finding),
         Content::EtcdSnapshot => etcd_snapshot_rows(finding),
         Content::Archive => archive_rows(finding),
     };
+    rows.extend(unchecked_rows(finding));
     print_rows(context, &rows)?;
     print_segments(context, finding)?;
     if content == Content::Snapshot {
@@ -81,6 +84,11 @@ pub(super) fn next_step(finding: &Finding, content: Content) -> Option<Advice> {
         Content::Archive if finding.kind == archive::FOLDER => Some(verify_archive(finding, path)),
         Content::Archive => archive::folder_above(path).map(|folder| verify_archive(finding, &folder)),
     }
+}
+
+/// The command that checks a file of keys and values, which `inspect` does not read.
+pub(super) fn check_import(path: &Path) -> Advice {
+    ("check it as a file to import: ", raftctl("submit").with("-f").with(path_argument(path)).with("--dry-run")).into()
 }
 
 fn verify_archive(finding: &Finding, folder: &Path) -> Advice {

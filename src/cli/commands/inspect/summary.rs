@@ -1,8 +1,10 @@
 //! Prints an inspection for people: the verdict, and then a summary that fits on one screen.
 
+use std::collections::HashSet;
+
 use anstyle::{AnsiColor, Style};
 use raftctl_diagnostic::Failure;
-use raftctl_inspect::identify::{Finding, UNCHECKED};
+use raftctl_inspect::identify::{Finding, NOT_READ, UNCHECKED_DIGESTS};
 use raftctl_inspect::picture::LEGEND;
 use serde_json::Value;
 
@@ -16,6 +18,18 @@ const SEGMENTS_MAX: usize = 6;
 
 /// Maximum number of damaged places in a summary, and the same for notes.
 const REMARKS_MAX: usize = 5;
+
+/// Maximum number of unchecked files that a summary names.
+const UNCHECKED_NAMES_MAX: usize = 16;
+
+/// Room beside the label of a row, on a screen with 80 columns.
+const ROW_TEXT_WIDTH: usize = 65;
+
+/// Kinds of findings that have a summary.
+const SUMMARISED: [&str; 5] = ["cluster-directory", "bundle", "node-directory", "data-directory", "etcd-member"];
+
+/// Kinds of parts that must be checked before a node can be called intact.
+const MAY_HOLD_DATA: [&str; 5] = ["segment", "snapshot", "hard-state", "foreign", "omitted"];
 
 /// Kinds of findings that have a log of their own.
 const WITH_LOG: [&str; 2] = ["data-directory", "etcd-member"];
@@ -37,7 +51,7 @@ pub(super) fn print_verdict(context: &Context, finding: &Finding) -> Result<(), 
 pub(super) fn print(context: &Context, finding: &Finding) -> Result<bool, Failure> {
     match finding.kind {
         "cluster-directory" | "bundle" => print_cluster(context, finding)?,
-        kind if kind == "node-directory" || WITH_LOG.contains(&kind) => print_node(context, finding)?,
+        kind if SUMMARISED.contains(&kind) => print_node(context, finding)?,
         _ => return Ok(false),
     }
     Ok(true)
@@ -48,7 +62,7 @@ fn verdict(finding: &Finding) -> Cell {
     let all = everything_in(finding);
     let (red, yellow) = (AnsiColor::Red.on_default().bold(), AnsiColor::Yellow.on_default());
     let count = |is_counted: fn(&Finding) -> bool| all.iter().filter(|one| is_counted(one)).count();
-    let places: usize = all.iter().map(|one| one.damage.len()).sum();
+    let places = damaged_places(finding).len();
     if places > 0 {
         return Cell::styled(format!("DAMAGED in {}", counted(places, "place")), red);
     }
@@ -58,7 +72,6 @@ fn verdict(finding: &Finding) -> Cell {
     let unreadable = count(|one| one.kind == "unreadable");
     let without_log = count(|one| one.kind == "node-directory" && part(one, "data-directory").is_none());
     let obstacle = finding.inside.iter().find(|one| OBSTACLES.contains(&one.kind));
-    let unchecked = fact(finding, UNCHECKED).as_str();
     match (unreadable, without_log, obstacle) {
         (1.., _, _) => Cell::styled(format!("not fully checked: cannot read {}", counted(unreadable, "path")), yellow),
         (_, 1.., _) if finding.kind == "node-directory" => Cell::styled("no log to check", yellow),
@@ -66,12 +79,65 @@ fn verdict(finding: &Finding) -> Cell {
             Cell::styled(format!("not fully checked: {} without a log", counted(without_log, "node")), yellow)
         }
         (_, _, Some(marker)) => Cell::styled(format!("no damage found, but {}", marker.kind), yellow),
-        _ if count(|one| one.kind == "recovering") > 0 => Cell::styled("recovering from damage", yellow),
-        _ => match unchecked {
-            Some(reason) => Cell::styled(format!("not fully checked: {reason}"), yellow),
+        _ if !finding.inside.is_empty() && count(|one| one.kind == "recovering") > 0 => {
+            Cell::styled("recovering from damage", yellow)
+        }
+        _ => match doubt(finding) {
+            Some(doubt) => Cell::styled(doubt, yellow),
             None => Cell::styled("no damage found", AnsiColor::Green.on_default()),
         },
     }
+}
+
+/// The verdict on a finding without damage that cannot be called intact. The verdict on a node is about its data, and
+/// its summary names the other files that were not checked.
+fn doubt(finding: &Finding) -> Option<String> {
+    if let Some(reason) = finding.why_unchecked() {
+        let is_unread = reason == NOT_READ || finding.kind == "foreign";
+        return Some(format!("{}: {reason}", if is_unread { "not checked" } else { "not fully checked" }));
+    }
+    let has_summary = SUMMARISED.contains(&finding.kind) || finding.kind == "log-directory";
+    let part = unchecked_parts(finding).find(|one| !has_summary || MAY_HOLD_DATA.contains(&one.kind))?;
+    Some(format!("not fully checked: {}: {}", file_name(part), part.why_unchecked()?))
+}
+
+fn unchecked_parts(finding: &Finding) -> impl Iterator<Item = &Finding> {
+    everything_in(finding).into_iter().skip(1).filter(|one| one.why_unchecked().is_some())
+}
+
+/// Names what the verdict does not cover.
+pub(super) fn unchecked_rows(finding: &Finding) -> Vec<Row> {
+    let mut names: Vec<String> = unchecked_parts(finding).map(file_name).collect();
+    names.sort();
+    names.dedup();
+    if names.len() > UNCHECKED_NAMES_MAX {
+        let more = names.split_off(UNCHECKED_NAMES_MAX).len();
+        names.push(format!("and {more} more"));
+    }
+    let mut lines: Vec<String> = Vec::new();
+    for name in names {
+        match lines.last_mut() {
+            Some(line) if line.len() + name.len() < ROW_TEXT_WIDTH => *line = format!("{line} {name}"),
+            _ => lines.push(name),
+        }
+    }
+    let snapshot = everything_in(finding).into_iter().find(|one| !items(one, UNCHECKED_DIGESTS).is_empty());
+    lines.extend(snapshot.map(|snapshot| {
+        let parts: Vec<String> = items(snapshot, UNCHECKED_DIGESTS).iter().map(value_text).collect();
+        format!("the digests of a snapshot's {}", parts.join(", "))
+    }));
+    let labels = std::iter::once("not checked").chain(std::iter::repeat(""));
+    labels.zip(lines).collect()
+}
+
+fn file_name(finding: &Finding) -> String {
+    printable(finding.path.file_name().unwrap_or(finding.path.as_os_str()).as_encoded_bytes(), false)
+}
+
+/// Each damaged place once. A file and the log to which it belongs may both report it.
+fn damaged_places(finding: &Finding) -> Vec<&String> {
+    let mut seen = HashSet::new();
+    everything_in(finding).into_iter().flat_map(|one| &one.damage).filter(|place| seen.insert(*place)).collect()
 }
 
 /// A node, or the part of one that has its log.
@@ -84,6 +150,7 @@ fn print_node(context: &Context, node: &Finding) -> Result<(), Failure> {
     let identity = part(node, "identity-directory").map_or(&[][..], |folder| &folder.inside);
     let own = identity.iter().find(|one| one.kind == "certificate" && *fact(one, "authority") == false);
     rows.extend(own.map(certificate));
+    rows.extend(unchecked_rows(node));
     print_rows(context, &rows)?;
     log.map_or(Ok(()), |log| print_segments(context, log))
 }
@@ -104,6 +171,7 @@ fn print_cluster(context: &Context, cluster: &Finding) -> Result<(), Failure> {
         });
         rows.extend(items(status, "problems").iter().map(|one| ("problem", value_text(one))));
     }
+    rows.extend(unchecked_rows(cluster));
     print_rows(context, &rows)?;
     let mut table = Table::new(&["NODE", "VERDICT", ">FIRST", ">LAST", ">LAST TERM", ">COMMIT"]);
     for node in cluster.inside.iter().filter(|one| one.kind == "node-directory") {
@@ -123,7 +191,7 @@ fn print_cluster(context: &Context, cluster: &Finding) -> Result<(), Failure> {
 /// The damage, and the files that a healthy node does not have.
 pub(super) fn print_remarks(context: &Context, finding: &Finding) -> Result<(), Failure> {
     let all = everything_in(finding);
-    let found = all.iter().flat_map(|one| &one.damage).map(|damage| printable(damage.as_bytes(), false));
+    let found = damaged_places(finding).into_iter().map(|damage| printable(damage.as_bytes(), false));
     let unchecked = all.iter().filter(|one| one.kind == "node-directory" && part(one, "data-directory").is_none());
     let recorded = unchecked.filter_map(|node| part(node, "inspection")).flat_map(|one| items(one, "damage"));
     let damage = found.chain(recorded.map(value_text)).collect();
