@@ -114,6 +114,88 @@ fn a_file_that_is_truncated_changed_or_packed_is_never_called_intact() {
 }
 
 #[test]
+fn a_file_that_was_only_identified_is_never_called_intact() {
+    let home = Home::alone(&[]);
+    let mut shell = with_samples(&home);
+    shell.ok("raftctl put colour green && raftctl scan -o json > keys && raftctl snapshot save backup");
+    assert_prints(&mut shell, "raftctl inspect backup", 0, &["not checked  the digests of a snapshot's sessions"]);
+    assert_prints(&mut shell, "raftctl inspect n1", 0, &[": no damage found", "not checked  ", "events.jsonl"]);
+    assert_prints(&mut shell, "raftctl inspect demo", 0, &["demo: no damage found"]);
+    assert!(follow_advice(&mut shell, &home.reader().ok("raftctl inspect keys")).contains("colour"));
+    shell.ok("raftctl cluster down; cp -R $RAFTCTL_HOME/demo/nodes/n1 node");
+    for (file, make, exit, says) in [
+        ("node/identity/clients.json", "echo garbage", 0, ": not checked"),
+        ("node/events.jsonl", "echo garbage", 0, ": not checked"),
+        ("node/data/starts", "echo garbage", 7, "never put an older copy"),
+        ("node/node.yaml", r"printf '\377\0'", 7, "DAMAGED"),
+        ("node/data/snapshots/c.snap.tmp", "head -c 200 backup", 0, ": not checked"),
+        ("c.tmp", "head -c 200 backup", 7, "DAMAGED"),
+        ("c.snap.tmp", "head -c 200 backup", 7, "DAMAGED"),
+        ("cut", "head -c 50 keys", 0, "raftctl submit -f ./cut --dry-run"),
+        ("users.csv", "echo key,value", 2, "users.csv --dry-run"),
+    ] {
+        let printed = assert_prints(&mut shell, &format!("{make} > {file}; raftctl inspect {file}"), exit, &[says]);
+        assert!(!printed.contains("no damage found"), "{file}: {printed}");
+    }
+    for file in ["cert.pem", "key.pem"] {
+        shell.ok(&format!("cp -R $RAFTCTL_HOME/demo/nodes/n1 {file}.d; echo garbage > {file}.d/identity/{file}"));
+        assert_prints(&mut shell, &format!("raftctl inspect {file}.d"), 7, &["in 1 place", "damaged-node.md"]);
+    }
+}
+
+#[test]
+fn every_entry_of_a_directory_of_backups_is_accounted_for() {
+    let home = Home::new();
+    let mut shell = with_samples(&home);
+    shell.ok("mkdir few many few/below; cp $F/labelled-backup/shop.snap few/good.snap; : > few/empty.snap");
+    let parts = ["good.snap: no damage found", "empty.snap: not checked", "below: not checked"];
+    assert_prints(&mut shell, "raftctl inspect few", 2, &parts);
+    shell.ok("{ printf X; tail -c +2 few/good.snap; } > few/bad.snap");
+    assert_prints(&mut shell, "raftctl inspect few -o json", 7, &["few/empty.snap", "few/bad.snap at byte 0"]);
+    shell.ok("tee $(seq -f many/%g.snap 100) < few/good.snap > /dev/null; touch $(seq -f many/z%g.tmp 1000)");
+    assert_prints(&mut shell, "raftctl inspect many -o json", 2, &[r#""count": 100"#, "first 1000 of its 1100"]);
+}
+
+#[test]
+fn damage_is_counted_once_and_has_advice_that_fits_the_file() {
+    let home = Home::new();
+    let mut shell = with_samples(&home);
+    shell.ok("change() { printf X | dd of=$1 bs=1 seek=$2 conv=notrunc 2> /dev/null; }");
+    shell.ok("for copy in header entry vote; do cp -R $N $copy; done; cp $N/data/log/*1.seg segment");
+    for (line, parts) in [
+        ("change header/data/log/*1.seg 2; raftctl inspect ./header", &["in 1 place", "try:"][..]),
+        ("change entry/data/log/*1.seg 4160; raftctl inspect entry/data/log/*1.seg", &["in 1 place", "try:"]),
+        ("change segment 2; raftctl inspect segment", &["at byte 2", "try:"]),
+        ("change vote/data/hard_state 20; raftctl inspect ./vote", &["in 1 place", "never put an older copy"]),
+    ] {
+        assert_prints(&mut shell, line, 7, parts);
+    }
+    let printed = assert_prints(&mut shell, "cp vote/data/hard_state copy; raftctl inspect copy", 7, &["one slot"]);
+    assert!(!printed.contains("cleanly closed") && !printed.contains("these entries"), "{printed}");
+    assert_prints(&mut shell, "touch vote/data/in-use; raftctl inspect ./vote", 0, &["not fully checked: hard_state"]);
+}
+
+#[test]
+fn a_listing_warns_if_the_end_of_a_copy_may_be_missing() {
+    let home = Home::new();
+    let mut shell = with_samples(&home);
+    for length in [6000, 5987] {
+        shell.ok(&format!("head -c {length} $N/data/log/*1.seg > cut"));
+        for options in ["", "--reverse", "--tail 1", "-o json"] {
+            assert_prints(&mut shell, &format!("raftctl log show ./cut {options}"), 0, &["may be missing"]);
+        }
+    }
+    assert!(!shell.ok("raftctl log show $N $N/export.jsonl $N/data/log/*.seg").contains("may be missing"));
+}
+
+#[test]
+fn a_bundle_on_stdout_has_the_inspection_of_its_nodes() {
+    let home = Home::alone(&[]);
+    let mut shell = home.reader();
+    assert_prints(&mut shell, "raftctl bundle - | tar -xOf - raftctl-bundle/n1/inspect.json", 0, &["data-directory"]);
+}
+
+#[test]
 fn an_archive_is_described_without_its_key() {
     let home = Home::new();
     let mut shell = with_samples(&home);

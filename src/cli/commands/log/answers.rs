@@ -52,7 +52,7 @@ pub(super) fn run(
         }
         Ok(true)
     })?;
-    progress.clear();
+    progress.finish();
     warn_of_uncommitted(context, source, run.at());
     let exit = if matches!(now, ProgramAnswer::Failed(_)) { Exit::Condition } else { Exit::Done };
     let (at, from) = (run.at(), run.from);

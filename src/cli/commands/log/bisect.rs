@@ -117,7 +117,7 @@ fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         Ok(true)
     })?;
     let to = found.as_ref().map_or(run.at(), |found| found.entry.header.id);
-    progress.clear();
+    progress.finish();
     if !context.printer.is_table() {
         let document = object! {
             node: source.node.clone(),

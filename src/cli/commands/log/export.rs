@@ -54,7 +54,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             .fix((raftctl("log show").with(source.path.display()).with("-o json"), " prints its entries")));
     }
     let wanted = arguments.index.unwrap_or(Range::ALL);
-    let progress = Progress::new(context, format!("exporting {}", source.name()), source.length_bytes());
+    let progress =
+        Progress::new(context, format!("exporting {}", source.name()), source.length_bytes()).beside_stream(context);
     let mut export = Export::new(context, &source);
     let mut damage = None;
     let walk = source.walk().map_err(|error| walk_failure(&source, &error))?;
@@ -79,7 +80,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             Item::Marker { .. } | Item::TornTail { .. } | Item::Dead { .. } => {}
         }
     }
-    progress.clear();
+    progress.finish();
     export.end(damage.is_none())?;
     match damage {
         None => {

@@ -11,6 +11,7 @@ use raftctl_inspect::configs::ConfigChanges;
 use raftctl_inspect::entry::{EntryView, attaches_lease, author_of};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::{Source, StoredEntry, read_entry, watch};
+use raftctl_inspect::log_end::LogEnd;
 use raftctl_kv::codec::{Kind, RecordHeader};
 use raftctl_raft::{Index, LogId};
 use raftctl_recovery::log_failures::walk_failure;
@@ -59,6 +60,8 @@ pub(super) struct Found {
     pub(super) sequence: u64,
     /// First entry of the oldest segment at the beginning.
     pub(super) oldest: Option<Index>,
+    /// Whether the log was read to its end, and may have been truncated there.
+    pub(super) may_lack_end: bool,
 }
 
 /// An entry to print later.
@@ -279,12 +282,14 @@ impl<'a> Show<'a> {
         let walk = self.source.walk().map_err(|error| walk_failure(self.source, &error))?;
         self.configs.begin();
         found.oldest = found.oldest.or(walk.segments().next().map(|segment| segment.header.first));
+        let mut end = LogEnd::default();
         for item in watch(walk.starting_at(span.first), &advance) {
+            end.note(&item);
             match item {
                 Item::Record { file, offset, header, payload } => {
                     let is_past_end = span.last.is_some_and(|last| header.id.index > last);
                     if is_past_end || !span.reads_to_end && self.filter.is_behind(&header) {
-                        break;
+                        return Ok(number);
                     }
                     found.last = Some(header.id);
                     if header.kind == Kind::Config {
@@ -294,7 +299,7 @@ impl<'a> Show<'a> {
                         let go_on = each(number, StoredEntry { file, offset, header, payload })?;
                         number += 1;
                         if !go_on {
-                            break;
+                            return Ok(number);
                         }
                     }
                 }
@@ -314,6 +319,7 @@ impl<'a> Show<'a> {
                 Item::Marker { .. } | Item::Dead { .. } => {}
             }
         }
+        found.may_lack_end |= end.may_be_missing(self.source);
         Ok(number)
     }
 
@@ -323,7 +329,6 @@ impl<'a> Show<'a> {
 
     pub(super) fn entry(&self, entry: &StoredEntry) -> Result<(), Failure> {
         let printer = &self.context.printer;
-        self.clear_progress();
         let view = entry.view(self.source.node.as_deref(), self.shorten);
         let outcome = self.outcomes.of(self.context, entry);
         if (self.filter.key.is_some() || self.filter.prefix.is_some())
@@ -333,11 +338,14 @@ impl<'a> Show<'a> {
         }
         let author = author_of(entry.header.kind, &entry.payload);
         if self.csv {
+            self.clear_progress();
             let author = csv_cell(author.as_deref().unwrap_or_default());
             return printer.data_line(format!("{},{},{author}", csv_line(&view), outcome.word().unwrap_or_default()));
         }
         let call = self.answers.call(entry);
         let change = (entry.header.kind == Kind::Config).then(|| self.configs.at(entry.header.id));
+        // Outcomes, answers and configurations may take a replay, during which the bar appears again.
+        self.clear_progress();
         if !printer.is_table() {
             return match (&call, &change) {
                 (Some(call), _) => printer.item(SCHEMA, &outcome.with(call.with_entry(&view), author)),

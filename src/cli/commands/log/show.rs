@@ -134,8 +134,10 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     context.printer.check_span(arguments.since, arguments.until);
     let mut damage = Vec::new();
     for source in &sources {
-        let progress = Progress::new(context, format!("reading {}", source.name()), source.length_bytes());
+        let progress =
+            Progress::new(context, format!("reading {}", source.name()), source.length_bytes()).beside_stream(context);
         let show = Show::new(context, filter(&arguments), arguments.csv, source, &progress);
+        progress.clear();
         if show.is_table() && sources.len() > 1 {
             context.printer.line(format_args!("{}:", source.name()))?;
         }
@@ -149,6 +151,14 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             (false, None) if show.is_table() && folds_bookkeeping(&arguments) => show.folded()?,
             (false, None) => show.forward(limit, arguments.follow)?,
         };
+        progress.finish();
+        if found.may_lack_end && found.damage.is_empty() && !source.is_running() {
+            context.printer.flush()?;
+            context.printer.alert(format_args!(
+                "the end of {} may be missing: it was truncated, or a crash interrupted its last write",
+                source.name()
+            ));
+        }
         if show.hides_lease.get() {
             context.printer.flush()?;
             context.printer.note(

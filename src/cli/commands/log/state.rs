@@ -155,7 +155,7 @@ fn state(
         }
     };
     run_to(&mut replay, at, &mut note).map_err(failed)?;
-    progress.clear();
+    progress.finish();
     warn_of_uncommitted(context, source, replay.at());
     let machine = replay.machine();
     let items = wanted(arguments, machine.map().entries()).map(|entry| view(source, machine, entry));
@@ -240,7 +240,7 @@ fn difference(
     let first = replay.machine().clone();
     let later = at.map(|at| at.max(to));
     run_to(&mut replay, later, &mut |_, _| {}).map_err(failed)?;
-    progress.clear();
+    progress.finish();
     warn_of_uncommitted(context, source, replay.at());
     let at = at.unwrap_or(last(&replay));
     let (from, then) = if at <= to { (&first, replay.machine()) } else { (replay.machine(), &first) };
