@@ -5,6 +5,9 @@ use raftctl_storage::segment::{MARKER_BYTES, SEGMENT_HEADER_BYTES};
 
 use super::log::Source;
 
+/// What `LogEnd::may_be_missing` means, for users.
+pub const MAY_BE_MISSING: &str = "may be missing: it was truncated, or a crash interrupted its last write";
+
 /// The end of the items of a walk so far.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LogEnd {

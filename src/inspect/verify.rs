@@ -18,6 +18,7 @@ use serde::Serialize;
 
 use super::etcd_member::note_in;
 use super::log::{Progress, SnapshotName, Source, watch};
+use super::log_end::{LogEnd, MAY_BE_MISSING};
 use super::unreadable::in_snapshot;
 
 /// Note about a log without values.
@@ -86,7 +87,9 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
         ..Verification::default()
     };
     let mut damage = Vec::new();
+    let mut end = LogEnd::default();
     for item in watch(source.walk()?, progress) {
+        end.note(&item);
         match item {
             Item::Segment(_) => found.segments += 1,
             Item::Record { header, payload, .. } => {
@@ -108,6 +111,9 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
         }
     }
     let mut damage = source.confirm(damage)?;
+    if damage.is_empty() && !source.is_running() && end.may_be_missing(source) {
+        found.notes.push(format!("the end of the log {MAY_BE_MISSING}"));
+    }
     for snapshot in &snapshots {
         let in_log = checks.get(&snapshot.last.index).copied().flatten();
         damage.extend(found.snapshot(source.disk(), snapshot, in_log, progress));
@@ -125,21 +131,28 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
         damage.extend(checked.damage);
     }
     found.commit = found.commit.max(source.commit_beside().0);
+    found.notes.extend(notes_about(source));
+    found.whole = damage.is_empty();
+    found.damage = damage.iter().map(DamageView::new).collect();
+    Ok((found, damage))
+}
+
+/// What a check of this kind of log cannot show.
+fn notes_about(source: &Source) -> Vec<String> {
+    let mut notes = Vec::new();
     if source.is_redacted() {
-        found.notes.push(REDACTED.to_owned());
+        notes.push(REDACTED.to_owned());
     }
     if source.is_recovering() {
         let note = "the log may lack acknowledged entries until a leader has repaired it; keep data/damaged until then, \
                     because `snapshot save --from` and `recover` read it";
-        found.notes.push(note.to_owned());
+        notes.push(note.to_owned());
     }
     if source.is_of_etcd() {
         let note = "values in an etcd database have no checksums; `raftctl snapshot save --from` compares the copies";
-        found.notes.push(note.to_owned());
+        notes.push(note.to_owned());
     }
-    found.whole = damage.is_empty();
-    found.damage = damage.iter().map(DamageView::new).collect();
-    Ok((found, damage))
+    notes
 }
 
 impl Verification {

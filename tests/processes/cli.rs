@@ -168,7 +168,7 @@ fn wrong_words_exit_with_2_and_name_the_right_line() {
         (&["submit", "get", "k"], "E0102", "raftctl get k"),
         (&["submit", "--keep-going", "put", "k", "v"], "E0101", "submit -f FILE"),
         (&["submit", "--cluster", "none", "put", "k", "v"], "E0201", "cluster up"),
-        (&["chaos"], "E0103", "not supported yet"),
+        (&["chaos"], "E0102", "raftctl cluster fault --help"),
         (&["status", "--timeout", "30"], "E0101", "30s"),
         (&["get"], "E0101", "KEY"),
         (&["log", "show", "n1", "--index", "9..3"], "E0101", "9 is after 3"),

@@ -184,6 +184,9 @@ fn a_listing_warns_if_the_end_of_a_copy_may_be_missing() {
         for options in ["", "--reverse", "--tail 1", "-o json"] {
             assert_prints(&mut shell, &format!("raftctl log show ./cut {options}"), 0, &["may be missing"]);
         }
+        for command in ["verify", "export"] {
+            assert_prints(&mut shell, &format!("raftctl log {command} ./cut"), 0, &["may be missing"]);
+        }
     }
     assert!(!shell.ok("raftctl log show $N $N/export.jsonl $N/data/log/*.seg").contains("may be missing"));
 }

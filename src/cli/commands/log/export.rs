@@ -8,6 +8,7 @@ use raftctl_inspect::export::{
     END_SCHEMA, ENTRY_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, ExportedEntry, hexadecimal,
 };
 use raftctl_inspect::log::{Source, StoredEntry, watch};
+use raftctl_inspect::log_end::{LogEnd, MAY_BE_MISSING};
 use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_raft::{ClusterId, Index, LogId, NodeId};
 use raftctl_recovery::log_failures::{damaged, walk_failure};
@@ -60,7 +61,9 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let mut damage = None;
     let walk = source.walk().map_err(|error| walk_failure(&source, &error))?;
     let advance = |bytes| progress.advance(bytes);
+    let mut end = LogEnd::default();
     for item in watch(walk.starting_at(Index(wanted.first)), &advance) {
+        end.note(&item);
         match item {
             Item::Segment(segment) => export.segment(&segment.header),
             Item::Record { header, .. } if header.id.index.0 > wanted.last => break,
@@ -84,6 +87,9 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     export.end(damage.is_none())?;
     match damage {
         None => {
+            if !source.is_running() && end.may_be_missing(&source) {
+                context.printer.alert(format_args!("the end of {} {MAY_BE_MISSING}", source.name()));
+            }
             conclude(context, format_args!("exported {} of {}", counted(export.entries, "entry"), source.name()));
             Ok(Exit::Done)
         }

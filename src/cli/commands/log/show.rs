@@ -8,6 +8,7 @@ use clap::ValueEnum;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::Source;
+use raftctl_inspect::log_end::MAY_BE_MISSING;
 use raftctl_kv::codec::Kind;
 use raftctl_kv::codec::settings::parse_size;
 use raftctl_recovery::log_failures::walk_failure;
@@ -154,10 +155,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         progress.finish();
         if found.may_lack_end && found.damage.is_empty() && !source.is_running() {
             context.printer.flush()?;
-            context.printer.alert(format_args!(
-                "the end of {} may be missing: it was truncated, or a crash interrupted its last write",
-                source.name()
-            ));
+            context.printer.alert(format_args!("the end of {} {MAY_BE_MISSING}", source.name()));
         }
         if show.hides_lease.get() {
             context.printer.flush()?;
