@@ -2,7 +2,7 @@
 // Asks the search of the site in target/site, with the scripts that a browser loads.
 //
 //   packaging/search.js how do I restore a backup     prints the first results
-//   packaging/search.js --check [FILE]                fails unless each question of the file leads to its page
+//   packaging/search.js --check [FILE]                fails unless each question of the file leads to its place
 "use strict";
 
 const fs = require("node:fs");
@@ -19,14 +19,24 @@ function loadSearch() {
   const browser = vm.createContext({ search: {} });
   vm.runInContext("var window = globalThis", browser);
   // mdBook adds a hash to the name of each script.
-  for (const prefix of ["elasticlunr", "ranking", "searchindex"]) {
+  for (const prefix of ["elasticlunr", "vocabulary", "ranking", "searchindex"]) {
     const name = fs.readdirSync(SITE).find(file => file.startsWith(prefix) && file.endsWith(".js"));
     if (!name) fail(`${SITE} has no script ${prefix}. Build it again with packaging/site.py.`);
     vm.runInContext(fs.readFileSync(path.join(SITE, name), "utf8"), browser, { filename: name });
   }
   const { index, search_options: options, doc_urls: addresses } = browser.search;
+  checkTopics(browser.TOPICS, addresses);
   const loaded = browser.elasticlunr.Index.load(index);
   return question => loaded.search(question, options).map(({ ref, score }) => ({ address: addresses[ref], score }));
+}
+
+// A renamed page or heading would otherwise lose its topics unnoticed.
+function checkTopics(topics, addresses) {
+  const known = new Set(addresses.flatMap(address => [address, `${address.split("#")[0]}#top`]));
+  for (const [page, sections] of Object.entries(topics)) {
+    const missing = Object.keys(sections).find(anchor => !known.has(`${page}.html#${anchor}`));
+    if (missing) fail(`packaging/book/vocabulary.js names ${page}#${missing}, which the site does not have.`);
+  }
 }
 
 function check(file) {
@@ -37,7 +47,8 @@ function check(file) {
     const [question, expected] = line.split("->").map(part => part.trim());
     if (!expected) fail(`${file}: this line needs the form QUESTION -> PAGE: ${line}`);
     const first = search(question)[0]?.address ?? "nothing";
-    const isExpected = expected.split(/\s+/).includes(first.split(".html")[0]);
+    const found = [first.split(".html")[0], first.replace(".html", "")];
+    const isExpected = expected.split(/\s+/).some(place => found.includes(place));
     return isExpected ? [] : [`${question}: finds ${first}, not ${expected}`];
   });
   if (wrong.length > 0) fail([`${wrong.length} of ${cases.length} questions miss their page:`, ...wrong].join("\n  "));

@@ -1,6 +1,6 @@
 // Ranks the results of the site's search. mdBook's own ranking needs every word of a question in one section, and knows
 // no difference between a guide and a file format. This one keeps mdBook's search box and index, and replaces only the
-// function that orders the sections. `packaging/search.js` tries it out.
+// function that orders the sections. Its words are in vocabulary.js. `packaging/search.js` tries it out.
 "use strict";
 /* global elasticlunr, window */
 
@@ -14,86 +14,21 @@
     [/^reference\/(errors|settings|glossary)/, 0.65],
     [/^(reference|learn)\//, 0.85],
     // These guides are for special cases, but use the words of everyday tasks.
-    [/^(deploy\/by-hand|emergencies\/(lost-quorum-|stolen|rescue)|develop\/kubernetes)/, 0.8],
+    [/^(deploy\/by-hand|emergencies\/(lost-quorum-|stolen|rescue)|(develop|operate)\/kubernetes)/, 0.8],
   ];
 
-  // What people call a page's topic, besides its title. A phrase counts like a title if a question has all its words.
-  const TOPICS = {
-    "start/tutorial": "getting started, get started, quick start, quickstart, first steps",
-    "start/install": "uninstall, download, macos, mac, windows",
-    "start/local-clusters": "cluster up, start cluster, stop cluster, delete cluster",
-    "start/comparison-with-etcd": "production ready, vs etcd, versus etcd, difference etcd, instead etcd",
-    "concepts/quorum": "many nodes, split brain, high availability",
-    "concepts/ports": "udp, tcp, network",
-    "deploy/ssh": "install servers, deploy servers, bare metal, vm",
-    "deploy/kubernetes": "helm, chart, statefulset",
-    "deploy/compose": "docker, docker compose, container",
-    "operate/client-access": "permissions, roles, user, revoke, client certificate",
-    "operate/certificates": "tls, expired certificate, certificate valid",
-    "operate/monitoring": "alerts, metrics, prometheus, grafana, health check",
-    "operate/diagnose": "healthy, debug, audit",
-    "operate/backups": "backup",
-    "operate/reboot": "maintenance",
-    "operate/members": "scale, membership, learner, transfer leadership, dead node, replace server, replace machine",
-    "emergencies/troubleshooting":
-      "no leader, cluster read only, denied, refused, disk full, slow, cannot connect, not start, not working",
-    "emergencies/undo-a-deletion": "accidentally, mistake, undelete",
-    "emergencies/restore-a-backup": "restore",
-    "emergencies/lost-quorum": "nodes down, lost majority, disaster recovery",
-    "develop/read-and-write": "put, transaction, watch, subscribe, ttl, lease, compare swap, list keys",
-    "develop/import-and-export": "csv, excel, spreadsheet, env file, bulk load, dump keys, copy keys",
-    "develop/etcd-api": "etcdctl, grpc, migrate etcd",
-    "develop/http": "rest, curl",
-    "develop/locks": "distributed lock, mutex, leader election, fencing",
-    "reference/cluster-file": "yaml, config file, configuration file",
-    "reference/limits": "much memory, much disk, maximum size, requirements",
-  };
-
-  // Words that people type for one another. A synonym counts less than the typed word.
-  const SYNONYMS = [
-    "add grow scale",
-    "authentication password login",
-    "backup snapshot",
-    "benchmark performance throughput fast",
-    "certificate cert tls ssl",
-    "compare comparison",
-    "crash die dead failure",
-    "damaged corrupt corruption",
-    "delete deletion remove",
-    "expire expiry ttl",
-    "firewall port",
-    "go golang",
-    "import load",
-    "kubernetes k8s",
-    "limit maximum max",
-    "migrate migration move",
-    "monitor metrics prometheus",
-    "node member server",
-    "nodejs javascript typescript",
-    "quorum majority",
-    "renew rotate",
-    "restore recover",
-    "rollback downgrade",
-    "settings configuration config",
-    "slow latency",
-    "upgrade update",
-    "watch subscribe notify",
-  ];
+  // A synonym counts less than the typed word.
   const SYNONYM_WEIGHT = 0.5;
-
-  const STOP_WORDS = new Set(
-    `a about an and any are as at be been by can could did do does for from happen happens has have how i if in into is
-    it its me my need of on or our please raftctl required s should so t that the their there this to use using want was
-    way we what when where which who why will with would you your`.split(/\s+/),
-  );
 
   // What a word adds if a heading has it. In the text, it adds at most 1, however often it stands there.
   const PAGE_TITLE_WEIGHT = 1.3;
   const HEADING_WEIGHT = 0.8;
+  // What a word adds if it is part of a phrase in TOPICS, whatever the weight of the page.
+  const TOPIC_WEIGHT = 3;
   // Share of a section's score that comes from the whole page, so that a page about the topic beats a passing remark.
   const PAGE_TEXT_WEIGHT = 0.8;
 
-  // Factor for a section whose heading is the question itself.
+  // Factor for a section whose heading is the question itself, or has a NAME of the question.
   const EXACT_HEADING_FACTOR = 1.4;
 
   // The least weight of a page whose title is the question itself. A guide with that word in its title still wins.
@@ -112,7 +47,7 @@
   const SECTIONS_PER_PAGE_MAX = 3;
 
   const stems = new Map();
-  const synonyms = SYNONYMS.map(terms);
+  const synonyms = window.SYNONYMS.map(terms);
   let manual;
 
   elasticlunr.Index.prototype.search = function (question) {
@@ -129,9 +64,9 @@
 
   // The stems of a text's words, without stop words.
   function terms(text) {
-    const joined = text.toLowerCase().replaceAll("node.js", "nodejs").replace(/\w+n['’]t\b/g, "not");
-    const words = joined.replace(/\b(back|roll) (up|back)\b/g, "$1$2").match(/[\p{L}\p{N}_]+/gu) ?? [];
-    return words.filter(word => !STOP_WORDS.has(word)).map(stem);
+    const plain = window.SPELLINGS.reduce((text, [from, to]) => text.replace(from, to), text.toLowerCase());
+    const words = plain.match(/[\p{L}\p{N}_]+/gu) ?? [];
+    return words.filter(word => !window.STOP_WORDS.has(word)).map(stem);
   }
 
   function stem(word) {
@@ -151,15 +86,18 @@
   function readManual(documents, addresses) {
     const pages = new Map();
     const sections = Object.entries(documents).map(([ref, doc]) => {
-      const path = addresses[ref].split("#")[0];
+      const [path, anchor] = addresses[ref].split("#");
       if (!pages.has(path)) {
         const weight = PAGE_WEIGHTS.find(([pattern]) => pattern.test(path))?.[1] ?? 1;
-        const topics = TOPICS[path.replace(".html", "")]?.split(",").map(terms) ?? [];
-        pages.set(path, { weight, title: count(doc.title), topics, source: "" });
+        pages.set(path, { weight, title: count(doc.title), firstRef: ref, source: "" });
       }
       const page = pages.get(path);
-      page.source += ` ${doc.title} ${doc.body}`;
-      return { ref, doc, page, heading: count(doc.title), text: count(`${doc.title} ${doc.body}`) };
+      const phrases = window.TOPICS[path.replace(".html", "")]?.[ref === page.firstRef ? "top" : anchor] ?? "";
+      const topics = phrases.split(",").map(phrase => phrase.trim().split(" ").map(terms));
+      // The words of the topics count as text too, but only once.
+      const source = [doc.title, doc.body, ...new Set(phrases.split(/\W+/))].join(" ");
+      page.source += ` ${source}`;
+      return { ref, doc, page, topics, heading: count(doc.title), text: count(source) };
     });
     pages.forEach(page => (page.text = count(page.source)));
 
@@ -167,8 +105,6 @@
     for (const section of sections) {
       section.text.counts.forEach((_, term) => sectionsWith.set(term, (sectionsWith.get(term) ?? 0) + 1));
     }
-    const topicTerms = [...pages.values()].flatMap(page => page.topics.flat());
-    topicTerms.forEach(term => sectionsWith.set(term, sectionsWith.get(term) ?? 1));
     const average = parts => parts.reduce((sum, part) => sum + part.text.length, 0) / parts.length;
     return { sections, sectionsWith, sectionLength: average(sections), pageLength: average([...pages.values()]) };
   }
@@ -188,26 +124,29 @@
   function score(section, words) {
     const { page, heading } = section;
     const isAsked = term => words.some(word => word.term === term);
-    const topics = page.topics.filter(phrase => phrase.every(isAsked)).flat();
+    const isMeant = term => words.some(word => word.forms.some(([form]) => form === term));
+    const topics = section.topics.filter(phrase => phrase.every(choices => choices.some(isMeant))).flat(2);
+    const isQuestion = ({ counts }) => counts.size === words.length && [...counts.keys()].every(isAsked);
+    const definesName = words.some(({ term }) => NAME.test(term) && heading.counts.has(term));
+    const weight = Math.max(page.weight, definesName ? 1 : 0, isQuestion(page.title) ? NAMED_PAGE_WEIGHT : 0);
     let sum = 0;
     let found = 0;
     for (const word of words) {
       const best = measure => Math.max(0, ...word.forms.map(([term, weight]) => weight * measure(term)));
-      const inTitle = topics.includes(word.term) ? 1 : best(term => headingScore(page.title, term));
+      const inTopic = best(term => (topics.includes(term) ? 1 : 0));
+      const inTitle = best(term => headingScore(page.title, term));
       const inHeading = best(term => headingScore(heading, term));
       const inText = best(term => textScore(section.text, term, manual.sectionLength));
       const inPage = best(term => textScore(page.text, term, manual.pageLength));
       const inHeadings = PAGE_TITLE_WEIGHT * inTitle + HEADING_WEIGHT * inHeading;
-      sum += word.rarity * (inHeadings + inText + PAGE_TEXT_WEIGHT * inPage);
-      if (inText + inTitle > 0) found += word.rarity;
+      const written = weight * (inHeadings + inText + PAGE_TEXT_WEIGHT * inPage);
+      sum += word.rarity * (written + TOPIC_WEIGHT * inTopic);
+      found += word.rarity * (inText + inTitle > 0 ? 1 : inPage);
     }
     if (found === 0) return 0;
     // A section that has all words of the question beats one that has a single word many times.
     const share = found / words.reduce((all, word) => all + word.rarity, 0);
-    const isQuestion = ({ counts }) => counts.size === words.length && [...counts.keys()].every(isAsked);
-    const definesName = words.some(({ term }) => NAME.test(term) && heading.counts.has(term));
-    const weight = Math.max(page.weight, definesName ? 1 : 0, isQuestion(page.title) ? NAMED_PAGE_WEIGHT : 0);
-    return sum * share * weight * (isQuestion(heading) ? EXACT_HEADING_FACTOR : 1);
+    return sum * share * (isQuestion(heading) || definesName ? EXACT_HEADING_FACTOR : 1);
   }
 
   // A word means more in a short heading.
