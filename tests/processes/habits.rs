@@ -66,7 +66,7 @@ fn a_line_of_another_tool_runs_only_where_and_as_it_would_there() {
         ("watch m --rev 41", "raftctl watch m --from 41"),
         ("describe node n1", "raftctl inspect n1"),
         ("rm n1", "raftctl member remove n1"),
-        ("delete node n3", "raftctl member remove n3"),
+        ("delete node n3", "raftctl member remove --plan n3"),
         ("move-leader n2", "raftctl leader transfer --to n2"),
         ("get --from-key a", "raftctl scan --from a"),
         ("config set-context shop", "raftctl context use shop"),

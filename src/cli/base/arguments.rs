@@ -256,6 +256,10 @@ const TTL_MAX: Duration = Duration::from_millis(raftctl_kv::state_machine::lease
 
 /// Time after which a key is deleted.
 pub fn ttl(text: &str) -> Result<Duration, String> {
+    // Other tools count a TTL in seconds. As milliseconds, it would delete the key at once.
+    if text.parse::<u64>().is_ok_and(|number| number > 0) {
+        return Err(format!("`{text}` has no unit; did you mean `{text}s`?"));
+    }
     let span = timeout(text)?;
     if !(TTL_MIN..=TTL_MAX).contains(&span) {
         return Err("must be between 100ms and 366d".to_owned());

@@ -67,8 +67,8 @@ impl Bookkeeping {
 }
 
 impl Run {
-    /// The line for the run; none for a single entry, whose own row is no longer.
-    pub(super) fn line(&self) -> Option<String> {
+    /// The indexes of the run, and its summary; none for a single entry, whose own row is no longer.
+    pub(super) fn line(&self) -> Option<(String, String)> {
         let first = self.first.header.id.index;
         if first == self.last {
             return None;
@@ -82,6 +82,6 @@ impl Run {
         }
         let events = if events.is_empty() { String::new() } else { format!(" ({})", events.join(", ")) };
         let range = format!("{first}..{}", self.last);
-        Some(format!("{range:>8}  bookkeeping{events}; --all shows it"))
+        Some((format!("{range:>8}  "), format!("bookkeeping{events}; --all shows it")))
     }
 }

@@ -157,10 +157,9 @@ impl<'a> Show<'a> {
 
     fn end_run(&self, bookkeeping: &mut Bookkeeping) -> Result<(), Failure> {
         let Some(run) = bookkeeping.end_run() else { return Ok(()) };
-        let Some(line) = run.line() else { return self.entry(&run.first) };
+        let Some((indexes, summary)) = run.line() else { return self.entry(&run.first) };
         self.clear_progress();
-        let dim = anstyle::Style::new().dimmed();
-        self.context.printer.line(format_args!("{dim}{line}{dim:#}"))
+        self.context.printer.line_with(&indexes, &summary)
     }
 
     /// The bar and the entries must not share a line of the terminal.
