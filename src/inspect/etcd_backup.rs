@@ -1,6 +1,6 @@
 //! Describes a backup or a database of etcd, and checks it, in memory that does not grow with the file.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
@@ -81,7 +81,7 @@ fn count_rows(buckets: &BoltReader<'_>, bucket: &str) -> Result<u64, BoltError> 
 /// Counts the existing keys whose hash belongs to this pass. Only the newest change of a key says whether it exists, so
 /// a single pass would have to remember all keys.
 fn count_keys(buckets: &BoltReader<'_>, pass: u64, passes: u64) -> Result<usize, EtcdBackupError> {
-    let mut existing = HashSet::new();
+    let mut existing = BTreeSet::new();
     each_change(buckets, &mut |change| {
         let hash = xxh3_64(change.key);
         if change.is_deletion {

@@ -4,7 +4,7 @@
 mod credentials;
 mod log_overview;
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -339,7 +339,7 @@ fn with_segments(
     overview: &LogOverview,
     progress: &Progress<'_>,
 ) -> Finding {
-    let drawn: HashMap<&Path, &SegmentPicture> =
+    let drawn: BTreeMap<&Path, &SegmentPicture> =
         overview.pictures.iter().map(|picture| (Path::new(&picture.file), picture)).collect();
     let mut others = Vec::new();
     for path in sorted_entries(disk, folder).unwrap_or_default() {

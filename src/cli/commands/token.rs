@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use raftctl_admin::invitations::{InvitationRequest, WITHDRAWAL};
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::InvitationId;
@@ -143,9 +144,11 @@ fn list(context: &Context) -> Result<Exit, Failure> {
 
 fn revoke(context: &Context, arguments: &RevokeArgs) -> Result<Exit, Failure> {
     let id = u64::from_str_radix(&arguments.id, 16).map(InvitationId).map_err(|error| {
-        Failure::new(Code::InvalidChange, format!("`{}` is not an invitation ID", arguments.id))
-            .because(&error)
-            .fix(raftctl("token list"))
+        Failure::new(Code::InvalidChange, format!("`{}` is not an invitation ID", arguments.id)).because(&error).fix((
+            raftctl("token list"),
+            " shows the IDs\nto lock out a client: ",
+            raftctl("cert revoke").with(quoted(&arguments.id)),
+        ))
     })?;
     admin::request(context, WITHDRAWAL, async |admin| admin.withdraw_invitation(id).await)?;
     context.printer.note(format_args!("{id}: revoked"));

@@ -35,13 +35,13 @@ pub fn advice(line: &TypedLine, selection: &[String]) -> Option<Advice> {
             Some("write KEY --prefix for all keys that begin with KEY, and KEY alone for one".into())
         }
         ["watch", ..] if has("--rev") => watch_from(line, |line| with(line, 0, &[])),
-        ["get" | "scan", ..] if has("--order") => match value_of(&line.0, "--order")?.to_uppercase().as_str() {
+        ["get" | "scan", ..] if has("--order") => match line.value_of("--order")?.to_uppercase().as_str() {
             "DESCEND" => with(&line.clone().omit("--order").with(&["--reverse"]), 0, &[]),
             "ASCEND" => with(&line.clone().omit("--order"), 0, &[]),
             _ => None,
         },
         // For etcdctl, a limit of 0 is none.
-        ["get", ..] if has("--from-key") && value_of(&line.0, "--limit").is_some_and(|limit| limit == "0") => {
+        ["get", ..] if has("--from-key") && line.value_of("--limit").is_some_and(|limit| limit == "0") => {
             with(&without("--from-key").omit("--limit"), 1, &["scan", "--from"])
         }
         ["get", ..] if has("--from-key") => from_key(1, &["scan", "--from"]),
@@ -56,7 +56,10 @@ pub fn advice(line: &TypedLine, selection: &[String]) -> Option<Advice> {
         ["delete", "node" | "member", ..] => with(line, 2, &["member", "remove", "--plan"]),
         ["submit", "delete", "node" | "member", ..] => with(line, 3, &["member", "remove", "--plan"]),
         ["cluster", "rm" | "remove" | "delete" | "destroy" | "purge", name, ..] => {
-            let global = GlobalArguments { cluster: value_of(selection, "--cluster"), ..GlobalArguments::default() };
+            let global = GlobalArguments {
+                cluster: TypedLine(selection.to_vec()).value_of("--cluster"),
+                ..GlobalArguments::default()
+            };
             selection::cluster_with_node(&global, &Environment::read(), name).map(|_| stop_or_remove(name))
         }
         ["cluster", "up", ..] if has("--scale") => scale(line, &words),
@@ -72,7 +75,7 @@ pub fn advice(line: &TypedLine, selection: &[String]) -> Option<Advice> {
 /// The advice for `watch --rev`.
 fn watch_from(line: &TypedLine, advice: impl Fn(&TypedLine) -> Option<Advice>) -> Option<Advice> {
     // For etcdctl, revision 0 means from now on.
-    if value_of(&line.0, "--rev").is_some_and(|revision| revision == "0") {
+    if line.value_of("--rev").is_some_and(|revision| revision == "0") {
         return advice(&line.clone().omit("--rev"));
     }
     let renamed = line.0.iter().map(|word| match word.split('=').next() {
@@ -91,16 +94,9 @@ pub fn stop_or_remove(node: &str) -> Advice {
 
 /// The advice for `up --scale SERVICE=N` of docker compose.
 fn scale(line: &TypedLine, words: &[&str]) -> Option<Advice> {
-    let count: u8 = value_of(&line.0, "--scale")?.rsplit('=').next()?.parse().ok()?;
+    let count: u8 = line.value_of("--scale")?.rsplit('=').next()?.parse().ok()?;
     let is_named_otherwise = line.has(&["--name"]) || words.iter().any(|word| Path::new(word).is_file());
     Some(raftctl("cluster scale").with(count).with(if is_named_otherwise { "--help" } else { "" }).into())
-}
-
-pub fn value_of(words: &[String], option: &str) -> Option<String> {
-    words.iter().enumerate().find_map(|(at, word)| match word.strip_prefix(option)? {
-        "" => words.get(at + 1).cloned(),
-        joined => joined.strip_prefix('=').map(str::to_owned),
-    })
 }
 
 /// The advice for a line that lacks `--` before the user's command. Only the user knows whether an option after the

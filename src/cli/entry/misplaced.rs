@@ -8,7 +8,7 @@ use raftctl_diagnostic::advice::{Advice, raftctl};
 
 use crate::base::arguments::Environment;
 use crate::base::facts;
-use crate::entry::corrections::{command_line, value_of, with_meant_value};
+use crate::entry::corrections::{command_line, with_meant_value};
 use crate::entry::habits::{command_places, context_text, translated};
 use crate::entry::help;
 use crate::targets::selection;
@@ -107,7 +107,7 @@ fn as_arguments(line: &TypedLine, command: &clap::Command) -> Option<Advice> {
         let names = argument.get_value_names().into_iter().flatten().flat_map(|name| name.split('|'));
         for option in names.map(|name| format!("--{}", name.to_lowercase())) {
             let is_real = command.get_arguments().any(|real| real.get_long() == option.strip_prefix("--"));
-            if let Some(value) = value_of(rest.options(), &option).filter(|_| !is_real) {
+            if let Some(value) = rest.value_of(&option).filter(|_| !is_real) {
                 values.push(value);
                 rest = rest.omit(&option);
             }

@@ -74,6 +74,15 @@ impl TypedLine {
         self.options().iter().any(|word| word.split('=').next().is_some_and(|name| names.contains(&name)))
     }
 
+    /// The value of an option, in both of its forms.
+    pub fn value_of(&self, option: &str) -> Option<String> {
+        let words = self.options();
+        words.iter().enumerate().find_map(|(at, word)| match word.strip_prefix(option)? {
+            "" => words.get(at + 1).cloned(),
+            joined => joined.strip_prefix('=').map(str::to_owned),
+        })
+    }
+
     /// The words before `--`.
     pub fn options(&self) -> &[String] {
         &self.0[..self.options_end()]

@@ -1,6 +1,6 @@
 //! Prints an inspection for people: the verdict, and then a summary that fits on one screen.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 use anstyle::{AnsiColor, Style};
 use raftctl_diagnostic::Failure;
@@ -136,7 +136,7 @@ fn file_name(finding: &Finding) -> String {
 
 /// Each damaged place once. A file and the log to which it belongs may both report it.
 fn damaged_places(finding: &Finding) -> Vec<&String> {
-    let mut seen = HashSet::new();
+    let mut seen = BTreeSet::new();
     everything_in(finding).into_iter().flat_map(|one| &one.damage).filter(|place| seen.insert(*place)).collect()
 }
 

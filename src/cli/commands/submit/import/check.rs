@@ -1,5 +1,6 @@
 //! Reads all rows once before the first write, so that a mistake in a file changes nothing.
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::spec::size_text;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -88,9 +89,10 @@ impl Checked {
 
 fn outside_prefixes(data: &DataFile, row: &Row, prefixes: &[String]) -> Failure {
     let key = printable(&row.key, true);
+    let below_prefix = same_command_with(&format!("--prefix {}", quoted(&prefixes[0])));
     Failure::new(Code::PermissionDenied, format!("the key in line {} of {} is not allowed", row.line, data.name))
         .cause(format!("`{key}` is outside the prefixes of your identity: {}", prefixes.join(" ")))
-        .fix("correct the key, add --prefix, or use another identity")
+        .fix(format!("correct the key, use another identity, or put all keys below a prefix: {below_prefix}"))
 }
 
 fn cannot_sort(error: &std::io::Error) -> Failure {

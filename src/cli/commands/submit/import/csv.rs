@@ -18,8 +18,9 @@ pub struct Options<'a> {
 
 /// Where the keys and values are.
 struct Layout {
-    /// The names of the columns; none without a header. A column without a name must be empty.
-    names: Option<Vec<String>>,
+    /// The names of the columns, or their numbers if there is no header. A column without a name must be empty.
+    names: Vec<String>,
+    has_header: bool,
     key: usize,
     /// None if the value is the whole row.
     value: Option<usize>,
@@ -35,7 +36,7 @@ pub fn read<R: BufRead>(
     let columns = if options.has_no_header { None } else { sample.columns(options.columns)? };
     let layout = match &columns {
         Some(columns) => Layout::with_header(sample.first(), columns)?,
-        None => Layout { names: None, key: 0, value: Some(1) },
+        None => Layout::without_header(&sample, options.columns)?,
     };
     let mut reading = layout.reading(&sample);
     let mut records = Records::new(open()?, sample.delimiter);
@@ -57,6 +58,11 @@ pub fn read<R: BufRead>(
         if layout.is_header(&record) {
             reading.warn(record.line, "the row repeats the header, and is not imported");
             continue;
+        }
+        // Databases write tabs without any quoting, and spreadsheets write them with it.
+        if sample.delimiter == '\t' && record.has_quotes {
+            reading
+                .warn(record.line, "double quotes are read as in CSV: they are removed, and can enclose several lines");
         }
         let row = layout.row_of(record)?;
         if row.key.trim_ascii() != row.key {
@@ -81,18 +87,33 @@ impl Layout {
         if let Some((_, name)) = named.find(|(at, name)| names[..*at].contains(name)) {
             return Err(ReadError::invalid(header.line, format!("two columns are called `{}`", preview(name))));
         }
+        Ok(Layout::of(names, true, columns))
+    }
+
+    fn without_header(sample: &Sample, named: NamedColumns<'_>) -> Result<Layout, ReadError> {
+        let names: Vec<String> = (1..=sample.column_count()).map(|number| number.to_string()).collect();
+        let numbers: Vec<&str> = names.iter().map(String::as_str).collect();
+        let columns = NamedColumns { key: named.key.or(Some("1")), ..named }.choose(&numbers);
+        let columns = columns.map_err(|(cause, _)| {
+            ReadError::invalid(sample.first().line, format!("without a header, columns have numbers; {cause}"))
+        })?;
+        Ok(Layout::of(names, false, &columns))
+    }
+
+    fn of(names: Vec<String>, has_header: bool, columns: &Columns) -> Layout {
         let position = |wanted: &String| names.iter().position(|name| name == wanted);
         let key = position(&columns.key).expect("the column was chosen among the names");
         let others: Vec<usize> = (0..names.len()).filter(|at| *at != key && !names[*at].is_empty()).collect();
         let only_other = others.first().copied().filter(|_| others.len() == 1);
         let value = columns.value.as_ref().and_then(position).or(only_other);
-        Ok(Layout { names: Some(names), key, value })
+        Layout { names, has_header, key, value }
     }
 
     fn reading(&self, sample: &Sample) -> Reading {
-        let delimiters = sample.delimiter_name();
-        let Some(names) = &self.names else { return Reading::of(format!("CSV with {delimiters} and no header")) };
-        let mut reading = Reading::of(format!("CSV with {delimiters} and a header in line {}", sample.first().line));
+        let names = &self.names;
+        let header =
+            if self.has_header { format!("a header in line {}", sample.first().line) } else { "no header".to_owned() };
+        let mut reading = Reading::of(format!("CSV with {} and {header}", sample.delimiter_name()));
         reading.columns = Some(Columns { key: names[self.key].clone(), value: self.value.map(|at| names[at].clone()) });
         for (at, name) in names.iter().enumerate() {
             if self.value.is_some_and(|value| at != value) && at != self.key && !name.is_empty() {
@@ -104,22 +125,21 @@ impl Layout {
 
     /// Files that were joined repeat their header.
     fn is_header(&self, record: &Record) -> bool {
-        self.names.as_ref() == Some(&record.fields)
+        self.has_header && self.names == record.fields
     }
 
     fn row_of(&self, record: Record) -> Result<Row, ReadError> {
-        let Record { line, mut fields } = record;
-        let is_used =
-            |at: usize| self.names.as_ref().map_or(at < 2, |names| names.get(at).is_some_and(|name| !name.is_empty()));
-        let needed =
-            self.names.as_ref().map_or(2, |names| names.iter().rposition(|name| !name.is_empty()).unwrap_or(0) + 1);
+        let Record { line, mut fields, .. } = record;
+        let is_used = |at: usize| self.names.get(at).is_some_and(|name| !name.is_empty());
+        let needed = self.names.iter().rposition(|name| !name.is_empty()).unwrap_or(0) + 1;
         if fields.len() < needed {
             let cause = format!("the row has {}, and needs {needed}", counted(fields.len(), "column"));
             return Err(ReadError::invalid(line, cause));
         }
         if let Some(extra) = (0..fields.len()).find(|at| !is_used(*at) && !fields[*at].trim().is_empty()) {
             let cause = format!(
-                "column {} has `{}`, but no name in a header; a value that contains the delimiter needs double quotes",
+                "column {} has `{}`; either that column needs a name in a header, or a value that contains the \
+                 delimiter needs double quotes",
                 extra + 1,
                 preview(&fields[extra])
             );
@@ -131,7 +151,7 @@ impl Layout {
         let key = fields[self.key].clone();
         let value = match self.value {
             Some(at) => fields.swap_remove(at),
-            None => as_json(self.names.as_deref().unwrap_or_default(), &fields),
+            None => as_json(&self.names, &fields),
         };
         Ok(Row::new(line, key, value))
     }
@@ -189,9 +209,10 @@ mod tests {
     fn a_file_with_two_readings_is_not_guessed() {
         for (text, wanted) in [
             ("colour,green\nsize,large\n", "ambiguous line 1: --key-column colour or --no-header"),
-            ("name,age,town\nann,7,Ulm\n", "ambiguous line 1: --key-column name"),
+            ("name,age,town\nann,7,Ulm\n", "ambiguous line 1: --key-column name or --no-header"),
             ("a;1,5\nb;2,5\n", "ambiguous line 1: --delimiter , or --delimiter ';'"),
-            ("_id,name\n1,Ann\n", "ambiguous line 1: --key-column _id or --no-header"),
+            ("no.,name\n1,Ann\n", "ambiguous line 1: --key-column no. or --no-header"),
+            ("1,Ann,Ulm\n2,Bob,Bonn\n", "ambiguous line 1: --no-header"),
             ("ann,Ann,\nbob,Bob,\nida,Ida,ID\n", "ambiguous line 1: --key-column ann or --no-header"),
             ("user:1\tann,id,5\n", "ambiguous line 1: --input-format scan or --key-column user:1 or --no-header"),
             ("a\t1\n", "ambiguous line 1: --input-format scan or --key-column a or --no-header"),
@@ -205,11 +226,21 @@ mod tests {
         );
         let columns = NamedColumns { key: Some("green"), value: None };
         assert_eq!(rows_with(text, Options { columns, ..Options::default() }), "2 large=size");
+        let columns = NamedColumns { key: None, value: Some("3") };
+        let by_number = Options { columns, has_no_header: true, delimiter: None };
+        assert_eq!(rows_with("1,2,3\n2,Bob,Bonn\n", by_number), "1 1=3 | 2 2=Bonn");
+        let columns = NamedColumns { key: Some("1"), value: None };
+        assert_eq!(
+            rows_with("1,Ann\n2,Bob\n", Options { columns, ..Options::default() }),
+            "ambiguous line 1: --no-header"
+        );
     }
 
     #[test]
     fn no_line_is_left_out_or_taken_for_data_without_a_warning() {
-        for text in ["colour,\nsize,value\nb,2\n", "country,2026\nDE,83\n", "key,value\nkey,value\n"] {
+        for text in
+            ["colour,\nsize,value\nb,2\n", "country,2026\nDE,83\n", "key,value\nkey,value\n", "id\tv\n1\t\"a\n2\tb\"\n"]
+        {
             let reading = read(&|| Ok(text.as_bytes()), Options::default(), &mut |_| Ok(())).unwrap();
             assert_eq!(reading.warnings.len(), 1, "{text:?}");
         }

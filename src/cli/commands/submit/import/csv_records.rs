@@ -12,6 +12,7 @@ pub struct Record {
     /// The line in which the record begins.
     pub line: u64,
     pub fields: Vec<String>,
+    pub has_quotes: bool,
 }
 
 impl Record {
@@ -40,12 +41,13 @@ impl<R: BufRead> Records<R> {
 
     pub fn read(&mut self) -> Result<Option<Record>, ReadError> {
         let Some(mut text) = self.lines.read()? else { return Ok(None) };
-        let mut record = Record { line: self.lines.number, fields: Vec::new() };
+        let mut record = Record { line: self.lines.number, fields: Vec::new(), has_quotes: false };
         let mut at = text.len() - without_mark(&text).len();
         loop {
             let start = self.without_padding(&text[at..]);
             let is_quoted = start.starts_with('"');
             if is_quoted {
+                record.has_quotes = true;
                 at = text.len() - start.len() + 1;
                 record.fields.push(self.quoted_field(&mut text, &mut at, record.line)?);
             }

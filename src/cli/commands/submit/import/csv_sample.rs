@@ -111,6 +111,14 @@ impl Sample {
         self.records[..self.first].iter().find(|record| !record.fields[0].starts_with('#')).map(|record| record.line)
     }
 
+    /// The number of columns of a table without a header, not counting empty ones at the end.
+    pub fn column_count(&self) -> usize {
+        let rows = self.records.iter().filter(|record| record.fields.len() == self.first().fields.len());
+        let last_filled =
+            rows.filter_map(|record| record.fields.iter().rposition(|field| !field.trim().is_empty())).max();
+        last_filled.unwrap_or(0).max(1) + 1
+    }
+
     /// Whether a blank follows each delimiter, as in `key, value`.
     pub fn is_padded(&self) -> bool {
         self.first().fields[1..].iter().all(|field| field.starts_with(' '))
@@ -137,6 +145,9 @@ impl Sample {
         let is_header = is_named || self.has_index || names.len() > 2 || is_header_of_pair(&names);
         let index = NamedColumns { key: named.key.or(self.has_index.then_some(INDEX)), ..named };
         let (cause, option) = match named.choose(&names).or_else(|_| index.choose(&names)) {
+            Ok(columns) if is_number(&columns.key) => {
+                (format!("`{}` is a number, not a name", columns.key), "--key-column")
+            }
             Ok(columns) if is_header => return Ok(Some(columns)),
             Err(missing) if is_header => missing,
             _ => {
@@ -152,13 +163,18 @@ impl Sample {
         if !is_header && has_only_numbers && !self.may_be_scan() {
             return Ok(None);
         }
-        let example = names.iter().find(|name| Some(**name) != named.key).unwrap_or(&"NAME");
-        let mut choices = vec![("a header, and for example this column", format!("{option} {}", quoted(example)))];
-        if !is_header {
-            choices.push(("a file without a header", "--no-header".to_owned()));
-        }
+        let mut choices = Vec::new();
         if !is_header && self.may_be_scan() {
-            choices.insert(0, ("the output of `raftctl scan`", "--input-format scan".to_owned()));
+            choices.push(("the output of `raftctl scan`", "--input-format scan".to_owned()));
+        }
+        // With a number in its first cell, the first record is a row, and naming a column of it would lose that row.
+        let example =
+            names.iter().find(|name| Some(**name) != named.key).filter(|_| !is_number(&self.first().fields[0]));
+        choices.extend(
+            example.map(|name| ("a header, and for example this column", format!("{option} {}", quoted(name)))),
+        );
+        if !is_named || choices.is_empty() {
+            choices.push(("a file without a header", "--no-header".to_owned()));
         }
         Err(ReadError::Ambiguous { line: self.first().line, cause, choices })
     }
@@ -200,7 +216,7 @@ fn is_header_of_pair(names: &[&str]) -> bool {
     let is = |name: &str, wanted: &str| name.eq_ignore_ascii_case(wanted);
     let is_word = |name: &str| name.chars().all(|sign| sign.is_alphabetic() || " _-".contains(sign));
     match names {
-        [one, other] => is(one, "value") || is(other, "value") || is(one, "id") && is_word(other),
+        [one, other] => is(one, "value") || is(other, "value") || (is(one, "id") || is(one, "_id")) && is_word(other),
         _ => false,
     }
 }

@@ -7,6 +7,7 @@ use std::os::unix::fs::FileExt as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::TextReader;
 
@@ -95,6 +96,9 @@ impl DataFile {
             ReadError::Unsupported { cause, fix } => {
                 Failure::new(Code::InvalidRow, format!("cannot import {name}")).cause(cause).fix(fix)
             }
+            ReadError::NeedsFilter { cause, filter } => Failure::new(Code::InvalidRow, format!("cannot import {name}"))
+                .cause(cause)
+                .fix(same_command_after(&filter)),
             ReadError::Unreadable(error) => files::unreadable(Code::LinesUnreadable, name, &error),
             ReadError::Cancelled => Failure::new(Code::Interrupted, "the import was interrupted"),
         }
@@ -112,6 +116,16 @@ pub fn same_command_with(option: &str) -> String {
     }
     line.0.retain(|word| word != "--dry-run");
     format!("{line} {option} --dry-run")
+}
+
+/// The user's command as a dry run, with its input passed through a filter of `jq`.
+fn same_command_after(filter: &str) -> String {
+    let typed = TypedLine::of_this_process();
+    let file = ["-f", "--file"].iter().find_map(|option| typed.value_of(option)).filter(|file| file != "-");
+    let file = file.map_or_else(|| "FILE".to_owned(), |file| quoted(&file));
+    let mut line = typed.omit("-f").omit("--file").omit("--input-format");
+    line.0.retain(|word| word != "-" && word != "--dry-run");
+    format!("jq -c {} {file} | {line} - --input-format jsonl --dry-run", quoted(filter))
 }
 
 fn decoded(line: u64, part: &str, text: &[u8]) -> Result<Vec<u8>, ReadError> {

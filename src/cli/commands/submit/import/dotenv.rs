@@ -29,6 +29,10 @@ pub fn read(text: impl BufRead, sink: &mut Sink<'_>) -> Result<Reading, ReadErro
         if quote != Some('\'') && has_variable(if value.contains('\n') { &value } else { rest }) {
             reading.warn(line, "variables such as ${HOME} are stored as text, not expanded");
         }
+        // `docker run --env-file` would keep that text.
+        if quote.is_none() && rest.trim_matches([' ', '\t']) != value {
+            reading.warn(line, "the text from ` #` on is a comment; to keep it, put the value in single quotes");
+        }
         sink(Row::new(line, name, value))?;
     }
     Ok(reading)
@@ -37,7 +41,8 @@ pub fn read(text: impl BufRead, sink: &mut Sink<'_>) -> Result<Reading, ReadErro
 /// The name, and the text after the equals sign.
 fn assignment(line: &str) -> Option<(&str, &str)> {
     let (name, rest) = line.split_once('=')?;
-    let name = name.strip_prefix("export").filter(|rest| rest.starts_with([' ', '\t'])).unwrap_or(name).trim();
+    let without_keyword = ["export", "declare -x"].iter().find_map(|keyword| name.strip_prefix(keyword));
+    let name = without_keyword.filter(|rest| rest.starts_with([' ', '\t'])).unwrap_or(name).trim();
     let is_name = !name.is_empty() && name.chars().all(|sign| sign.is_alphanumeric() || "_.-/".contains(sign));
     is_name.then_some((name, rest))
 }
@@ -143,8 +148,8 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_is_kept_with_a_warning() {
+    fn a_variable_or_a_comment_in_a_value_gets_a_warning() {
         let warnings = |text: &str| read(text.as_bytes(), &mut |_| Ok(())).unwrap().warnings.len();
-        assert_eq!(["A=${HOME}/x", "A=\"$HOME\"", "A='$HOME'", "A=5$"].map(warnings), [1, 1, 0, 0]);
+        assert_eq!(["A=${HOME}/x", "A=\"$HOME\"", "A='$HOME'", "A=5$", "A=b #1"].map(warnings), [1, 1, 0, 0, 1]);
     }
 }

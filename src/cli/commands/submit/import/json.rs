@@ -66,7 +66,7 @@ pub fn read<R: BufRead>(
         Shape::Lines | Shape::Sequence => "JSON Lines",
     };
     let place = Place::default();
-    let mut rows = Rows { options, sink, place: &place, reading: Reading::of(format), failure: None };
+    let mut rows = Rows { options, shape, sink, place: &place, reading: Reading::of(format), failure: None };
     if shape == Shape::Lines {
         rows.read_lines(open()?)?;
         return Ok(rows.reading);
@@ -88,6 +88,7 @@ fn shape_of(text: impl BufRead, single: Single) -> Result<Shape, ReadError> {
     let place = Place::default();
     let mut placed = Placed { text, place: &place };
     // The text may begin with any amount of white space.
+    #[expect(clippy::unbuffered_bytes, reason = "`Placed` reads from a buffer")]
     let first = (&mut placed).bytes().find(|byte| !byte.as_ref().is_ok_and(u8::is_ascii_whitespace)).transpose()?;
     let first_line = place.line();
     match first {
@@ -102,13 +103,13 @@ fn shape_of(text: impl BufRead, single: Single) -> Result<Shape, ReadError> {
     let is_one_line = place.line() == first_line;
     let has = |name: &str| names.contains(&name);
     if has("header") && has("kvs") {
-        let fix = "jq -c '.kvs[] | {key, value: (.value // \"\"), base64: true}' FILE | raftctl submit -";
-        return Err(ReadError::Unsupported { cause: "it is the output of `etcdctl get -w json`", fix });
+        let filter = r#".kvs[] | {key, value: (.value // ""), base64: true}"#.to_owned();
+        return Err(ReadError::NeedsFilter { cause: "it is the output of `etcdctl get -w json`", filter });
     }
     let is_pair = has("key") && has("value");
     let is_exported = has("schema") && has("key");
     let is_record = single == Single::Record || is_exported || is_pair && name_count == 2 || parser.end().is_err();
-    if !is_record && single == Single::Unknown && (is_pair || has("id")) {
+    if !is_record && single == Single::Unknown && (is_pair || has("id") || has("_id")) {
         let cause = "the only object could be one row, or a key for each of its names".to_owned();
         let choices = [("one row", "--input-format jsonl"), ("a key for each name", "--input-format json")];
         let choices = choices.map(|(case, option)| (case, option.to_owned())).to_vec();
@@ -190,7 +191,7 @@ impl<'de> Visitor<'de> for KnownNames<'_> {
         let mut found = Vec::new();
         let mut count = 0;
         while let Some(name) = members.next_key::<String>()? {
-            let mut known = ["key", "value", "id", "schema", "header", "kvs"].into_iter();
+            let mut known = ["key", "value", "id", "_id", "schema", "header", "kvs"].into_iter();
             let new = known.find(|known| name.eq_ignore_ascii_case(known) && !found.contains(known));
             found.extend(new);
             count += 1;
@@ -204,6 +205,7 @@ impl<'de> Visitor<'de> for KnownNames<'_> {
 /// Makes rows of what the parser finds.
 struct Rows<'a, 'b> {
     options: Options<'a>,
+    shape: Shape,
     sink: &'a mut Sink<'b>,
     place: &'a Place,
     reading: Reading,
@@ -252,10 +254,14 @@ impl Rows<'_, '_> {
         let field = |name: &String| {
             fields.get(name).ok_or_else(|| ReadError::invalid(line, format!("the field `{name}` is missing")))
         };
-        if !field(key)?.get().starts_with(|first: char| first == '"' || first == '-' || first.is_ascii_digit()) {
-            return Err(ReadError::invalid(line, format!("the field `{key}` is neither a string nor a number")));
+        let plain_key = unwrapped(field(key)?);
+        if !plain_key.get().starts_with(|first: char| first == '"' || first == '-' || first.is_ascii_digit()) {
+            let cause = format!(
+                "the field `{key}` is neither a string nor a number; from pandas, save with orient=\"records\""
+            );
+            return Err(ReadError::invalid(line, cause));
         }
-        let mut row = Row::new(line, text_of(line, field(key)?)?, Vec::new());
+        let mut row = Row::new(line, text_of(line, plain_key)?, Vec::new());
         // A cluster can have the empty key, but in a file of a user it is a mistake.
         if row.key.is_empty() && !is_export(&fields) {
             return Err(ReadError::invalid(line, "the key is empty"));
@@ -285,13 +291,19 @@ impl Rows<'_, '_> {
             return Err(ReadError::Ambiguous { line, cause, choices: vec![("such an export", "--base64".to_owned())] });
         }
         if has("key") && has("flags") && has("value") && !self.options.has_named_columns() {
-            let fix = "jq -c '.[] | {key: (.key // .Key | @base64), value: (.value // .Value // \"\"), base64: true}' FILE | raftctl submit -";
-            return Err(ReadError::Unsupported {
+            let filter =
+                r#".[] | {key: (.key // .Key | @base64), value: (.value // .Value // ""), base64: true}"#.to_owned();
+            return Err(ReadError::NeedsFilter {
                 cause: "it looks like an export of Consul, whose values are base64",
-                fix,
+                filter,
             });
         }
         self.options.columns.choose(&names).map_err(|(cause, option)| {
+            let list = fields.iter().find(|(_, value)| is_list_of_objects(value));
+            if let Some((name, _)) = list.filter(|_| self.shape != Shape::List) {
+                let filter = format!(".[{}][]", serde_json::Value::from(name.as_str()));
+                return ReadError::NeedsFilter { cause: "its rows seem to be in a list inside an object", filter };
+            }
             let example = quoted(names.first().unwrap_or(&"NAME"));
             ReadError::Ambiguous {
                 line,
@@ -319,6 +331,10 @@ impl<'de> Visitor<'de> for &mut Rows<'_, '_> {
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
         while let Some((key, value)) = members.next_entry::<String, Box<RawValue>>()? {
             let line = self.first_line_of(&value);
+            if is_list_of_objects(&value) {
+                self.reading
+                    .warn(line, "this list becomes one value; for a key for each of its objects, add --key-column");
+            }
             let result = if key.is_empty() {
                 Err(ReadError::invalid(line, "the key is empty"))
             } else {
@@ -328,6 +344,19 @@ impl<'de> Visitor<'de> for &mut Rows<'_, '_> {
         }
         Ok(())
     }
+}
+
+/// The value inside an object such as `{"$oid": "65a1"}`, with which MongoDB marks a type. Other values stay as they are.
+fn unwrapped(value: &RawValue) -> &RawValue {
+    if !value.get().starts_with('{') {
+        return value;
+    }
+    let members: BTreeMap<String, &RawValue> = serde_json::from_str(value.get()).unwrap_or_default();
+    members.iter().find(|(name, _)| members.len() == 1 && name.starts_with('$')).map_or(value, |(_, inner)| inner)
+}
+
+fn is_list_of_objects(value: &RawValue) -> bool {
+    value.get().strip_prefix('[').is_some_and(|elements| elements.trim_start().starts_with('{'))
 }
 
 fn is_export(fields: &BTreeMap<String, &RawValue>) -> bool {
@@ -377,6 +406,7 @@ mod tests {
             ("{\n\"Name\": \"a\", \"Value\": \"1\"\n}\n{\n\"Name\": \"b\", \"Value\": \"2\"\n}", "1 a=1 | 4 b=2"),
             ("[{\"id\": 1, \"name\": \"Ann\"}]", r#"1 1={"id":1,"name":"Ann"}"#),
             (r#"{"schema":"raftctl.item/v1","key":"","value":"/w==","base64":true}"#, "1 =/w== (base64)"),
+            (r#"[{"_id":{"$oid":"65a1"}}]"#, r#"1 65a1={"_id":{"$oid":"65a1"}}"#),
             ("[]", ""),
         ] {
             assert_eq!(rows(text), wanted, "{text:?}");
@@ -406,6 +436,7 @@ mod tests {
             (r#"{"host":"h","key":"k","value":"5"}"#.to_owned(), "ambiguous line 1: --input-format jsonl or"),
             (r#"[{"key":"YQ==","value":"MQ==","mod_revision":2}]"#.to_owned(), "ambiguous line 1: --base64"),
             (r#"[{"key":"a","flags":0,"value":"MQ=="}]"#.to_owned(), "unsupported: it looks like an export of Consul"),
+            ("{\"rows\":[{\"id\":1}]}\n".repeat(2), "unsupported: its rows seem to be in a list"),
             (r#"{"header":{},"kvs":[]}"#.to_owned(), "unsupported: it is the output of `etcdctl"),
         ] {
             assert!(rows(&text).starts_with(wanted), "{text:?}: {}", rows(&text));

@@ -56,8 +56,8 @@ pub struct DataArgs {
     #[arg(long, value_name = "NAME", alias = "value-field")]
     pub value_column: Option<String>,
 
-    /// The CSV file has no header, only a key and a value in each row
-    #[arg(long, conflicts_with_all = ["key_column", "value_column"])]
+    /// The CSV file has no header; its columns are called 1, 2 and so on, and 1 is the key
+    #[arg(long)]
     pub no_header: bool,
 
     /// Character between the columns of a CSV file, or `tab` [default: detected]

@@ -50,6 +50,11 @@ pub enum ReadError {
         cause: &'static str,
         fix: &'static str,
     },
+    /// The file is JSON of another tool, and this filter of `jq` makes rows of it.
+    NeedsFilter {
+        cause: &'static str,
+        filter: String,
+    },
     Unreadable(io::Error),
     /// The sink wants no more rows.
     Cancelled,
@@ -132,6 +137,7 @@ impl NamedColumns<'_> {
             None => find("key")
                 .or_else(|| key_of_pair.map(|name| (*name).to_owned()))
                 .or_else(|| find("id"))
+                .or_else(|| find("_id"))
                 .ok_or_else(|| (format!("none of {} is called `key` or `id`", listed()), "--key-column"))?,
         };
         let value = match self.value {
@@ -200,7 +206,9 @@ pub fn found_by(read: impl FnOnce(&mut Sink<'_>) -> Result<Reading, ReadError>) 
             let options: Vec<String> = choices.into_iter().map(|(_, options)| options).collect();
             format!("ambiguous line {line}: {}", options.join(" or "))
         }
-        Err(ReadError::Unsupported { cause, .. }) => format!("unsupported: {cause}"),
+        Err(ReadError::Unsupported { cause, .. } | ReadError::NeedsFilter { cause, .. }) => {
+            format!("unsupported: {cause}")
+        }
         Err(ReadError::Unreadable(error)) => format!("unreadable: {error}"),
         Err(ReadError::Cancelled) => "cancelled".to_owned(),
     }
