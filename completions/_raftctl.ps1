@@ -251,7 +251,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--color', '--color', [CompletionResultType]::ParameterName, 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]')
             [CompletionResult]::new('--dry-run', '--dry-run', [CompletionResultType]::ParameterName, 'Check the file without writing anything')
             [CompletionResult]::new('--keep-going', '--keep-going', [CompletionResultType]::ParameterName, 'Continue after a line that failed')
-            [CompletionResult]::new('--no-header', '--no-header', [CompletionResultType]::ParameterName, 'The CSV file has no header, only a key and a value in each row')
+            [CompletionResult]::new('--no-header', '--no-header', [CompletionResultType]::ParameterName, 'The CSV file has no header; its columns are called 1, 2 and so on, and 1 is the key')
             [CompletionResult]::new('--base64', '--base64', [CompletionResultType]::ParameterName, 'The keys and values in the file are base64')
             [CompletionResult]::new('--last-wins', '--last-wins', [CompletionResultType]::ParameterName, 'Accept several rows with the same key, and keep the value of the last one')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')

@@ -241,7 +241,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
             cand --dry-run 'Check the file without writing anything'
             cand --keep-going 'Continue after a line that failed'
-            cand --no-header 'The CSV file has no header, only a key and a value in each row'
+            cand --no-header 'The CSV file has no header; its columns are called 1, 2 and so on, and 1 is the key'
             cand --base64 'The keys and values in the file are base64'
             cand --last-wins 'Accept several rows with the same key, and keep the value of the last one'
             cand -q 'Print only errors to stderr'

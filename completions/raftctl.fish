@@ -240,7 +240,7 @@ always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l dry-run -d 'Check the file without writing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l keep-going -d 'Continue after a line that failed'
-complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l no-header -d 'The CSV file has no header, only a key and a value in each row'
+complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l no-header -d 'The CSV file has no header; its columns are called 1, 2 and so on, and 1 is the key'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l base64 -d 'The keys and values in the file are base64'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l last-wins -d 'Accept several rows with the same key, and keep the value of the last one'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s q -l quiet -d 'Print only errors to stderr'
