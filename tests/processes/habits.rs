@@ -241,5 +241,6 @@ fn the_advice_for_a_guess_works_when_it_is_typed() {
     }
     assert_eq!(home.ok(&["scan"]).stdout, "colour\tgreen\n");
     assert_eq!(home.ok(&["member", "list"]).stdout.matches("voter").count(), 3);
-    assert_eq!(reader.run("ls").0, ["data.csv"]);
+    // The advice for `export` offers a backup under this name.
+    assert_eq!(reader.run("ls").0, ["backup.snap", "data.csv"]);
 }

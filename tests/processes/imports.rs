@@ -129,6 +129,14 @@ fn a_file_of_commands_runs_whatever_its_name() {
 }
 
 #[test]
+fn a_mistyped_first_command_on_a_terminal_is_not_taken_for_a_table() {
+    let home = Home::alone(&[]);
+    let terminal = Terminal::raftctl(100, &home, "submit -");
+    terminal.press("colour green,blue\n");
+    terminal.read_until("line 1 failed");
+}
+
+#[test]
 #[ignore = "thorough: imports for seconds"]
 fn an_import_shows_a_bar_and_can_be_repeated_after_an_interrupt() {
     let home = Home::alone(&[]);

@@ -81,10 +81,12 @@ impl Source {
         if let Some(failure) = self.refusal_of_binary(&recorded.bytes) {
             return Err(failure);
         }
+        // A person who types a command with a mistake must get its error at once, and not at the end of the input.
+        let is_terminal = self.file.is_none() && io::stdin().is_terminal();
+        let found = if is_terminal { InputFormat::Commands } else { found };
         let format = named.unwrap_or(found);
         let mut whole = Cursor::new(recorded.bytes).chain(recorded.source);
         if format == InputFormat::Commands {
-            let is_terminal = self.file.is_none() && io::stdin().is_terminal();
             let looks_like_data = found != InputFormat::Commands;
             return Ok(Input::Commands(Commands {
                 bytes: Box::new(whole),
