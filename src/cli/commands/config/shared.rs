@@ -115,7 +115,7 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
     if let Some(other) = arguments.settings.iter().find(|one| !is_shared(one)) {
         if other.starts_with("log") {
             return Err(Failure::new(Code::Usage, "the log level is not a cluster-wide setting")
-                .fix("start `raftctl node` with the variable RAFTCTL_LOG; see docs/operate/diagnose.md"));
+                .fix("a node reads it from the variable RAFTCTL_LOG when it starts; see docs/operate/diagnose.md"));
         }
         if let Some((key, value)) = other.split_once('=')
             && let Some(meant) = meant_setting(key)
