@@ -219,7 +219,9 @@ fn links_between_pages_lead_to_a_page_and_a_heading() {
         .collect();
     let mut wrong = Vec::new();
     for (page, text) in pages() {
-        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        // A generic function of Go looks like a link.
+        let prose: String = text.split("\n```").step_by(2).collect();
+        let links = prose.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.contains("://")) {
             let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
             let folder = page.parent().expect("a page lies in a folder");
