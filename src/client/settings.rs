@@ -3,9 +3,11 @@
 
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, ChangeProblem, RequestBody, SettingsChange};
 use raftctl_kv::codec::client::WireAsk;
 use raftctl_raft::{LogId, Settings, SettingsRevision};
+use raftctl_transport::identity::DeclarationChange;
 
 use crate::calls::unexpected_response;
 use crate::{Aim, Cause, Client, ClientError, Reply, status_in};
@@ -75,6 +77,25 @@ impl Client {
             if deadline.saturating_duration_since(Instant::now()) < RETRY_AFTER {
                 let because = "a change of the configuration is not committed yet".to_owned();
                 return Err(ClientError::Unavailable(Cause::Refused { node: reply.node, because }));
+            }
+            tokio::time::sleep(RETRY_AFTER).await;
+        }
+    }
+
+    /// Changes the declared clients, and returns the entry once it is committed. The request may be repeated.
+    ///
+    /// # Errors
+    /// The change may be in force after `Unknown`, and is not after any other error.
+    pub async fn declare(&mut self, change: &DeclarationChange, timeout: Duration) -> Result<LogId, ClientError> {
+        let json = Bytes::from(serde_json::to_vec(change).expect("a change is plain data"));
+        let deadline = Instant::now() + timeout;
+        loop {
+            let left = deadline.saturating_duration_since(Instant::now());
+            match self.call_wire(WireAsk::Declare(json.clone()), Aim::Leader, left).await {
+                Ok(Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. }) => return Ok(at),
+                Ok(_) => return Err(unexpected_response("a change of the clients")),
+                Err(ClientError::Unchanged { problem: ChangeProblem::NotNow, .. }) if left > 2 * RETRY_AFTER => {}
+                Err(error) => return Err(error),
             }
             tokio::time::sleep(RETRY_AFTER).await;
         }

@@ -1,53 +1,56 @@
 //! Rights of clients of the etcd API. Without encryption, every program on the machine may read and write. With TLS,
-//! each client shows a certificate of the cluster, which is checked and can be revoked as over QUIC.
+//! each client shows a certificate, which is judged as over QUIC. If the operator allows it, a password is enough.
 
-use core::time::Duration;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::net::IpAddr;
+use std::sync::Arc;
 
 use hyper::Request;
+use raftctl_diagnostic::Code;
+use raftctl_etcd_protocol::Failure;
 use raftctl_kv::api::Right;
 use raftctl_kv::state_machine::users::ROOT;
 use raftctl_node::{EtcdSetup, Principals};
-use raftctl_observe::{Level, Log};
-use raftctl_raft::ClusterId;
-use raftctl_transport::identity::{CertificateFacts, ClientRole, Identity, Revocations, Subject, authority_hash};
-use raftctl_transport::tls_of_server;
+use raftctl_observe::Level;
+use raftctl_transport::identity::{CertificateFacts, ClientRole, ClientRules, Holder, Identity, authority_hash};
 use raftctl_transport::trust::{Chain, Trust};
+use raftctl_transport::{Callers, ReportRefusal, tls_of_server};
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 
 use crate::browsers::{Sent, Suspicion};
-use crate::logins::{Credential, Login};
+use crate::logins::{Client, Credential, Login};
 
 /// Protocols that clients may use over TLS.
 const PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
-/// Interval between log lines about refused clients.
-const FAILURE_QUIET_TIME: Duration = Duration::from_secs(60);
+const NO_CERTIFICATE: &str = "it has no certificate, and `etcd_password_login` is not set";
 
-/// Follows the node's certificate, the trusted authorities and the revocations.
+/// Follows the node's certificate, the trusted authorities and the rules for clients.
 pub struct Access {
     rules: watch::Receiver<Arc<Rules>>,
-    log: Arc<Log>,
     principals: Arc<Principals>,
-    /// When a refused client was last logged.
-    failure_logged: Mutex<Option<Instant>>,
 }
 
-/// The rules for clients, until the node's certificate or a revocation changes.
+/// The rules for clients, until the node's certificate or the configuration changes them.
 pub struct Rules {
     /// This node's certificate and key. The key also signs login tokens.
     own: Identity,
-    cluster: ClusterId,
     /// None when connections are not encrypted.
     tls: Option<TlsAcceptor>,
     authorities: Vec<[u8; 32]>,
     trust: Trust,
-    revocations: Revocations,
-    /// Hosts of this node, from its certificate.
-    hosts: Vec<String>,
+    clients: Arc<ClientRules>,
+}
+
+/// Why a client may use the port.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Admission {
+    /// The port has no TLS, so it is on loopback.
+    SameMachine,
+    Certificate(Holder),
+    /// Each of its calls needs a user.
+    Password,
 }
 
 /// The client at the other end of a connection.
@@ -57,7 +60,7 @@ pub struct Caller {
     pub right: Option<Right>,
     /// Login of its calls without a token.
     pub login: Login,
-    certificate: Option<CertificateFacts>,
+    admission: Option<Admission>,
     chain: Chain,
     rules: Arc<Rules>,
 }
@@ -68,28 +71,28 @@ impl Access {
     /// # Errors
     /// The node's certificate cannot be used.
     pub fn start(setup: &EtcdSetup) -> io::Result<Access> {
-        let (cluster, is_encrypted) = (setup.cluster, setup.is_encrypted);
-        let (mut identity, mut revocations) = (setup.identity.clone(), setup.revocations.clone());
-        let first =
-            Rules::of(cluster, is_encrypted, identity.current(), &revocations.borrow_and_update(), &Trust::default())?;
+        let principals = Arc::clone(&setup.principals);
+        let report: ReportRefusal = Arc::new(move |holder, because| {
+            principals.refusals.note(Code::CertificateRefused.as_str(), &holder, None, &because);
+        });
+        let report = setup.is_encrypted.then_some(report);
+        let mut identity = setup.identity.clone();
+        let mut client_rules = setup.client_rules.clone();
+        let clients = Arc::clone(&client_rules.borrow_and_update());
+        let first = Rules::of(identity.current(), clients, report.clone(), &Trust::default())?;
         let (sender, rules) = watch::channel(Arc::new(first));
         let log = Arc::clone(&setup.log);
         tokio::spawn(async move {
             loop {
                 tokio::select! {
                     () = identity.changed() => {}
-                    changed = revocations.changed() => if changed.is_err() {
+                    changed = client_rules.changed() => if changed.is_err() {
                         return;
                     },
                 }
                 let former = Arc::clone(&sender.borrow());
-                match Rules::of(
-                    cluster,
-                    is_encrypted,
-                    identity.current(),
-                    &revocations.borrow_and_update(),
-                    &former.trust,
-                ) {
+                let clients = Arc::clone(&client_rules.borrow_and_update());
+                match Rules::of(identity.current(), clients, report.clone(), &former.trust) {
                     Ok(next) => drop(sender.send_replace(Arc::new(next))),
                     // The previous certificate is used as long as it is valid.
                     Err(error) => {
@@ -98,19 +101,29 @@ impl Access {
                 }
             }
         });
-        let principals = Arc::clone(&setup.principals);
-        Ok(Access { rules, principals, log: Arc::clone(&setup.log), failure_logged: Mutex::default() })
+        Ok(Access { rules, principals: Arc::clone(&setup.principals) })
     }
 
     /// Logs why a client could not connect: clients show little of the reason, and retry for ever.
-    pub fn log_failure(&self, error: &io::Error) {
+    pub fn log_failure(&self, address: IpAddr, error: &io::Error) {
         // A program that only checks whether the port is open is not a client.
-        let is_port_check = matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset);
-        let mut logged = self.failure_logged.lock().unwrap_or_else(PoisonError::into_inner);
-        if !is_port_check && logged.is_none_or(|logged| logged.elapsed() >= FAILURE_QUIET_TIME) {
-            *logged = Some(Instant::now());
-            self.log.line(Level::Warn, &format!("a client could not connect to the etcd API: {error}"));
+        if matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset) {
+            return;
         }
+        let because = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+            Some(rustls::Error::NoCertificatesPresented) => NO_CERTIFICATE.to_owned(),
+            Some(rustls::Error::InvalidMessage(_)) => {
+                "it does not use TLS; its endpoint must begin with https://".to_owned()
+            }
+            // The verifier has logged the name and the reason. This text would have the time, so it would never repeat.
+            Some(rustls::Error::InvalidCertificate(_)) => "its certificate is not acceptable".to_owned(),
+            _ => format!("the TLS handshake failed: {error}"),
+        };
+        self.log_refusal("a client of the etcd API", address, &because);
+    }
+
+    fn log_refusal(&self, who: &str, address: IpAddr, because: &str) {
+        self.principals.refusals.note(Code::CertificateRefused.as_str(), who, Some(address), because);
     }
 
     /// The TLS settings for new connections; none when they are not encrypted.
@@ -124,120 +137,200 @@ impl Access {
     }
 
     /// Checks a client by the certificates that it has shown.
-    pub fn caller(&self, chain: Option<Chain>) -> Caller {
+    pub fn caller(&self, chain: Chain, address: IpAddr) -> Caller {
         let rules = Arc::clone(&self.rules.borrow());
-        let chain = chain.unwrap_or_default();
-        let certificate = chain.first().and_then(|der| CertificateFacts::of(der).ok());
-        let right = rules.judge(certificate.as_ref().filter(|_| rules.trust.still_accepts(&chain)));
-        let accepted = certificate.as_ref().filter(|_| right.is_some());
-        let subject = accepted.map(|facts| &facts.name.subject);
-        let principal = Some(Arc::new(self.principals.connect(subject, accepted)));
-        let login = Login { credential: accepted.map_or(Credential::Nobody, login), principal };
-        Caller { right, login, certificate, chain, rules }
+        let certificate = rules.certificate_in(&chain);
+        let who = || {
+            certificate.as_ref().map_or_else(|| "a client of the etcd API".to_owned(), CertificateFacts::holder_text)
+        };
+        let admission = rules.judge(&chain).inspect_err(|because| self.log_refusal(&who(), address, because)).ok();
+        let holder = admission.as_ref().and_then(Admission::holder);
+        let principal = self.principals.connect(
+            holder.map(Holder::subject).as_ref(),
+            holder.and_then(|holder| holder.rights.limit()),
+            certificate.as_ref().filter(|_| holder.is_some()),
+            Some(address),
+        );
+        let needs_password = admission == Some(Admission::Password);
+        let client = Client { principal, needs_password, principals: Arc::clone(&self.principals) };
+        let login = Login::new(holder.map_or(Credential::Nobody, credential), Some(Arc::new(client)));
+        Caller { right: admission.as_ref().map(Admission::right), login, admission, chain, rules }
     }
 
-    /// Completes when the rights of this client have changed.
-    pub async fn until_rights_change(&self, caller: &Caller) {
-        let have_changed = |rules: &Arc<Rules>| {
-            rules.judge(caller.certificate.as_ref().filter(|_| rules.trust.still_accepts(&caller.chain)))
-                != caller.right
-        };
-        if self.rules.clone().wait_for(have_changed).await.is_err() {
+    /// Gives the client the keys that it gains. Completes when its rights change in any other way: its streams were
+    /// checked when they began, so the connection has to end.
+    pub async fn follow_rights(&self, caller: &Caller) {
+        let follow_rules = async {
+            let mut rules = self.rules.clone();
+            let mut present = caller.admission.clone();
+            // The caller was judged by these rules a moment ago.
+            if !Arc::ptr_eq(&rules.borrow_and_update(), &caller.rules) {
+                rules.mark_changed();
+            }
+            while rules.changed().await.is_ok() {
+                let next = rules.borrow_and_update().judge(&caller.chain).ok();
+                if next != present {
+                    let holders =
+                        present.as_ref().and_then(Admission::holder).zip(next.as_ref().and_then(Admission::holder));
+                    let Some((_, wider)) = holders.filter(|(before, after)| has_only_gained_keys(before, after)) else {
+                        return;
+                    };
+                    caller.login.client.iter().for_each(|client| client.principal.set_prefixes(wider.rights.limit()));
+                    present = next;
+                }
+            }
             // The node ends, and other tasks handle that.
             core::future::pending().await
+        };
+        tokio::select! {
+            () = follow_rules => {}
+            () = self.until_users_end(), if caller.login.needs_password() => {}
+        }
+    }
+
+    /// Completes when authentication is disabled, after it was enabled.
+    async fn until_users_end(&self) {
+        let mut needs_users = self.principals.needs_users();
+        for wanted in [true, false] {
+            needs_users.wait_for(|are_needed| *are_needed == wanted).await.expect("this holds the sender");
         }
     }
 }
 
 impl Rules {
+    /// `report` is none for a port without TLS.
     fn of(
-        cluster: ClusterId,
-        is_encrypted: bool,
         own: &Identity,
-        revocations: &Revocations,
+        clients: Arc<ClientRules>,
+        report: Option<ReportRefusal>,
         former: &Trust,
     ) -> io::Result<Rules> {
-        let tls = is_encrypted.then(|| tls_of_server(own, &PROTOCOLS)).transpose().map_err(io::Error::other)?;
+        let client_ca = &clients.declarations.client_ca;
+        let may_be_anonymous = clients.declarations.etcd_password_login;
+        let callers = |report| Callers { client_ca: client_ca.clone(), may_be_anonymous, report: Some(report) };
+        let tls = report.map(|report| tls_of_server(own, &PROTOCOLS, callers(report))).transpose();
         Ok(Rules {
             own: own.clone(),
-            cluster,
-            tls: tls.map(|config| TlsAcceptor::from(Arc::new(config))),
+            tls: tls.map_err(io::Error::other)?.map(|config| TlsAcceptor::from(Arc::new(config))),
             authorities: own.authorities().iter().filter_map(|der| authority_hash(der).ok()).collect(),
-            trust: former.next(own).map_err(io::Error::other)?,
-            revocations: revocations.clone(),
-            hosts: own.facts().hosts.clone(),
+            trust: former.next(own, client_ca).map_err(io::Error::other)?,
+            clients,
         })
     }
 
-    fn judge(&self, certificate: Option<&CertificateFacts>) -> Option<Right> {
+    fn certificate_in(&self, chain: &Chain) -> Option<CertificateFacts> {
+        CertificateFacts::of_client(chain.first()?, self.own.cluster()).ok()
+    }
+
+    /// Judges a chain that a handshake has accepted. The error is the reason for the log.
+    fn judge(&self, chain: &Chain) -> Result<Admission, String> {
         if self.tls.is_none() {
-            return Some(Right::Write);
+            return Ok(Admission::SameMachine);
         }
-        let facts = certificate.filter(|facts| facts.name.cluster == self.cluster && !self.revocations.cover(facts))?;
-        if !self.authorities.iter().any(|authority| facts.is_issued_by(authority)) {
-            return None;
+        if chain.is_empty() {
+            let is_allowed = self.clients.declarations.etcd_password_login;
+            return is_allowed.then_some(Admission::Password).ok_or_else(|| NO_CERTIFICATE.to_owned());
         }
-        let Subject::Client { role, .. } = &facts.name.subject else { return None };
-        [Right::Administer, Right::Write, Right::Read].into_iter().find(|right| role.may(*right))
+        let facts = self.certificate_in(chain).ok_or("its certificate cannot be read")?;
+        let has_authority = facts.external.is_some() || self.authorities.iter().any(|hash| facts.is_issued_by(hash));
+        if facts.name.cluster != self.own.cluster() || !has_authority || !self.trust.still_accepts(chain) {
+            return Err("the CA of its certificate is not trusted".to_owned());
+        }
+        self.clients.judge(&facts).map(Admission::Certificate).map_err(|refusal| refusal.to_string())
     }
 }
 
-/// The login of a client that shows a certificate but no token. As with etcd, the name in the certificate is the name
-/// of the user. An admin of the cluster logs in as `root`, and can so replace a lost password.
-fn login(certificate: &CertificateFacts) -> Credential {
-    match &certificate.name.subject {
-        Subject::Client { role: ClientRole::Admin, .. } => Credential::Certificate { user: ROOT.into() },
-        Subject::Client { name, .. } => Credential::Certificate { user: name.as_str().into() },
-        _ => Credential::Nobody,
+impl Admission {
+    fn holder(&self) -> Option<&Holder> {
+        if let Admission::Certificate(holder) = self { Some(holder) } else { None }
     }
+
+    fn right(&self) -> Right {
+        let Some(holder) = self.holder() else { return Right::Write };
+        [Right::Administer, Right::Write]
+            .into_iter()
+            .find(|right| holder.rights.role.may(*right))
+            .unwrap_or(Right::Read)
+    }
+}
+
+fn has_only_gained_keys(before: &Holder, after: &Holder) -> bool {
+    before.subject() == after.subject() && before.rights.keys_beyond(&after.rights).is_none()
+}
+
+/// The login of a client that shows a certificate but no token. As with etcd, the name of the client is the name of the
+/// user. An admin of the cluster logs in as `root`, and can so replace a lost password.
+fn credential(holder: &Holder) -> Credential {
+    let user = if holder.rights.role == ClientRole::Admin { ROOT } else { &holder.name };
+    Credential::Certificate { user: user.into() }
 }
 
 impl Caller {
+    /// # Errors
+    /// The role of the client does not have this right.
+    pub fn require(&self, needed: Right) -> Result<Right, Failure> {
+        let denied = Failure::DENIED;
+        match self.right {
+            Some(right) if right >= needed => Ok(right),
+            Some(_) => Err(self.login.refuse(denied, format_args!("its role is not allowed to {needed}"))),
+            // The log has the reason since the client connected.
+            None => Err(denied),
+        }
+    }
+
     /// # Errors
     /// A foreign web page may have sent this.
     pub fn check_sender<B>(&self, request: &Request<B>) -> Result<(), Suspicion> {
         let is_encrypted = self.rules.tls.is_some();
         let (method, uri, headers) = (request.method(), request.uri(), request.headers());
-        Sent { method, uri, headers, is_encrypted }.check(&self.rules.hosts)
+        Sent { method, uri, headers, is_encrypted }.check(&self.rules.own.facts().hosts)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use raftctl_raft::NodeId;
-    use raftctl_transport::identity::Authority;
+    use raftctl_raft::{ClusterId, NodeId};
+    use raftctl_transport::identity::{Authority, Revocations, read_certificates};
 
     use super::*;
 
+    fn chain_of(identity: &Identity) -> Chain {
+        let directory = tempfile::tempdir().unwrap();
+        identity.save(directory.path()).unwrap();
+        read_certificates(&directory.path().join("cert.pem")).unwrap()
+    }
+
     #[test]
     fn a_client_has_the_rights_of_its_certificate_until_it_is_revoked() {
-        let cluster = ClusterId(7);
-        let authority = Authority::create("demo", cluster).expect("it can be made");
-        let node = authority.issue_node(NodeId(1), &["127.0.0.1".to_owned()]).expect("it can be issued");
-        let client = |authority: &Authority, role| {
-            authority.issue_client(role, "ann").expect("it can be issued").facts().clone()
+        let authority = Authority::create("demo", ClusterId(7)).unwrap();
+        let node = authority.issue_node(NodeId(1), &["127.0.0.1".to_owned()]).unwrap();
+        let client = |authority: &Authority, role| chain_of(&authority.issue_client(role, "ann").unwrap());
+        let encrypted = |clients: ClientRules| {
+            Rules::of(&node, Arc::new(clients), Some(Arc::new(|_, _| {})), &Trust::default()).unwrap()
         };
-        let rules = |own: &Identity, revoked| {
-            Rules::of(cluster, true, own, &Revocations(revoked), &Trust::default()).expect("it is good")
-        };
-        let now = rules(&node, Vec::new());
+        let right = |rules: &Rules, chain: &Chain| rules.judge(chain).ok().map(|admission| admission.right());
+        let usual = encrypted(ClientRules::default());
         let [admin, writer, reader] = ClientRole::ALL.map(|role| client(&authority, role));
-        assert_eq!(now.judge(Some(&admin)), Some(Right::Administer));
-        assert_eq!(now.judge(Some(&writer)), Some(Right::Write));
-        assert_eq!(now.judge(Some(&reader)), Some(Right::Read));
-        assert_eq!([now.judge(None), now.judge(Some(node.facts()))], [None, None], "nodes use QUIC");
-        let user = |facts| match login(facts) {
-            Credential::Certificate { user } => user.to_string(),
-            other => format!("{other:?}"),
-        };
-        assert_eq!([user(&admin), user(&reader), user(node.facts())], ["root", "ann", "Nobody"]);
-        assert_eq!(now.hosts, ["127.0.0.1", "localhost"]);
+        assert_eq!(right(&usual, &admin), Some(Right::Administer));
+        assert_eq!(right(&usual, &writer), Some(Right::Write));
+        assert_eq!(right(&usual, &reader), Some(Right::Read));
+        assert_eq!(right(&usual, &Chain::new()), None);
+        assert_eq!(right(&usual, &chain_of(&node)), None, "nodes use QUIC");
+        let user = |chain| credential(usual.judge(chain).unwrap().holder().unwrap());
+        assert_eq!(
+            [user(&admin), user(&reader)],
+            ["root", "ann"].map(|user| Credential::Certificate { user: user.into() })
+        );
 
-        let revoked = rules(&node, vec![("ann".to_owned(), writer.issued_s())]);
-        assert_eq!(revoked.judge(Some(&writer)), None);
-        let other = Authority::create("demo", cluster).expect("it can be made");
-        assert_eq!(now.judge(Some(&client(&other, ClientRole::Admin))), None, "another authority has signed it");
-        let plain = Rules::of(cluster, false, &node, &Revocations::default(), &Trust::default()).expect("it is good");
-        assert_eq!(plain.judge(None), Some(Right::Write));
+        let mut changed = ClientRules::default();
+        changed.revocations = Revocations(vec![("ann".to_owned(), i64::MAX)]);
+        changed.declarations.etcd_password_login = true;
+        let changed = encrypted(changed);
+        assert_eq!(right(&changed, &writer), None, "a refused certificate does not fall back to a password");
+        assert_eq!(changed.judge(&Chain::new()), Ok(Admission::Password));
+        let other = Authority::create("demo", ClusterId(7)).unwrap();
+        assert_eq!(right(&usual, &client(&other, ClientRole::Admin)), None, "another authority has signed it");
+        let plain = Rules::of(&node, Arc::default(), None, &Trust::default()).unwrap();
+        assert_eq!(right(&plain, &Chain::new()), Some(Right::Write));
     }
 }

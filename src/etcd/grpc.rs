@@ -75,7 +75,7 @@ async fn answer(
     let needs_leader = head.headers.get("hasleader").is_some_and(|value| value == "true");
     let path = head.uri.path().trim_start_matches('/');
     let caller_right = service.admit(path, caller)?;
-    let login = service.login(&head.headers, caller).await;
+    let login = service.login(path, &head.headers, caller).await?;
     let (began, time_max) = (Instant::now(), Service::time_max(path));
     let (mut deadline, wait_until) =
         (began + time_allowed(&head.headers, time_max), began + time_allowed(&head.headers, ROOM_WAIT_MAX));
@@ -88,7 +88,8 @@ async fn answer(
     if needs_leader {
         Box::pin(service.check_leader()).await?;
     }
-    let message = timeout_at(deadline, http::read(body, REQUEST_BYTES_MAX + PREFIX_BYTES)).await;
+    let message =
+        timeout_at(deadline, http::read(body, login.request_bytes_max(REQUEST_BYTES_MAX) + PREFIX_BYTES)).await;
     let message = message.map_err(|_| Failure::TIMED_OUT)?.ok_or(Failure::TOO_LARGE)?;
     let mut reserved = None;
     loop {

@@ -202,7 +202,8 @@ async fn respond_plainly(connection: &Connection, request: Request<Incoming>) ->
         return plain::respond(connection, request).await;
     }
     let needs = || if OPEN_PAGES.contains(&path) { Vec::new() } else { vec![Need::Cluster] };
-    if caller.right.is_none() || caller.login.permit(needs, None).is_err() {
+    let lacks_login = !OPEN_PAGES.contains(&path) && caller.login.needs_password();
+    if caller.right.is_none() || lacks_login || caller.login.permit(needs, None).is_err() {
         return page(StatusCode::FORBIDDEN, "text/plain", "permission denied\n");
     }
     if !OPEN_PAGES.contains(&path) && path != "/metrics" {

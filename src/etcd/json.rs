@@ -74,7 +74,7 @@ async fn answer(
     let Connection { service, caller, progress, new_calls, .. } = connection;
     let open = service.open_call()?;
     let caller_right = service.admit(method, caller)?;
-    let login = service.login(request.headers(), caller).await;
+    let login = service.login(method, request.headers(), caller).await?;
     // etcd's gateway passes headers with this prefix on to gRPC.
     let needs_leader = request.headers().get("grpc-metadata-hasleader").is_some_and(|value| value == "true");
     let body = request.into_body();
@@ -88,7 +88,8 @@ async fn answer(
     }
     let mut timer = service.time_call(Protocol::Json, method);
     let (mut deadline, wait_until) = (Instant::now() + Service::time_max(method), Instant::now() + ROOM_WAIT_MAX);
-    let request = timeout_at(deadline, read_request(request_shape, body)).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+    let request = read_request(request_shape, body, login.request_bytes_max(JSON_BYTES_MAX));
+    let request = timeout_at(deadline, request).await.unwrap_or(Err(Failure::TIMED_OUT))?;
     let mut reserved = None;
     loop {
         let call = Call { path: method, deadline, right: caller_right, login: &login };
@@ -110,8 +111,8 @@ async fn answer(
 }
 
 /// Reads a request, and converts it to a gRPC message.
-async fn read_request(shape: &Shape, body: Incoming) -> Result<Bytes, Failure> {
-    let text = http::read(body, JSON_BYTES_MAX).await.ok_or(Failure::TOO_LARGE)?;
+async fn read_request(shape: &Shape, body: Incoming, bytes_max: usize) -> Result<Bytes, Failure> {
+    let text = http::read(body, bytes_max).await.ok_or(Failure::TOO_LARGE)?;
     // A client that sets no field may send an empty body.
     let json = if text.trim_ascii().is_empty() { Ok(json!({})) } else { serde_json::from_slice::<Value>(&text) };
     let json = json.map_err(|error| Failure::garbled(&error.to_string()))?;

@@ -168,9 +168,7 @@ impl Service {
         call.login.count(0, 1, 0);
         let view = self.turn.state(Consistency::Stale, now).await;
         let view = view.map_err(super::reads::failure)?;
-        if let Some(users) = &view.users {
-            call.login.user(users)?;
-        }
+        call.login.user(view.users.as_deref())?;
         if keys || call.login.is_limited() {
             permit_lease(&view.content, call.login, Access::Read, LeaseId(id))?;
         }
@@ -213,7 +211,7 @@ mod tests {
         let (_node, setup, service) = testing::serve();
         testing::need_users(&service).await;
         let restarted = Service::start(&setup).expect("it starts");
-        let nobody = restarted.access.caller(None).login;
+        let nobody = restarted.access.caller(Vec::new(), [127, 0, 0, 1].into()).login;
         let refused = restarted.permit_renewals(&nobody, &[LeaseId(7)]).await;
         assert_eq!(refused, Err(Failure::NO_USER_NAME));
         restarted.permit_renewals(&Login::of_node(), &[LeaseId(7)]).await.expect("it is a user");

@@ -11,7 +11,7 @@
 //! cores, so have most connections.
 //!
 //! On loopback the API may have neither encryption nor passwords: every program that can connect may then read and
-//! write. Elsewhere clients show certificates (`access`). After `auth enable` (`users`), each call also needs a login
+//! write. Elsewhere clients use TLS (`access`). After `auth enable` (`users`), each call also needs a login
 //! (`logins`). Unsupported requests are refused, and the error names an alternative.
 
 #![forbid(unsafe_code)]
@@ -26,6 +26,7 @@ mod http;
 mod json;
 mod leases;
 mod limits;
+mod login_queue;
 mod logins;
 mod maintenance;
 mod passwords;

@@ -5,6 +5,7 @@
 //! member refuses a token that it has not seen for five minutes. A token also ends when the password changes, when the
 //! user is deleted, and with `auth disable`.
 
+use core::fmt::Display;
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,17 +15,20 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyper::HeaderMap;
 use prost::Message;
-use raftctl_etcd_protocol::Failure;
-use raftctl_kv::api::Consistency;
+use raftctl_diagnostic::Code;
+use raftctl_etcd_protocol::{Failure, NeededUser};
+use raftctl_kv::api::{Consistency, Refused};
 use raftctl_kv::state_machine::users::ROOT;
-use raftctl_kv::state_machine::{Leases, Need, Users, Verdict};
-use raftctl_node::Principal;
+use raftctl_kv::state_machine::{Leases, Need, Users, UsersError, Verdict};
+use raftctl_node::{Principal, Principals};
 use raftctl_raft::{Index, NodeId};
 use raftctl_transport::identity::{Identity, Signature, Subject};
 use ring::digest::{SHA256, digest};
+use tokio::time::timeout;
 
 use crate::access::Caller;
-use crate::service::Service;
+use crate::login_queue::Place;
+use crate::service::{CALL_TIME_MAX, Service};
 
 /// Time without a call after which a token ends, as in etcd.
 const IDLE_TIME_MAX: Duration = Duration::from_secs(300);
@@ -38,12 +42,30 @@ const PURPOSE: &[u8] = b"raftctl login of a program\0";
 /// Headers that carry a token: that of gRPC, and that of JSON.
 const HEADERS: [&str; 2] = ["token", "authorization"];
 
+/// The only method that a client without a certificate may call before it has logged in.
+const AUTHENTICATE: &str = "etcdserverpb.Auth/Authenticate";
+
+/// Largest request for a login, in bytes. Anybody who reaches the port may send one.
+const LOGIN_BYTES_MAX: usize = 16 * 1024;
+
+const AUTHENTICATION_OFF: &str = "it has no certificate, and a password is enough only after `etcdctl auth enable`";
+
 /// Who makes a call. Both the permissions of the user and the prefixes of the certificate must allow it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Login {
     pub credential: Credential,
-    /// The client of the connection; none for the node itself.
-    pub principal: Option<Arc<Principal>>,
+    /// None for the node itself.
+    pub client: Option<Arc<Client>>,
+    /// For a call that shows a password: its place among those that wait.
+    pub place: Option<Arc<Place>>,
+}
+
+/// The client of a connection.
+pub struct Client {
+    pub principal: Principal,
+    /// Whether it has no certificate, so that only a user gives it any right.
+    pub needs_password: bool,
+    pub principals: Arc<Principals>,
 }
 
 /// The proof that a program is a user of the etcd API.
@@ -63,43 +85,107 @@ pub enum Credential {
 }
 
 impl Login {
+    pub fn new(credential: Credential, client: Option<Arc<Client>>) -> Login {
+        Login { credential, client, place: None }
+    }
+
     /// The login for calls that this node makes for programs whose rights it has checked.
     pub fn of_node() -> Login {
-        Login { credential: Credential::Certificate { user: ROOT.into() }, principal: None }
+        Login::new(Credential::Certificate { user: ROOT.into() }, None)
+    }
+
+    pub fn principal(&self) -> Option<&Principal> {
+        self.client.as_ref().map(|client| &client.principal)
     }
 
     /// Adds to the load of the client.
     pub fn count(&self, requests: usize, writes: usize, written_bytes: usize) {
-        if let Some(principal) = &self.principal {
+        if let Some(principal) = self.principal() {
             principal.load.count_requests(requests as u64);
             principal.load.count_writes(writes as u64, written_bytes);
         }
     }
 
     pub fn is_limited(&self) -> bool {
-        self.principal.as_ref().is_some_and(|principal| principal.prefixes.is_some())
+        self.principal().is_some_and(Principal::is_limited)
+    }
+
+    pub fn needs_password(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| client.needs_password)
+    }
+
+    /// The largest request of this call, if the usual limit is `usual_bytes`.
+    pub fn request_bytes_max(&self, usual_bytes: usize) -> usize {
+        if self.place.is_some() { LOGIN_BYTES_MAX } else { usual_bytes }
+    }
+
+    /// Logs why a call is refused, and returns its failure. Clients compare the text of that, so it cannot have the reason.
+    pub fn refuse(&self, failure: Failure, because: impl Display) -> Failure {
+        if let Some(Client { principal, principals, .. }) = self.client.as_deref() {
+            let who = match &self.credential {
+                Credential::Password { user, .. } => format!("an etcd request of {} as user {user:?}", principal.name),
+                _ => format!("an etcd request of {}", principal.name),
+            };
+            principals.refusals.note(Code::PermissionDenied.as_str(), &who, principal.address, &because.to_string());
+        }
+        failure
+    }
+
+    /// The failure of a call that the users and roles of the etcd API do not allow.
+    pub fn refuse_user(&self, error: UsersError) -> Failure {
+        let failure = Failure::of_users(error);
+        if failure == Failure::DENIED {
+            self.refuse(failure, "the roles of its etcd user do not allow it")
+        } else {
+            failure
+        }
     }
 
     /// As `Principal::permit`.
     ///
     /// # Errors
-    /// The prefixes of the certificate do not allow the call.
+    /// The prefixes of the client do not allow the call.
     pub fn permit(&self, needs: impl FnOnce() -> Vec<Need>, leases: Option<&Leases>) -> Result<Verdict, Failure> {
-        let Some(principal) = &self.principal else { return Ok(Verdict::Allowed) };
-        principal.permit(needs, leases).map_err(|_| Failure::DENIED)
+        let Some(principal) = self.principal() else { return Ok(Verdict::Allowed) };
+        principal.permit(needs, leases).map_err(|refused| match refused {
+            Refused::Denied { because } => self.refuse(Failure::DENIED, because),
+            _ => Failure::DENIED,
+        })
     }
 
-    /// The user who makes the call.
+    /// The user who makes the call; none if authentication is not enabled, and `users` is none.
     ///
     /// # Errors
-    /// Nobody has logged in, or the login has ended.
-    pub fn user(&self, users: &Users) -> Result<&str, Failure> {
+    /// A user is needed, and nobody has logged in, or the login has ended. Or the client has nothing but a password, and
+    /// authentication is not enabled.
+    pub fn user(&self, users: Option<&Users>) -> Result<Option<&str>, Failure> {
+        let Some(users) = users else {
+            return if self.needs_password() {
+                Err(self.refuse(Failure::DENIED, AUTHENTICATION_OFF))
+            } else {
+                Ok(None)
+            };
+        };
         match &self.credential {
-            Credential::Nobody => Err(Failure::NO_USER_NAME),
-            Credential::Certificate { user } => Ok(user),
-            Credential::Password { user, at } if users.is_logged_in(user, at.0) => Ok(user),
+            Credential::Nobody => Err(self.refuse(Failure::NO_USER_NAME, "it has not logged in")),
+            Credential::Certificate { user } => Ok(Some(user)),
+            Credential::Password { user, at } if users.is_logged_in(user, at.0) => Ok(Some(user)),
+            // Clients log in again when they get this, so it is not logged.
             Credential::Password { .. } | Credential::InvalidToken => Err(Failure::INVALID_TOKEN),
         }
+    }
+
+    /// Runs `check` for the user who makes the call, if authentication is enabled.
+    ///
+    /// # Errors
+    /// As `user`, or the check has failed.
+    pub fn permit_user(
+        &self,
+        users: Option<&Users>,
+        check: impl FnOnce(&Users, &str) -> Result<(), UsersError>,
+    ) -> Result<(), Failure> {
+        let Some((users, user)) = users.zip(self.user(users)?) else { return Ok(()) };
+        check(users, user).map_err(|error| self.refuse_user(error))
     }
 }
 
@@ -190,16 +276,28 @@ impl Service {
         write_token(&self.access.identity(), user, at, now_s()).map_err(|_| Failure::STOPPED)
     }
 
-    /// The login for a call with these headers. `Login::user` then compares it with the users in the replicated state.
-    pub async fn login(&self, headers: &HeaderMap, caller: &Caller) -> Login {
-        match HEADERS.iter().find_map(|name| headers.get(*name)) {
-            None => caller.login.clone(),
-            Some(token) => {
-                let token = token.to_str().unwrap_or_default();
-                let credential = self.login_of(token.strip_prefix("Bearer ").unwrap_or(token)).await;
-                Login { credential: credential.unwrap_or(Credential::InvalidToken), ..caller.login.clone() }
-            }
+    /// The login for a call of the method `path` with these headers. `Login::user` then compares it with the users in the
+    /// state that the call sees.
+    ///
+    /// # Errors
+    /// The client has no certificate and is not logged in, or too many logins wait.
+    pub async fn login(&self, path: &str, headers: &HeaderMap, caller: &Caller) -> Result<Login, Failure> {
+        let mut login = caller.login.clone();
+        if let Some(token) = HEADERS.iter().find_map(|name| headers.get(*name)) {
+            let token = token.to_str().unwrap_or_default();
+            let credential = self.login_of(token.strip_prefix("Bearer ").unwrap_or(token)).await;
+            login.credential = credential.unwrap_or(Credential::InvalidToken);
         }
+        if path == AUTHENTICATE {
+            let address = login.principal().and_then(|principal| principal.address);
+            let is_full = || login.refuse(Failure::TOO_MANY, "too many logins are waiting");
+            login.place = Some(Arc::new(self.login_queue.enter(address).ok_or_else(is_full)?));
+        } else if login.needs_password() {
+            // Some calls need no user, because a certificate is enough for them.
+            let checked = timeout(CALL_TIME_MAX, self.check_user(NeededUser::Any, &login));
+            Box::pin(checked).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+        }
+        Ok(login)
     }
 
     async fn login_of(&self, token: &str) -> Option<Credential> {

@@ -36,6 +36,7 @@ pub fn given_hash(text: &str) -> Result<Vec<u8>, Failure> {
 }
 
 /// See the top of this file.
+#[derive(Clone)]
 pub struct Passwords {
     places: Arc<Semaphore>,
 }

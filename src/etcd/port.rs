@@ -10,6 +10,7 @@ use core::pin::pin;
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::task::Poll;
 use core::time::Duration;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -93,7 +94,8 @@ pub(crate) async fn run_with_limit(
             accepted = listener.accept() => accepted,
             () = stopping.stopping() => break,
         };
-        let Ok(stream) = accepted.and_then(|(stream, _)| stream.into_std()) else {
+        let Ok((stream, address)) = accepted.and_then(|(stream, address)| Ok((stream.into_std()?, address.ip())))
+        else {
             sleep(ACCEPT_RETRY_AFTER).await;
             continue;
         };
@@ -108,7 +110,7 @@ pub(crate) async fn run_with_limit(
         let (runtime, _) = threads.choose(connections_max as usize - open.available_permits() - 1);
         runtime.spawn(async move {
             if let Ok(stream) = TcpStream::from_std(stream) {
-                serve_connection(stream, service, turn).await;
+                serve_connection(stream, address, service, turn).await;
             }
             drop(room);
         });
@@ -125,20 +127,20 @@ async fn wait_until_ready(service: &Service) {
     let _ = timeout(READY_TIME_MAX, service.position(false)).await;
 }
 
-async fn serve_connection(stream: TcpStream, service: Arc<Service>, turn: StateHandle) {
+async fn serve_connection(stream: TcpStream, address: IpAddr, service: Arc<Service>, turn: StateHandle) {
     // Answers are small, and a client waits for each.
     let _ = stream.set_nodelay(true);
     let Some(tls) = service.access.tls() else {
-        let caller = service.access.caller(None);
+        let caller = service.access.caller(Vec::new(), address);
         return serve_http(stream, caller, service, turn).await;
     };
     match timeout(HEAD_TIME_MAX, tls.accept(stream)).await {
         Ok(Ok(stream)) => {
             let shown = stream.get_ref().1.peer_certificates();
-            let caller = service.access.caller(shown.map(<[_]>::to_vec));
+            let caller = service.access.caller(shown.unwrap_or_default().to_vec(), address);
             serve_http(stream, caller, service, turn).await;
         }
-        Ok(Err(error)) => service.access.log_failure(&error),
+        Ok(Err(error)) => service.access.log_failure(address, &error),
         Err(_) => {}
     }
 }
@@ -189,7 +191,7 @@ async fn serve_http(
     let mut reasons_to_end = FuturesUnordered::from_iter([async {
         tokio::select! {
             // The client may connect again, and then gets the reason.
-            () = service.access.until_rights_change(caller) => {}
+            () = service.access.follow_rights(caller) => {}
             () = checks => {}
             () = stopping => {}
         }

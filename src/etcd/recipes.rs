@@ -191,7 +191,7 @@ impl Service {
     /// The node needs no login for this: it removes only the key that this call has put. The caller's login may have
     /// ended. The caller is still the author.
     async fn withdraw(&self, caller: &Login, candidate: &Candidate, entered: &Entered) {
-        let login = Login { principal: caller.principal.clone(), ..Login::of_node() };
+        let login = Login { client: caller.client.clone(), ..Login::of_node() };
         let deadline = Instant::now() + KEY_TIME_MAX;
         while self.try_to_withdraw(Call::internal(&login, deadline), candidate, entered).await.is_err()
             && Instant::now() < deadline
@@ -267,7 +267,7 @@ mod tests {
         let (_node, _setup, service) = testing::serve();
         let at = testing::need_users(&service).await;
         let credential = super::super::logins::Credential::Password { user: ROOT.into(), at };
-        let (own, root) = (Login::of_node(), Login { credential, principal: None });
+        let (own, root) = (Login::of_node(), Login::new(credential, None));
         let request = || Ok(LockRequest { name: b"name".to_vec(), lease: 0 });
         let held = service.lock(call(&own), request()).await.expect("the lock is free");
 

@@ -36,6 +36,7 @@ use crate::backups::BACKUPS_MAX;
 use crate::grpc::{Parts, decode, encode, encode_parts, send_lazily, send_parts};
 use crate::leases::Renewals;
 use crate::limits::{AnswerMemory, Limits};
+use crate::login_queue::LoginQueue;
 use crate::logins::{Login, Logins};
 use crate::passwords::Passwords;
 use crate::reads::Reads;
@@ -104,6 +105,7 @@ pub struct Service {
     pub renewals: Renewals,
     pub access: Access,
     pub logins: Logins,
+    pub login_queue: LoginQueue,
     pub passwords: Passwords,
     pub meter: Arc<EtcdMeter>,
     pub principals: Arc<Principals>,
@@ -136,6 +138,7 @@ impl Service {
             renewals: Renewals::new(),
             access: Access::start(setup)?,
             logins: Logins::default(),
+            login_queue: LoginQueue::new(),
             passwords: Passwords::new(),
             meter: Arc::clone(&setup.meter),
             principals: Arc::clone(&setup.principals),
@@ -184,7 +187,7 @@ impl Service {
         if method.concerns == raftctl_etcd_protocol::Concerns::Cluster {
             caller.login.permit(|| vec![Need::Cluster], None)?;
         }
-        caller.right.filter(|right| *right >= method.right).ok_or(Failure::DENIED)
+        caller.require(method.right)
     }
 
     /// Answers a call that `admit` has accepted.
@@ -339,7 +342,7 @@ impl Service {
             return self.compute(is_long, answer).await?.map(Answer::of_read);
         }
         if call.right < Right::Write {
-            return Err(Failure::DENIED);
+            return Err(call.login.refuse(Failure::DENIED, "its role is not allowed to write"));
         }
         self.check_known(query.newest_revision()).await?;
         let (header, response) = self.transact(call, query.txn).await?;
@@ -469,7 +472,7 @@ impl Service {
             let mut command = BytesMut::from(encode());
             let needs = || decode_command(&command).map_or_else(|_| vec![Need::Cluster], |write| write.needs());
             let verdict = call.login.permit(needs, None)?;
-            if let Some(principal) = &call.login.principal {
+            if let Some(principal) = call.login.principal() {
                 principal.load.count_writes(1, command.len());
                 if verdict != Verdict::Allowed && !self.has_authors() {
                     let check = Box::pin(timeout_at(call.deadline, self.check_capable(ENTRY_VERSION_OF_AUTHORS)));
@@ -479,7 +482,8 @@ impl Service {
                     principal.append_to(&mut command, verdict);
                 }
             }
-            let user = if self.needs_users() { Box::pin(self.user_of_write(call.login)).await? } else { None };
+            let may_need_user = self.needs_users() || call.login.needs_password();
+            let user = if may_need_user { Box::pin(self.user_of_write(call.login)).await? } else { None };
             if let Some(user) = user {
                 append_user(user, &mut command);
             }
@@ -489,7 +493,7 @@ impl Service {
                 None => return Ok(written),
                 // This node did not know that users are needed.
                 Some(UsersError::UserEmpty) if user.is_none() => self.note_needed_users(true),
-                Some(error) => return Err(Failure::of_users(error)),
+                Some(error) => return Err(call.login.refuse_user(error)),
             }
         }
         Err(Failure::NO_USER_NAME)

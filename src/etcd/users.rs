@@ -25,7 +25,9 @@ impl Service {
     /// As in etcd.
     pub async fn call_auth(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
         let change = match method {
-            "Authenticate" => return self.authenticate(decode(request)?).await.map(|answer| encode(&answer)),
+            "Authenticate" => {
+                return self.authenticate(call.login, decode(request)?).await.map(|answer| encode(&answer));
+            }
             "AuthStatus" | "UserGet" | "UserList" | "RoleGet" | "RoleList" => {
                 return self.show_users(call, method, request).await;
             }
@@ -83,13 +85,18 @@ impl Service {
     }
 
     /// Gives a token for a password. If the password changes meanwhile, the token is invalid.
-    async fn authenticate(&self, request: PasswordRequest) -> Result<AuthenticateResponse, Failure> {
+    async fn authenticate(&self, login: &Login, request: PasswordRequest) -> Result<AuthenticateResponse, Failure> {
         let PasswordRequest { name, password } = request;
         let view = self.position(false).await?;
-        let users = view.users.as_ref().ok_or(Failure::NO_USERS)?;
+        let Some(users) = &view.users else { return Err(login.user(None).err().unwrap_or(Failure::NO_USERS)) };
         let hash = users.users().get(&name).and_then(|user| user.password_hash.clone());
-        if !self.passwords.is_right(password, hash).await? {
-            return Err(Failure::WRONG_PASSWORD);
+        // A mistyped name may be a password, so the log has only the names of users.
+        let whose = if hash.is_some() { format!("the user {name:?}") } else { "a user who has none".to_owned() };
+        let passwords = self.passwords.clone();
+        let is_right = async move { passwords.is_right(password, hash).await.ok() };
+        let place = login.place.as_ref().ok_or(Failure::STOPPED)?;
+        if !place.check(&name, is_right).await.ok_or(Failure::STOPPED)? {
+            return Err(login.refuse(Failure::WRONG_PASSWORD, format_args!("a wrong password for {whose}")));
         }
         let header = Some(self.header(view.etcd_revision, view.term));
         Ok(AuthenticateResponse { header, token: self.give_token(&name, view.at)? })
@@ -104,17 +111,14 @@ impl Service {
             return Ok(encode(&AuthStatusResponse { header, enabled: auth.is_on(), revision: auth.revision() }));
         }
         let NameRequest { name } = decode(request)?;
-        if auth.is_on() {
-            let own = call.login.user(auth)?;
+        call.login.permit_user(auth.is_on().then_some(auth), |auth, own| {
             let is_own = match method {
                 "UserGet" => name == own,
                 "RoleGet" => auth.users().get(own).is_some_and(|user| user.roles.contains(&name)),
                 _ => false,
             };
-            if !is_own {
-                auth.permit_all(own).map_err(Failure::of_users)?;
-            }
-        }
+            if is_own { Ok(()) } else { auth.permit_all(own) }
+        })?;
         Ok(match method {
             "UserGet" => {
                 let user = auth.users().get(&name).ok_or(Failure::of_users(UsersError::UserNotFound))?;
@@ -135,9 +139,9 @@ impl Service {
     /// A user is needed, and the caller has not logged in, or may not do this.
     pub async fn check_user(&self, needed: NeededUser, login: &Login) -> Result<(), Failure> {
         let view = self.position(true).await?;
-        let Some(users) = view.users else { return Ok(()) };
-        let user = login.user(&users)?;
-        if needed == NeededUser::Root { users.permit_all(user).map_err(Failure::of_users) } else { Ok(()) }
+        let check =
+            |users: &Users, user: &str| if needed == NeededUser::Root { users.permit_all(user) } else { Ok(()) };
+        login.permit_user(view.users.as_deref(), check)
     }
 
     /// The name with which a program's write is marked; none while no user is needed.
@@ -147,7 +151,7 @@ impl Service {
     pub async fn user_of_write<'a>(&self, login: &'a Login) -> Result<Option<&'a str>, Failure> {
         let view = self.position(true).await?;
         self.note_needed_users(view.users.is_some());
-        view.users.map(|users| login.user(&users)).transpose()
+        login.user(view.users.as_deref())
     }
 }
 
@@ -157,8 +161,7 @@ impl Service {
 /// The keys are outside the prefixes of the caller. Or a user is needed, and the caller is none that may read them.
 pub fn permit_read(users: Option<&Arc<Users>>, login: &Login, keys: &KeyRange) -> Result<(), Failure> {
     login.permit(|| vec![Need::Keys(Access::Read, keys.clone())], None)?;
-    let Some(users) = users else { return Ok(()) };
-    users.permit(login.user(users)?, Access::Read, keys).map_err(Failure::of_users)
+    login.permit_user(users.map(Arc::as_ref), |users, user| users.permit(user, Access::Read, keys))
 }
 
 /// Checks whether a program may see, or change, all keys of a lease.
@@ -167,6 +170,5 @@ pub fn permit_read(users: Option<&Arc<Users>>, login: &Login, keys: &KeyRange) -
 /// As `permit_read`.
 pub fn permit_lease(state: &StateMachine, login: &Login, access: Access, id: LeaseId) -> Result<(), Failure> {
     login.permit(|| vec![Need::Lease(access, id)], Some(state.map().leases()))?;
-    let Some(users) = state.needed_users() else { return Ok(()) };
-    state.permit_lease(users, login.user(users)?, access, id).map_err(Failure::of_users)
+    login.permit_user(state.needed_users().map(Arc::as_ref), |users, user| state.permit_lease(users, user, access, id))
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use raftctl_kv::codec::entry::decode_config;
 use raftctl_kv::codec::{Kind, Settings};
-use raftctl_raft::{Config, Index, LogId, Member, WitnessId};
+use raftctl_raft::{Config, Extension, Index, LogId, Member, WitnessId};
 use raftctl_storage::snapshot_file;
 
 use super::log::Source;
@@ -21,6 +21,8 @@ pub struct ConfigChange {
     pub witness: Option<(Option<String>, Option<String>)>,
     /// Another id for the witness at the same address.
     pub witness_id: Option<WitnessId>,
+    /// The declared clients before and after the entry, as JSON or empty; none if it does not change them.
+    pub declarations: Option<(String, String)>,
     /// Members for which the entry registers another start of their data directory.
     pub started: Vec<String>,
     /// Members with another address.
@@ -133,7 +135,9 @@ impl ConfigChange {
         let is_removed = |id| trust.invitations.iter().all(|one| one.id != id);
         let invited = trust.invitations.iter().filter(|one| is_new(one.id)).map(|one| one.name.clone());
         let revoked = trust.revoked.iter().filter(|one| !trust_before.revoked.contains(one));
+        let declared = |config: &Config| config.extension(Extension::Declarations).unwrap_or_default().to_owned();
         ConfigChange {
+            declarations: Some((declared(old), declared(now))).filter(|(before, after)| before != after),
             settings: (settings != settings_before).then(|| (settings_before.clone(), settings.clone())),
             witness: (witness != witness_before)
                 .then(|| (witness_before.map(str::to_owned), witness.map(str::to_owned))),

@@ -4,7 +4,7 @@
 //! invitations and signs certificates. The replica decides whether a newcomer becomes a member, and a newcomer gets its
 //! certificate only once the entry that admits it is committed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use raftctl_kv::api::{
@@ -61,8 +61,10 @@ pub struct AccessControl {
     connected: BTreeMap<ClientId, Subject>,
     /// Clients that run an older program, with the newest version of log entries that it understands.
     older: BTreeMap<ClientId, u16>,
-    /// The certificates of connected clients that allow more than their role: a renewal, or backups.
+    /// The certificates of connected clients, which are judged again when the rules change.
     certificates: BTreeMap<ClientId, Box<CertificateFacts>>,
+    /// Clients that may save backups without being admins.
+    may_back_up: BTreeSet<ClientId>,
     joining: BTreeMap<ChangeTicket, Joining>,
     /// While a new authority is being committed: that change, and the client and request that wait for its outcome.
     replacement: Option<(ChangeTicket, ClientId, u64)>,
@@ -97,6 +99,7 @@ impl AccessControl {
             connected: BTreeMap::new(),
             older: BTreeMap::new(),
             certificates: BTreeMap::new(),
+            may_back_up: BTreeSet::new(),
             joining: BTreeMap::new(),
             replacement: None,
             next_ticket: 0,
@@ -235,26 +238,39 @@ impl AccessControl {
         Ok(())
     }
 
-    /// `speaks`: the newest version of log entries that the client's program understands.
-    pub fn add_client(
-        &mut self,
-        client: ClientId,
-        subject: Subject,
-        speaks: u16,
-        certificate: Option<Box<CertificateFacts>>,
-    ) {
-        self.connected.insert(client, subject);
-        let certificate = certificate.filter(|facts| facts.renewable_since_s.is_some() || facts.may_back_up);
+    /// A new client, which may do nothing before `set_rights`. `speaks`: the newest version of log entries that its
+    /// program understands.
+    pub fn add_client(&mut self, client: ClientId, speaks: u16, certificate: Option<Box<CertificateFacts>>) {
         self.certificates.extend(certificate.map(|facts| (client, facts)));
         if speaks < ENTRY_VERSION_NEWEST {
             self.older.insert(client, speaks);
         }
     }
 
+    pub fn set_rights(&mut self, client: ClientId, subject: Subject, may_back_up: bool) {
+        self.connected.insert(client, subject);
+        if may_back_up {
+            self.may_back_up.insert(client);
+        } else {
+            self.may_back_up.remove(&client);
+        }
+    }
+
+    pub fn certificate(&self, client: ClientId) -> Option<&CertificateFacts> {
+        self.certificates.get(&client).map(Box::as_ref)
+    }
+
+    /// The connected clients that are not nodes.
+    pub fn clients(&self) -> Vec<ClientId> {
+        let clients = self.connected.iter().filter(|(_, subject)| matches!(subject, Subject::Client { .. }));
+        clients.map(|(client, _)| *client).collect()
+    }
+
     pub fn remove_client(&mut self, client: ClientId) {
         self.connected.remove(&client);
         self.older.remove(&client);
         self.certificates.remove(&client);
+        self.may_back_up.remove(&client);
     }
 
     /// Whether the client's program can read a snapshot of the present state.
@@ -269,12 +285,11 @@ impl AccessControl {
     /// # Errors
     /// Its certificate does not allow it.
     pub fn judge(&self, client: ClientId, ask: &RequestBody, config: &Config) -> Result<(), Refused> {
-        let own = || self.certificates.get(&client);
         let is_granted = match ask {
             RequestBody::Administer(Administration::Certify(asked)) => {
-                own().is_some_and(|own| own.may_renew(asked, jiff::Timestamp::now()))
+                self.certificate(client).is_some_and(|own| own.may_renew(asked, jiff::Timestamp::now()))
             }
-            RequestBody::Snapshot { .. } | RequestBody::SnapshotPart { .. } => own().is_some_and(|own| own.may_back_up),
+            RequestBody::Snapshot { .. } | RequestBody::SnapshotPart { .. } => self.may_back_up.contains(&client),
             _ => false,
         };
         if is_granted {

@@ -25,7 +25,6 @@ use raftctl_storage::kept_logs::SharedOldestState;
 use raftctl_storage::{SyncLatency, begin_recovery, layout};
 use raftctl_story::NodeEvent;
 use raftctl_system::threads::Threads;
-use raftctl_transport::identity::{CertificateFacts, Subject};
 use raftctl_transport::{Transport, TransportEvent};
 use tokio::sync::mpsc;
 
@@ -194,6 +193,7 @@ impl EventLoop {
                 return Ended::Fault(fault);
             }
             self.follow_members();
+            self.services.principals.note_needed_users(self.replica.machine().needed_users().is_some());
             if self.is_removed() {
                 return Ended::Removed;
             }
@@ -436,8 +436,11 @@ impl EventLoop {
                 self.log.line(Level::Info, &format!("{address} is asking to join"));
                 self.take_join_request(joiner, &request);
             }
-            TransportEvent::ClientOpened { client, subject, speaks, certificate } => {
-                self.take_client(client, subject, speaks, certificate);
+            TransportEvent::ClientRefused { client, address, because } => {
+                self.log_refused_client(&client, address, &because)
+            }
+            TransportEvent::ClientOpened { client, address, subject, speaks, certificate } => {
+                self.take_client(client, address, subject, speaks, certificate);
             }
         }
     }
@@ -466,6 +469,7 @@ impl EventLoop {
             WireAsk::ReadFile(part) => self.take_file_request(client, id, part),
             WireAsk::ListClients => self.list_clients(client, id),
             WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),
+            WireAsk::Declare(change) => self.take_declaration_change(client, id, &change),
         }
     }
 
@@ -483,34 +487,21 @@ impl EventLoop {
         self.update_client_list();
     }
 
-    fn take_client(
-        &mut self,
-        client: ClientId,
-        subject: Subject,
-        speaks: u16,
-        certificate: Option<Box<CertificateFacts>>,
-    ) {
-        let who = match &subject {
-            Subject::Node(id) => self.name_of(*id),
-            subject => subject.to_string(),
-        };
-        self.log.line(Level::Debug, &format!("{client} connected as {who}"));
-        let principal = self.services.principals.connect(Some(&subject), certificate.as_deref());
-        self.native_clients.add(client, principal, matches!(subject, Subject::Node(_)));
-        self.membership.access.add_client(client, subject, speaks, certificate);
+    fn log_refusal(&self, peer: Option<NodeId>, address: SocketAddr, because: &str) {
+        let Some(id) = peer else { return self.log_refused_client("an unknown client", Some(address), because) };
+        let what = format!("rejected {} at {address}: {because}", self.name_of(id));
+        let config = self.replica.core().config();
+        if id < config.next_id && !config.is_member(id) {
+            // A removed node may try to connect until it has heard of its removal.
+            self.log.line(Level::Info, &what);
+        } else {
+            self.log.problem(Level::Warn, Code::MessagesRejected.as_str(), &what);
+        }
     }
 
-    fn log_refusal(&self, peer: Option<NodeId>, address: SocketAddr, because: &str) {
-        let who = peer.map_or_else(|| "an unknown client".to_owned(), |id| self.name_of(id));
-        let what = format!("rejected {who} at {address}: {because}");
-        let config = self.replica.core().config();
-        let was_removed = |id: NodeId| id < config.next_id && !config.is_member(id);
-        match peer {
-            // A removed node may try to connect until it has heard of its removal.
-            Some(id) if was_removed(id) => self.log.line(Level::Info, &what),
-            Some(_) => self.log.problem(Level::Warn, Code::MessagesRejected.as_str(), &what),
-            None => self.log.problem(Level::Warn, Code::CertificateRefused.as_str(), &what),
-        }
+    fn log_refused_client(&self, who: &str, address: Option<SocketAddr>, because: &str) {
+        let address = address.map(|address| address.ip());
+        self.services.principals.refusals.note(Code::CertificateRefused.as_str(), who, address, because);
     }
 
     /// Handles requests that concern the process; the replica gets all others.
@@ -562,6 +553,9 @@ impl EventLoop {
     fn answer_at(&mut self, now: Time, client: ClientId, mut response: WireResponse) {
         self.native_clients.note_answered(now, client, &response);
         self.native_clients.redact(client, &mut response.answer);
+        if let WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) = &response.answer {
+            self.log_denial(client, because);
+        }
         let outcome = match &response.answer {
             WireAnswer::Plain(answer) => answer.outcome(),
             WireAnswer::Found { .. } | WireAnswer::Story(_) => "ok",

@@ -19,8 +19,7 @@ use raftctl_storage::layout::files;
 use raftctl_system::threads::Threads;
 use raftctl_transport::LocalNode;
 use raftctl_transport::identity::{
-    CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Revocations, Subject, authority_hash,
-    authority_text,
+    CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Rights, Subject, authority_hash, authority_text,
 };
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -172,7 +171,8 @@ impl EventLoop {
         self.answer(client, WireResponse { id, answer, facts: None });
     }
 
-    /// The certificates that the cluster has not locked out, in the order of their expiry.
+    /// The certificates that the cluster has not locked out, with the rights that they have now, in the order of their
+    /// expiry.
     pub(crate) fn known_clients(&self) -> Vec<KnownClient> {
         self.clients_that(|_| true)
     }
@@ -185,10 +185,15 @@ impl EventLoop {
             let authorities = self.membership.access.identity().authorities();
             let hashes = authorities.iter().filter_map(|der| authority_hash(der).ok());
             let trusted: Vec<String> = hashes.map(|hash| authority_text(&hash)).collect();
-            let revoked = Revocations::of(self.replica.core().config());
-            clients.retain(|client| {
+            let rules = self.membership.client_rules();
+            clients.retain_mut(|client| {
+                let own = Some(Rights::of_known(client)).filter(|_| !client.declared);
+                let issued_s = client.issued_s.min(client.renewable_since_s.unwrap_or(i64::MAX));
+                let Ok(rights) = rules.rights_of(&client.name, own, issued_s) else { return false };
+                client.role = rights.role.to_string();
+                client.prefixes = rights.prefixes;
+                client.backups = rights.backups;
                 trusted.contains(&client.issuer)
-                    && !revoked.cover_name(&client.name, client.issued_s, client.renewable_since_s)
             });
         }
         clients
@@ -220,13 +225,15 @@ impl EventLoop {
 /// The entry for a certificate; none if the list leaves it out.
 fn entry_of(certificate: &CertificateFacts) -> Option<KnownClient> {
     let Subject::Client { role, name } = &certificate.name.subject else { return None };
-    if *role == ClientRole::Admin && OWN_ADMINS.contains(&name.as_str()) {
+    // The company's CA renews its certificates by itself, often daily.
+    if certificate.external.is_some() || *role == ClientRole::Admin && OWN_ADMINS.contains(&name.as_str()) {
         return None;
     }
     let mut client = KnownClient::default();
     (client.name, client.role) = (name.clone(), role.to_string());
     client.prefixes = certificate.prefix_list();
     client.backups = certificate.may_back_up;
+    client.declared = certificate.follows_declaration;
     (client.serial, client.issuer) = (certificate.serial.clone(), authority_text(&certificate.issuer));
     (client.issued_s, client.expires_s) = (certificate.issued_s(), certificate.not_after.as_second());
     client.renewable_since_s = certificate.renewable_since_s;

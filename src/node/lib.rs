@@ -13,6 +13,7 @@ mod access_control;
 mod backup;
 mod batching;
 mod cert_renewal;
+mod client_rights;
 mod clock;
 mod contacts;
 mod copies;

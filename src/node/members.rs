@@ -13,7 +13,7 @@ use raftctl_observe::Level;
 use raftctl_raft::{Change, Config, Index, NodeId, Registration, Time};
 use raftctl_replica::{ChangeOutcome, ChangeTicket, Input, Replica};
 use raftctl_storage::layout::NodeFile;
-use raftctl_transport::identity::{CertificateFacts, Identity, Revocations};
+use raftctl_transport::identity::{CertificateFacts, ClientRules, Identity};
 use raftctl_transport::{JoinerId, Membership, PeerAddress};
 use tokio::sync::{mpsc, watch};
 
@@ -66,8 +66,8 @@ pub struct MemberAddress {
 /// What the event loop keeps for members and certificates.
 pub struct MembershipSync {
     pub access: AccessControl,
-    /// Revoked certificates, for threads that accept clients themselves.
-    revocations: watch::Sender<Revocations>,
+    /// Threads that accept clients themselves follow them, too.
+    client_rules: watch::Sender<Arc<ClientRules>>,
     renewal_state: watch::Sender<RenewalState>,
     pub renewal_results: mpsc::Receiver<RenewalResult>,
     /// The configuration that connections follow, and whether it was committed at that time.
@@ -88,6 +88,7 @@ impl MembershipSync {
     pub fn open(
         access: AccessControl,
         members: Membership,
+        client_rules: Arc<ClientRules>,
         (hosts, needed): (Vec<String>, Vec<String>),
     ) -> MembershipSync {
         let named = &access.identity().facts().hosts;
@@ -106,7 +107,7 @@ impl MembershipSync {
         let (followed, has_leaving_peers, renewals_waiting) = (None, false, Vec::new());
         MembershipSync {
             access,
-            revocations: watch::channel(Revocations::default()).0,
+            client_rules: watch::Sender::new(client_rules),
             renewal_state,
             renewal_results,
             followed,
@@ -123,9 +124,17 @@ impl MembershipSync {
         IdentityWatch { state: self.renewal_state.subscribe(), current: self.access.identity().clone() }
     }
 
-    /// The revoked certificates of clients, with every later change.
-    pub fn revocations(&self) -> watch::Receiver<Revocations> {
-        self.revocations.subscribe()
+    pub fn client_rules(&self) -> Arc<ClientRules> {
+        Arc::clone(&self.client_rules.borrow())
+    }
+
+    /// The rules for clients, with every later change.
+    pub fn watch_client_rules(&self) -> watch::Receiver<Arc<ClientRules>> {
+        self.client_rules.subscribe()
+    }
+
+    pub fn set_client_rules(&self, rules: Arc<ClientRules>) {
+        self.client_rules.send_replace(rules);
     }
 
     /// Addresses of the members. This node comes first, with `address`.
@@ -195,9 +204,7 @@ impl EventLoop {
         if self.membership.followed != Some(in_force) {
             self.follow_settings();
             self.services.principals.note_entry_version(config.entry_version);
-            let revoked = Revocations::of(&config);
-            self.membership.revocations.send_replace(revoked.clone());
-            self.transport.set_revoked(revoked.0);
+            self.follow_client_rules(&config);
             if in_force.1 {
                 self.follow_trust(&config);
                 self.update_client_list();

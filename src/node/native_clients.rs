@@ -7,9 +7,10 @@ use bytes::{Bytes, BytesMut};
 use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{has_author, prefixes_of};
-use raftctl_kv::state_machine::{Need, Prefixes, Verdict};
+use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, Verdict};
 use raftctl_observe::client_meter::Durations;
-use raftctl_raft::Time;
+use raftctl_raft::{Extension, Time};
+use raftctl_transport::identity::Declarations;
 
 use crate::principal::Principal;
 
@@ -30,6 +31,8 @@ struct Connection {
     principal: Principal,
     /// A node passes on the writes of its etcd clients, which it has already checked, named and counted.
     is_node: bool,
+    /// Whether its prefixes have changed since it connected, so that an open watch may reach beyond them.
+    has_other_prefixes: bool,
     /// The ids and start times of open requests. The transport bounds their number. Most are answered in order.
     reads: VecDeque<(u64, Time)>,
     writes: VecDeque<(u64, Time)>,
@@ -38,7 +41,19 @@ struct Connection {
 impl NativeClients {
     pub fn add(&mut self, client: ClientId, principal: Principal, is_node: bool) {
         let (reads, writes) = Default::default();
-        self.connections.insert(client, Connection { principal, is_node, reads, writes });
+        self.connections.insert(client, Connection { principal, is_node, has_other_prefixes: false, reads, writes });
+    }
+
+    pub fn principal(&self, client: ClientId) -> Option<&Principal> {
+        self.connections.get(&client).map(|connection| &connection.principal)
+    }
+
+    /// Gives an open connection the name and the prefixes that its certificate has now.
+    pub fn replace(&mut self, client: ClientId, principal: Principal) {
+        if let Some(connection) = self.connections.get_mut(&client) {
+            connection.has_other_prefixes |= connection.principal.prefixes() != principal.prefixes();
+            connection.principal = principal;
+        }
     }
 
     pub fn remove(&mut self, client: ClientId) {
@@ -46,7 +61,7 @@ impl NativeClients {
     }
 
     pub fn prefixes(&self, client: ClientId) -> Option<Prefixes> {
-        self.connections.get(&client)?.principal.prefixes.clone()
+        self.connections.get(&client)?.principal.prefixes()
     }
 
     /// Prepares the requests that may go on. Removes the others, and returns their refusals.
@@ -85,16 +100,28 @@ impl NativeClients {
         refusals
     }
 
-    /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members and
-    /// the CAs, and not for the invitations, the names of other clients, or the history of the settings.
+    /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members, the
+    /// CAs and its own declaration, and not for the invitations, other clients, or the history of the settings.
     pub fn redact(&self, client: ClientId, answer: &mut WireAnswer) {
-        let WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) = answer else {
-            return;
-        };
-        if self.prefixes(client).is_some() {
-            config.trust.invitations.clear();
-            config.trust.revoked.clear();
-            config.settings_history.clear();
+        let limited = || self.connections.get(&client).filter(|connection| connection.principal.is_limited());
+        match answer {
+            WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) => {
+                let Some(connection) = limited() else { return };
+                config.trust.invitations.clear();
+                config.trust.revoked.clear();
+                config.settings_history.clear();
+                let own = Declarations::of(config).only_for(&connection.principal.name);
+                config.set_extension(Extension::Declarations, &own.text());
+            }
+            WireAnswer::Plain(Answer::Changes { changes, .. }) => {
+                let Some(connection) = limited().filter(|connection| connection.has_other_prefixes) else { return };
+                let needs =
+                    || changes.iter().map(|change| Need::Keys(Access::Read, KeyRange::one(&change.key[..]))).collect();
+                if let Err(because) = connection.principal.permit(needs, None) {
+                    *answer = WireAnswer::Plain(Answer::Refused(because));
+                }
+            }
+            _ => {}
         }
     }
 
@@ -175,7 +202,7 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use raftctl_client::{encode, encode_request};
-    use raftctl_kv::api::{Administration, CutLinks, FilePart, MemberChange, SettingsChange};
+    use raftctl_kv::api::{Administration, CutLinks, FilePart, KeyChange, MemberChange, SettingsChange};
     use raftctl_kv::codec::entry::{append_author, author_of};
     use raftctl_kv::state_machine::{Command, LeaseId, Operation, StoreRequest, Update, UserChange};
     use raftctl_observe::client_meter::ClientMeter;
@@ -185,8 +212,14 @@ mod tests {
 
     fn prepared(mut ask: WireAsk, prefix: Option<&str>, has_authors: bool) -> Result<Bytes, &'static str> {
         let prefixes = prefix.map(|prefix| Prefixes::new([prefix]).unwrap());
-        let principal = Principal { name: "shop".to_owned(), prefixes, load: Default::default(), _in_use: None };
-        let connection = Connection { principal, is_node: false, reads: VecDeque::new(), writes: VecDeque::new() };
+        let principal = Principal::new(Default::default(), "shop".to_owned(), prefixes);
+        let connection = Connection {
+            principal,
+            is_node: false,
+            has_other_prefixes: false,
+            reads: VecDeque::new(),
+            writes: VecDeque::new(),
+        };
         connection.prepare(&mut ask, has_authors, &mut BytesMut::new()).map_err(|refused| refused.code())?;
         Ok(if let WireAsk::Plain(RequestBody::Write(command)) = ask { command } else { Bytes::new() })
     }
@@ -214,11 +247,7 @@ mod tests {
     fn a_denied_write_is_not_counted_as_written_and_a_retried_one_is_not_timed() {
         let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
         let (client, now, prefixes) = (ClientId(1), Time::default(), Prefixes::new(["shop/"]).ok());
-        clients.add(
-            client,
-            Principal { name: "shop".to_owned(), prefixes, load: meter.counter("shop"), _in_use: None },
-            false,
-        );
+        clients.add(client, Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
         clients.admit(now, client, &mut vec![WireRequest { id: 1, ask: write(deletion()) }], true);
         assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
         clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
@@ -263,10 +292,26 @@ mod tests {
             WireAsk::ReadFile(FilePart::default()),
             WireAsk::ListClients,
             WireAsk::ShareClients(Bytes::new()),
+            WireAsk::Declare(Bytes::new()),
         ];
         let plain = administration.map(RequestBody::Administer).into_iter().chain(bodies).map(WireAsk::Plain);
         for ask in plain.chain(others) {
             assert_eq!(prepared(ask.clone(), Some("shop/"), true), Err("E0304"), "{ask:?}");
         }
+    }
+
+    #[test]
+    fn a_watch_that_was_open_before_its_client_was_narrowed_delivers_no_other_keys() {
+        let principal = |prefixes| Principal::new(Default::default(), "shop".to_owned(), prefixes);
+        let mut clients = NativeClients::default();
+        clients.add(ClientId(1), principal(None), false);
+        clients.replace(ClientId(1), principal(Prefixes::new(["shop/"]).ok()));
+        let is_delivered = |key: &str| {
+            let change = KeyChange { revision: Index(1), key: key.into(), current: None, previous: None };
+            let mut answer = WireAnswer::Plain(Answer::Changes { changes: vec![change], up_to: Index(1) });
+            clients.redact(ClientId(1), &mut answer);
+            matches!(answer, WireAnswer::Plain(Answer::Changes { .. }))
+        };
+        assert_eq!(["shop/open", "billing/rate"].map(is_delivered), [true, false]);
     }
 }

@@ -2,53 +2,78 @@
 //! and to count the load.
 
 use core::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::net::IpAddr;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::BytesMut;
 use raftctl_kv::api::Refused;
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_kv::codec::entry::{append_author, append_prefixes};
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Leases, Need, Prefixes, Verdict};
+use raftctl_observe::RefusalLog;
 use raftctl_observe::client_meter::{ClientMeter, LoadCounter};
 use raftctl_transport::identity::{CertificateFacts, Subject};
+use tokio::sync::watch;
 
 use crate::known_clients::ClientList;
 
-/// The name of all clients of an etcd port without TLS. No certificate can have it.
+/// The name of all etcd clients without a certificate. No certificate can have it.
 const ANONYMOUS: &str = "(anonymous)";
 
 /// What the event loop and the etcd service share about clients.
 pub struct Principals {
     pub meter: ClientMeter,
+    pub refusals: RefusalLog,
     pub(crate) list: ClientList,
     has_authors: AtomicBool,
+    /// Whether the authentication of the etcd API is enabled.
+    needs_users: watch::Sender<bool>,
 }
 
 #[derive(Debug)]
 pub struct Principal {
     /// The name in its certificate, or `node/3` for a node.
     pub name: String,
-    pub prefixes: Option<Prefixes>,
+    /// None for a client in the process of the node.
+    pub address: Option<IpAddr>,
+    /// They change with the declaration of the client.
+    prefixes: RwLock<Option<Prefixes>>,
     pub load: Arc<LoadCounter>,
     /// Keeps its certificate in the list of clients while the connection is open.
-    pub(crate) _in_use: Option<Arc<KnownClient>>,
+    _in_use: Option<Arc<KnownClient>>,
 }
 
 impl Principals {
-    pub(crate) fn new(list: ClientList) -> Principals {
-        Principals { meter: ClientMeter::default(), list, has_authors: AtomicBool::new(false) }
+    pub(crate) fn new(list: ClientList, refusals: RefusalLog) -> Principals {
+        let needs_users = watch::Sender::new(false);
+        Principals { meter: ClientMeter::default(), refusals, list, has_authors: AtomicBool::new(false), needs_users }
     }
 
-    /// Notes a new connection, whose certificate the caller has verified.
-    pub fn connect(&self, subject: Option<&Subject>, certificate: Option<&CertificateFacts>) -> Principal {
+    /// Notes a new connection, whose certificate the caller has verified. `subject` and `prefixes` are those that
+    /// `ClientRules` give it.
+    pub fn connect(
+        &self,
+        subject: Option<&Subject>,
+        prefixes: Option<Prefixes>,
+        certificate: Option<&CertificateFacts>,
+        address: Option<IpAddr>,
+    ) -> Principal {
         let name = match subject {
             Some(Subject::Client { name, .. }) => name.clone(),
             Some(node) => node.path(),
             None => ANONYMOUS.to_owned(),
         };
         let in_use = certificate.and_then(|certificate| self.list.note_connected(certificate));
-        let prefixes = certificate.and_then(|certificate| certificate.prefixes.clone());
-        Principal { load: self.meter.counter(&name), name, prefixes, _in_use: in_use }
+        Principal { address, _in_use: in_use, ..Principal::new(self.meter.counter(&name), name, prefixes) }
+    }
+
+    /// Whether the authentication of the etcd API is enabled at this node, with every later change.
+    pub fn needs_users(&self) -> watch::Receiver<bool> {
+        self.needs_users.subscribe()
+    }
+
+    pub(crate) fn note_needed_users(&self, are_needed: bool) {
+        self.needs_users.send_if_modified(|known| core::mem::replace(known, are_needed) != are_needed);
     }
 
     /// Whether the newest configuration lets writes name their authors.
@@ -62,12 +87,30 @@ impl Principals {
 }
 
 impl Principal {
+    pub(crate) fn new(load: Arc<LoadCounter>, name: String, prefixes: Option<Prefixes>) -> Principal {
+        Principal { name, address: None, prefixes: RwLock::new(prefixes), load, _in_use: None }
+    }
+
+    /// None if the client may use all keys.
+    pub fn prefixes(&self) -> Option<Prefixes> {
+        self.prefixes.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub fn is_limited(&self) -> bool {
+        self.prefixes.read().unwrap_or_else(PoisonError::into_inner).is_some()
+    }
+
+    pub fn set_prefixes(&self, prefixes: Option<Prefixes>) {
+        *self.prefixes.write().unwrap_or_else(PoisonError::into_inner) = prefixes;
+    }
+
     /// Checks a request against the prefixes, as `Prefixes::decide` does. Only a limited identity calls `needs`.
     ///
     /// # Errors
     /// The prefixes do not allow the request.
     pub fn permit(&self, needs: impl FnOnce() -> Vec<Need>, leases: Option<&Leases>) -> Result<Verdict, Refused> {
-        let Some(prefixes) = &self.prefixes else { return Ok(Verdict::Allowed) };
+        let prefixes = self.prefixes.read().unwrap_or_else(PoisonError::into_inner);
+        let Some(prefixes) = &*prefixes else { return Ok(Verdict::Allowed) };
         match prefixes.decide(&needs(), leases) {
             verdict @ (Verdict::Allowed | Verdict::DependsOnLeases) => Ok(verdict),
             _ => {
@@ -79,8 +122,10 @@ impl Principal {
     /// Adds the author to a write with this verdict, and the prefixes if the replicas must judge it again.
     pub fn append_to(&self, command: &mut BytesMut, verdict: Verdict) {
         append_author(&self.name, command);
-        if let Some(prefixes) = self.prefixes.as_ref().filter(|_| verdict != Verdict::Allowed) {
-            append_prefixes(prefixes, command);
+        if verdict != Verdict::Allowed
+            && let Some(prefixes) = self.prefixes()
+        {
+            append_prefixes(&prefixes, command);
         }
     }
 }

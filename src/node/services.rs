@@ -11,10 +11,10 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
-use raftctl_observe::{EtcdMeter, Level, Log};
+use raftctl_observe::{EtcdMeter, Level, Log, RefusalLog};
 use raftctl_raft::{ClusterId, NodeId};
 use raftctl_storage::layout::{EtcdAddress, NodeFile};
-use raftctl_transport::identity::Revocations;
+use raftctl_transport::identity::ClientRules;
 use raftctl_transport::{LocalNode, free_port};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
@@ -39,7 +39,7 @@ pub type ServeEtcd = fn(EtcdSetup) -> io::Result<()>;
 #[non_exhaustive]
 pub struct EtcdSetup {
     pub listener: TcpListener,
-    /// Whether clients must use TLS, and have a certificate of the cluster.
+    /// Whether clients must use TLS.
     pub is_encrypted: bool,
     pub turn: StateHandle,
     pub cluster: ClusterId,
@@ -50,8 +50,8 @@ pub struct EtcdSetup {
     pub members: Vec<MemberAddress>,
     /// The node's present certificate and key: for TLS, for writes, and for the tokens of users who have logged in.
     pub identity: IdentityWatch,
-    /// The revoked certificates of clients.
-    pub revocations: watch::Receiver<Revocations>,
+    /// The revocations and the declared clients.
+    pub client_rules: watch::Receiver<Arc<ClientRules>>,
     /// Counters that the node's metrics include.
     pub meter: Arc<EtcdMeter>,
     pub principals: Arc<Principals>,
@@ -118,7 +118,7 @@ impl Services {
                     local,
                     members: membership.addresses(file, own_address(file)),
                     identity: membership.identity(),
-                    revocations: membership.revocations(),
+                    client_rules: membership.watch_client_rules(),
                     meter: Arc::clone(&meter),
                     principals: Arc::clone(&principals),
                     log: Arc::clone(log),
@@ -199,5 +199,6 @@ fn own_address(file: &NodeFile) -> String {
 
 fn principals(membership: &MembershipSync, local: LocalNode, log: &Arc<Log>) -> Arc<Principals> {
     let access = &membership.access;
-    Arc::new(Principals::new(ClientList::open(access.directory(), access.identity().clone(), local, log)))
+    let list = ClientList::open(access.directory(), access.identity().clone(), local, log);
+    Arc::new(Principals::new(list, RefusalLog::new(Arc::clone(log))))
 }

@@ -22,6 +22,7 @@ use raftctl_storage::starts::{self, StartsError};
 use raftctl_storage::{Journal, JournalOptions, OpenError, Recovered, SyncMode};
 use raftctl_story::{NodeEvent, Record};
 use raftctl_system::parent::end_with_parent;
+use raftctl_transport::identity::ClientRules;
 use raftctl_transport::identity::{Identity, IdentityError, Subject, host_of};
 use raftctl_transport::{
     BindError, SharedPort, TcpPort, Transport, TransportEvent, TransportSetup, connection_threads, open_files,
@@ -406,8 +407,11 @@ async fn run_until_stopped(
     let (client_url, usual) = (EtcdPort::url(etcd.as_ref(), &file), transport_setup(&file, &known, &found, identity)?);
     let setup = TransportSetup { speaks, lineage: lineage.clone(), client_url: client_url.clone(), ..usual };
     let access = AccessControl::open(&options.dir, setup.identity.clone());
-    let membership = MembershipSync::open(access, setup.members.clone(), hosts_of(&options.dir, &file)?);
-    let (transport, events) = start_transport(setup, &options, &file, &log)?;
+    let rules = Arc::new(known.last().map(|(_, config)| ClientRules::of(config)).unwrap_or_default());
+    let hosts = hosts_of(&options.dir, &file)?;
+    let membership = MembershipSync::open(access, setup.members.clone(), Arc::clone(&rules), hosts);
+    let (mut transport, events) = start_transport(setup, &options, &file, &log)?;
+    transport.set_client_rules(rules).map_err(NodeError::Bind)?;
     // The transport has not run yet, so no peer has heard of this start before it is recorded.
     starts::note(&RealDisk, &layout::data_dir(&options.dir), &lineage).map_err(NodeError::NoteStart)?;
     super::contacts::add_peer_addresses(&transport, &options.dir, &file, &known, &log);

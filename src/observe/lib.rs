@@ -17,6 +17,7 @@ mod level;
 mod line;
 mod log;
 pub mod metrics;
+mod refusals;
 
 pub use describe::{describe, severity};
 pub use etcd_meter::{EtcdLimit, EtcdMeter, MeteredCall, MeteredConnection};
@@ -24,3 +25,4 @@ pub use file::{LOG_FILE_BYTES_MAX, LogFile, old_log_file};
 pub use level::{Level, UnknownLevel};
 pub use line::{LINE_BYTES_MAX, LogLine, format_line, is_problem, read_line};
 pub use log::{Log, LogOptions};
+pub use refusals::RefusalLog;

@@ -6,14 +6,11 @@
 use core::fmt;
 
 use super::admission::{Goal, InvitationId, PendingPromotion, Taken, TrustChange, next_trust};
-use super::config::{Config, MEMBERS_MAX, Member};
+use super::config::{Config, Extension, ID_MAX, MEMBERS_MAX, Member};
 use super::lineage::{Lineage, with_starts};
 use super::names::map_nodes;
 use super::types::{Index, LogId, NodeId, Term};
 use super::witness_state::WitnessId;
-
-/// Largest id of a member. A larger one must be a mistake.
-const ID_MAX: u64 = 1 << 62;
 
 /// Longest name of a member, in bytes. Names and addresses are limited because every node keeps the configuration in
 /// its memory and in its log.
@@ -86,6 +83,8 @@ pub enum Change {
     RaiseEntryVersion(u16),
     /// A change of invitations, certificate authorities or revocations.
     Trust(TrustChange),
+    /// Replaces the text of `Extension::Declarations`.
+    Declare(String),
 }
 
 impl Change {
@@ -252,6 +251,11 @@ pub(super) fn next_config(config: &Config, at: Index, change: &Change) -> Result
             return unless_same(Config { entry_version: config.entry_version.max(*version), ..config.clone() });
         }
         Change::Trust(change) => return unless_same(Config { trust: next_trust(config, change)?, ..config.clone() }),
+        Change::Declare(text) => {
+            let mut next = config.clone();
+            next.set_extension(Extension::Declarations, text);
+            return unless_same(next);
+        }
         Change::Promote { id } => {
             check_member(config, *id)?;
             learners.retain(|learner| learner != id);
@@ -483,9 +487,7 @@ pub(super) fn promotion(config: &Config, pending: PendingPromotion) -> Change {
 fn only_listed(mut config: Config) -> Config {
     let listed = config.listed();
     config.members.retain(|member| listed.contains(&member.id));
-    let (witness, witness_id) = (config.witness().unwrap_or_default().to_owned(), config.witness_id());
-    config.client_urls.retain(|id, _| listed.contains(id));
-    config.set_witness(&witness, witness_id);
+    config.client_urls.retain(|id, _| Extension::is_key(*id) || listed.contains(id));
     let learners = &config.learners;
     config.rising.retain(|promotion| learners.contains(&promotion.id));
     config

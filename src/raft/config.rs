@@ -46,7 +46,8 @@ pub struct Member {
 /// | 12 | the configuration can name a witness, with which one of two voters can go on alone |
 /// | 13 | the configuration names the witness by an id, too, and no other object at its address counts |
 /// | 14 | writes name their author, and a limited identity cannot use a lease that has keys of others |
-pub const ENTRY_VERSION_NEWEST: u16 = 14;
+/// | 15 | the configuration can declare clients, which limits their certificates |
+pub const ENTRY_VERSION_NEWEST: u16 = 15;
 
 /// First entry version with a witness. Members that do not know it need both voters where others need one, and drop its
 /// address from the configuration when they lead.
@@ -54,6 +55,12 @@ pub const ENTRY_VERSION_OF_WITNESS: u16 = 12;
 
 /// First entry version in which a witness has an id (R151). Members that do not know it cannot read such a witness.
 pub const ENTRY_VERSION_OF_WITNESS_ID: u16 = 13;
+
+/// First entry version with declared clients. Members that do not know it would ignore their limits.
+pub const ENTRY_VERSION_OF_DECLARATIONS: u16 = 15;
+
+/// Largest id of a member. A larger one must be a mistake.
+pub(super) const ID_MAX: u64 = 1 << 62;
 
 /// Maximum number of members of a configuration, including learners and members that are leaving.
 pub const MEMBERS_MAX: usize = 18;
@@ -87,17 +94,42 @@ pub struct Config {
     /// History of the cluster's settings, oldest first; empty if the leader that made this configuration is too old to
     /// know the field.
     pub settings_history: Vec<SettingsRevision>,
-    /// URLs at which members serve programs written for etcd, without members that serve none. Under `WITNESS`, which is
-    /// no member, the address of the witness, if the cluster has one; under `WITNESS_ID`, its id. Read it with
-    /// `member_urls`, `witness` and `witness_id`. A leader that is too old to know this field drops it.
+    /// URLs at which members serve programs written for etcd, without members that serve none. Ids that no member can
+    /// have hold the `Extension`s. Read it with `member_urls`, `witness` and `extension`. A leader that is too old to
+    /// know this field drops it.
     pub client_urls: BTreeMap<NodeId, String>,
 }
 
-/// Stands for the witness in `Config::client_urls`: programs build whole configurations, so there can be no new field.
+/// Stands for the witness in `Config::client_urls`.
 pub const WITNESS: NodeId = NodeId(0);
 
-/// Stands for the id of the witness there. No member has such a large id.
-const WITNESS_ID: NodeId = NodeId(u64::MAX);
+/// A part of the configuration that has no field. Programs build whole configurations, so there can be no new one. Each
+/// part is a text in `Config::client_urls`, under an id that no member can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Extension {
+    /// The address of the witness.
+    Witness,
+    /// The id of the witness.
+    WitnessId,
+    /// The clients that may use the cluster. Consensus only keeps this text.
+    Declarations,
+}
+
+impl Extension {
+    const fn key(self) -> NodeId {
+        match self {
+            Extension::Witness => WITNESS,
+            Extension::WitnessId => NodeId(u64::MAX),
+            Extension::Declarations => NodeId(u64::MAX - 1),
+        }
+    }
+
+    /// Whether this key of `Config::client_urls` is that of an extension.
+    pub fn is_key(id: NodeId) -> bool {
+        !(1..=ID_MAX).contains(&id.0)
+    }
+}
 
 impl Config {
     /// A configuration with these members, in which all vote but those in `learners`.
@@ -109,12 +141,9 @@ impl Config {
         Config { voters, learners, members, next_id, entry_version: ENTRY_VERSION_NEWEST, ..Config::default() }
     }
 
-    /// The URLs at which members serve programs written for etcd: `client_urls` without the witness.
+    /// The URLs at which members serve programs written for etcd: `client_urls` without the extensions.
     pub fn member_urls(&self) -> impl Iterator<Item = (NodeId, &str)> {
-        self.client_urls
-            .iter()
-            .filter(|(id, _)| ![WITNESS, WITNESS_ID].contains(id))
-            .map(|(id, url)| (*id, url.as_str()))
+        self.client_urls.iter().filter(|(id, _)| !Extension::is_key(**id)).map(|(id, url)| (*id, url.as_str()))
     }
 
     /// The URL at which this member serves programs written for etcd.
@@ -122,14 +151,28 @@ impl Config {
         self.member_urls().find(|(member, _)| *member == id).map(|(_, url)| url)
     }
 
+    /// The text of an extension; none if the configuration lacks it.
+    pub fn extension(&self, extension: Extension) -> Option<&str> {
+        self.client_urls.get(&extension.key()).map(String::as_str)
+    }
+
+    /// Sets the text of an extension. An empty text removes it.
+    pub fn set_extension(&mut self, extension: Extension, text: &str) {
+        if text.is_empty() {
+            self.client_urls.remove(&extension.key());
+        } else {
+            self.client_urls.insert(extension.key(), text.to_owned());
+        }
+    }
+
     /// The address of the object that lets one of two voters go on alone (R141).
     pub fn witness(&self) -> Option<&str> {
-        self.client_urls.get(&WITNESS).map(String::as_str)
+        self.extension(Extension::Witness)
     }
 
     /// The id of that object (R151).
     pub fn witness_id(&self) -> WitnessId {
-        self.client_urls.get(&WITNESS_ID).and_then(|id| WitnessId::parse(id)).unwrap_or_default()
+        self.extension(Extension::WitnessId).and_then(WitnessId::parse).unwrap_or_default()
     }
 
     /// Whether all members understand a witness with an id (R151).
@@ -139,11 +182,9 @@ impl Config {
 
     /// Names a witness, or none if `address` is empty.
     pub fn set_witness(&mut self, address: &str, id: WitnessId) {
-        self.client_urls.retain(|key, _| ![WITNESS, WITNESS_ID].contains(key));
-        if !address.is_empty() {
-            self.client_urls.insert(WITNESS, address.to_owned());
-            self.client_urls.extend((id != WitnessId::NONE).then(|| (WITNESS_ID, id.to_string())));
-        }
+        let has_id = !address.is_empty() && id != WitnessId::NONE;
+        self.set_extension(Extension::Witness, address);
+        self.set_extension(Extension::WitnessId, &if has_id { id.to_string() } else { String::new() });
     }
 
     /// Whether the witness can take the place of a voter, in either half.

@@ -94,15 +94,15 @@ mod witness_state;
 pub use self::core::{BootFault, Core, Options, Recovered, Setup};
 pub use admission::{
     AUTHORITIES_MAX, AUTHORITY_BYTES_MAX, Goal, INVITATIONS_MAX, Invitation, InvitationId, PendingPromotion,
-    REVOKED_MAX, Revoked, Taken, Trust, TrustChange,
+    REVOKED_FOR_S, REVOKED_MAX, Revoked, Taken, Trust, TrustChange,
 };
 pub use catch_up::CATCH_UP_ROUNDS_MAX;
 pub use change::{
     ADDRESS_BYTES_MAX, CLIENT_URL_BYTES_MAX, Change, ChangeRefusal, name_of_predecessor, with_predecessor_name_restored,
 };
 pub use config::{
-    Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_WITNESS, ENTRY_VERSION_OF_WITNESS_ID, MEMBERS_MAX, Member,
-    MemberSets, WITNESS,
+    Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_WITNESS, ENTRY_VERSION_OF_WITNESS_ID,
+    Extension, MEMBERS_MAX, Member, MemberSets, WITNESS,
 };
 pub use effects::{Created, Effects, Fault, HardState, ReadFailure, ReadOutcome, ReadTicket, Refusal, Write};
 pub use election::{FOUNDING_TERM, TURNS_PER_ELECTION};

@@ -741,6 +741,12 @@ impl Replica {
         self.members.may_change_witness(now, &self.core)
     }
 
+    /// # Errors
+    /// This node does not lead, or a member would ignore declared clients.
+    pub fn may_declare(&self) -> Result<(), Refused> {
+        self.members.may_declare(&self.core)
+    }
+
     /// Whether this leader has heard a member lately.
     pub fn is_heard(&self, now: Time, id: NodeId) -> bool {
         self.members.is_heard(now, id, &self.core)

@@ -65,6 +65,7 @@ impl<T> Pending<T> {
             // The caller reads the settings again before it repeats such a request.
             WireAsk::ChangeSettings(_) => true,
             WireAsk::SetWitness(_)
+            | WireAsk::Declare(_)
             | WireAsk::CheckWitness
             | WireAsk::ListClients
             | WireAsk::ShareClients(_)
@@ -109,6 +110,7 @@ impl<T> Pending<T> {
             self.ask,
             WireAsk::Plain(RequestBody::Administer(Administration::Change(_) | Administration::Renew))
                 | WireAsk::SetWitness(_)
+                | WireAsk::Declare(_)
         );
         self.has_effect() || is_repeatable
     }

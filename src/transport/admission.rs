@@ -10,6 +10,7 @@ use raftctl_raft::{NodeId, Registration, StorageId};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
+use crate::TransportEvent;
 use crate::carrier::{Carrier, Secured};
 use crate::close::{CloseCode, REMOVED};
 use crate::courier::Courier;
@@ -18,7 +19,7 @@ use crate::greeting::hello_to;
 use crate::identity::{CertificateError, CertificateFacts, Subject};
 use crate::peer::handshake_refusal;
 use crate::relay;
-use crate::session::{self, REVOKED};
+use crate::session::{self, DISTRUSTED};
 use crate::shared::Shared;
 use crate::stream::{StreamReader, StreamWriter};
 use crate::tls::{self, Pipe};
@@ -37,6 +38,7 @@ pub(crate) enum Admitted {
 /// A client whose hello has been accepted.
 pub(crate) struct Client {
     pub(crate) connection: Carrier,
+    pub(crate) address: SocketAddr,
     pub(crate) facts: CertificateFacts,
     pub(crate) messages: u8,
     pub(crate) speaks: u16,
@@ -91,7 +93,8 @@ pub(crate) async fn admit(shared: &Shared, connection: Secured, address: SocketA
         _ => Err(Refusal::new("no protocol was agreed on")),
     };
     let connection = connection.into_carrier();
-    let greeted = timeout(shared.limits.hello_time_max, async { greet(shared, &connection, checked?).await }).await;
+    let greeted =
+        timeout(shared.limits.hello_time_max, async { greet(shared, &connection, address, checked?).await }).await;
     match greeted.unwrap_or_else(|_| Err(Refusal::silent())) {
         Ok(client) => Some(Admitted::Client(Box::new(client))),
         Err(refusal) => {
@@ -102,22 +105,25 @@ pub(crate) async fn admit(shared: &Shared, connection: Secured, address: SocketA
 }
 
 fn authenticate(shared: &Shared, connection: &Secured) -> Result<CertificateFacts, Refusal> {
-    let facts = certificate_of(shared, connection.certificate())?;
+    let facts = certificate_of(shared, connection.client_certificate(shared.cluster))?;
     check_holder(shared, &facts).map(|()| facts)
 }
 
 /// Checks what may have changed since the handshake began.
 pub(crate) fn check_again(shared: &Shared, connection: &Carrier, facts: &CertificateFacts) -> Result<(), Refusal> {
     let is_trusted = shared.trusted.borrow().still_accepts(&connection.chain());
-    if is_trusted { check_holder(shared, facts) } else { Err(Refusal::new(REVOKED)) }
+    if is_trusted { check_holder(shared, facts) } else { Err(Refusal::new(DISTRUSTED)) }
 }
 
 fn check_holder(shared: &Shared, facts: &CertificateFacts) -> Result<(), Refusal> {
     match &facts.name.subject {
         Subject::Authority => Err(Refusal::new("the certificate is a CA certificate")),
         Subject::Node(id) if *id != shared.local && shared.roster().is_removed(*id) => Err(Refusal::removed(*id)),
-        _ if shared.is_revoked(facts) => Err(Refusal::new(REVOKED)),
-        _ => Ok(()),
+        Subject::Node(_) => Ok(()),
+        Subject::Client { .. } => match shared.client_rules().judge(facts) {
+            Ok(_) => Ok(()),
+            Err(refusal) => Err(Refusal { client: Some(facts.holder_text()), ..Refusal::new(refusal.to_string()) }),
+        },
     }
 }
 
@@ -129,6 +135,7 @@ fn take_room(shared: &Shared) -> Result<OwnedSemaphorePermit, Refusal> {
 async fn greet(
     shared: &Shared,
     connection: &Carrier,
+    address: SocketAddr,
     (facts, room): (CertificateFacts, OwnedSemaphorePermit),
 ) -> Result<Client, Refusal> {
     let (mut send, mut reader) = connection.stream().await.ok_or_else(Refusal::unreported)?;
@@ -150,7 +157,7 @@ async fn greet(
         return Err(Refusal::unreported());
     }
     let (messages, speaks) = (hello.messages, spoken_by_client(&hello));
-    Ok(Client { connection: connection.clone(), facts, messages, speaks, send, reader, room })
+    Ok(Client { connection: connection.clone(), address, facts, messages, speaks, send, reader, room })
 }
 
 /// Newest version of log entries that a client's program understands. Those of the first three releases do not say it.
@@ -165,17 +172,19 @@ fn spoken_by_client(hello: &Hello) -> u16 {
 /// Why a connection is closed after its handshake.
 pub(crate) struct Refusal {
     pub(crate) peer: Option<NodeId>,
+    /// The holder of the certificate, if that is a client.
+    pub(crate) client: Option<String>,
     pub(crate) code: CloseCode,
     pub(crate) because: String,
 }
 
 impl Refusal {
     pub(crate) fn new(because: impl Into<String>) -> Refusal {
-        Refusal { peer: None, code: CloseCode::Refused, because: because.into() }
+        Refusal { peer: None, client: None, code: CloseCode::Refused, because: because.into() }
     }
 
     pub(crate) fn removed(id: NodeId) -> Refusal {
-        Refusal { peer: Some(id), code: CloseCode::Removed, because: REMOVED.to_owned() }
+        Refusal { peer: Some(id), code: CloseCode::Removed, ..Refusal::new(REMOVED) }
     }
 
     pub(crate) fn silent() -> Refusal {
@@ -184,13 +193,17 @@ impl Refusal {
 
     /// For a connection that the other side has closed: there is nothing to report.
     pub(crate) fn unreported() -> Refusal {
-        Refusal { peer: None, code: CloseCode::Done, because: String::new() }
+        Refusal { code: CloseCode::Done, ..Refusal::new("") }
     }
 
     /// Closes the connection, and reports the reason.
     pub(crate) async fn carry_out(self, shared: &Shared, connection: &Carrier, address: SocketAddr) {
         connection.close(self.code, &self.because);
-        if !self.because.is_empty() {
+        if let Some(client) = self.client {
+            shared
+                .report(TransportEvent::ClientRefused { client, address: Some(address), because: self.because })
+                .await;
+        } else if !self.because.is_empty() {
             shared.report_refusal(self.peer, address, self.because).await;
         }
         connection.linger().await;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quinn::{Connection, ConnectionError};
+use raftctl_raft::ClusterId;
 
 use crate::close::{CloseCode, close};
 use crate::endpoint;
@@ -32,6 +33,15 @@ impl Secured {
             Secured::Quic(connection) => endpoint::peer_of(connection),
             Secured::Tls(stream) => tls::peer_of(stream),
         }
+    }
+
+    /// As `certificate`, for a client of this cluster, whose certificate may be from the company's CA.
+    pub(crate) fn client_certificate(&self, cluster: ClusterId) -> Result<Option<CertificateFacts>, CertificateError> {
+        let leaf = match self {
+            Secured::Quic(connection) => endpoint::chain_of(connection).into_iter().next(),
+            Secured::Tls(stream) => stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned(),
+        };
+        leaf.map(|leaf| CertificateFacts::of_client(&leaf, cluster)).transpose()
     }
 
     pub(crate) fn into_carrier(self) -> Carrier {

@@ -20,10 +20,10 @@ use quinn_proto::RandomConnectionIdGenerator;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::CertificateDer;
-use rustls::server::{ClientCertVerifierBuilder, WebPkiClientVerifier};
 use rustls::version::{TLS12, TLS13};
 use rustls::{CipherSuite, SupportedProtocolVersion};
 
+use crate::client_verifier::{Callers, ClientVerifier};
 use crate::congestion::LossTolerance;
 use crate::identity::{CertificateError, CertificateFacts, Identity, PeerName, authority_hash};
 use crate::node_verifier::NodeVerifier;
@@ -168,10 +168,14 @@ pub(crate) fn node_endpoint(
     open(config, Some((server, runtime)), listen)
 }
 
-pub(crate) fn node_configs(identity: &Identity, election_timeout: Duration) -> Result<NodeConfigs, rustls::Error> {
+pub(crate) fn node_configs(
+    identity: &Identity,
+    election_timeout: Duration,
+    callers: &Callers,
+) -> Result<NodeConfigs, rustls::Error> {
     let idle = IDLE_MIN.max(election_timeout.saturating_mul(IDLE_ELECTION_TIMEOUTS));
     let idle_bulk = idle.saturating_mul(IDLE_BULK_FACTOR);
-    let mut server = ServerConfig::with_crypto(Arc::new(server_tls(identity)?));
+    let mut server = ServerConfig::with_crypto(Arc::new(server_tls(identity, callers)?));
     server.max_incoming(INCOMING_MAX);
     server.incoming_buffer_size(INCOMING_BYTES_MAX);
     server.incoming_buffer_size_total(INCOMING_TOTAL_BYTES_MAX);
@@ -191,7 +195,7 @@ pub(crate) fn node_configs(identity: &Identity, election_timeout: Duration) -> R
         consensus: dialling(&tls, &[PEER_ALPN], idle),
         bulk: dialling(&tls, &[PEER_ALPN], idle_bulk),
         relay: dialling(&tls, RELAY_OFFER, idle),
-        tls: Arc::new(self::accepting(identity, RELAY_OFFER, &[&TLS13], |verifier| verifier)?),
+        tls: Arc::new(self::accepting(identity, RELAY_OFFER, &[&TLS13], callers.clone())?),
         #[cfg(test)]
         idle,
     })
@@ -325,21 +329,24 @@ pub(crate) fn dialling(tls: &rustls::ClientConfig, alpn: &[&[u8]], idle: Duratio
     })
 }
 
-fn server_tls(identity: &Identity) -> Result<QuicServerConfig, rustls::Error> {
+fn server_tls(identity: &Identity, callers: &Callers) -> Result<QuicServerConfig, rustls::Error> {
     // Joiners have no certificate. The listener turns away all others without one before it answers anything.
     let alpn = [PEER_ALPN, RELAY_ALPN, CLIENT_ALPN, JOIN_ALPN];
-    let tls = accepting(identity, &alpn, &[&TLS13], |verifier| verifier.allow_unauthenticated())?;
+    let tls = accepting(identity, &alpn, &[&TLS13], Callers { may_be_anonymous: true, ..callers.clone() })?;
     Ok(QuicServerConfig::try_from(tls).expect("the ring provider has the suite that QUIC begins with"))
 }
 
 /// TLS for servers over TCP that accept programs other than raftctl's clients. The server shows this node's
-/// certificate, and clients must show one of the cluster. Versions 3.5.0 to 3.5.7 of etcd's Go client offer only TLS
-/// 1.2.
+/// certificate. Versions 3.5.0 to 3.5.7 of etcd's Go client offer only TLS 1.2.
 ///
 /// # Errors
 /// The identity cannot be used for TLS.
-pub fn tls_of_server(identity: &Identity, alpn: &[&[u8]]) -> Result<rustls::ServerConfig, rustls::Error> {
-    accepting(identity, alpn, &[&TLS13, &TLS12], |verifier| verifier)
+pub fn tls_of_server(
+    identity: &Identity,
+    alpn: &[&[u8]],
+    callers: Callers,
+) -> Result<rustls::ServerConfig, rustls::Error> {
+    accepting(identity, alpn, &[&TLS13, &TLS12], callers)
 }
 
 /// The client side of `tls_of_server`.
@@ -356,11 +363,10 @@ fn accepting(
     identity: &Identity,
     alpn: &[&[u8]],
     versions: &[&'static SupportedProtocolVersion],
-    for_whom: impl FnOnce(ClientCertVerifierBuilder) -> ClientCertVerifierBuilder,
+    callers: Callers,
 ) -> Result<rustls::ServerConfig, rustls::Error> {
     let provider = crypto_provider();
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(identity.roots()?), provider.clone());
-    let verifier = for_whom(verifier).build().map_err(|error| rustls::Error::General(error.to_string()))?;
+    let verifier = Arc::new(ClientVerifier::new(identity, callers)?);
     // The chain ends with the authorities, so that a joiner can find the one that its token names.
     let chain = identity.chain().iter().chain(identity.trusted()).cloned().collect();
     let mut tls = rustls::ServerConfig::builder_with_provider(provider)

@@ -24,6 +24,7 @@ mod admission;
 mod alarm;
 mod carrier;
 mod client_connection;
+mod client_verifier;
 mod close;
 mod congestion;
 pub mod connection_threads;
@@ -87,7 +88,7 @@ use tokio::time::timeout;
 use carrier::Carrier;
 use close::CloseCode;
 use connection_threads::ConnectionThreads;
-use identity::{CertificateFacts, Revocations, Subject};
+use identity::{CertificateFacts, ClientCa, ClientRules, Subject};
 use local::LocalClients;
 pub use session::ClientFlow;
 use session::ClientSlot;
@@ -97,6 +98,7 @@ use timers::Timers;
 use traffic::Meter;
 
 pub use client_connection::ClientConnection;
+pub use client_verifier::{Callers, ReportRefusal};
 pub use contacts::ContactsByNode;
 pub use dialer::Dialer;
 pub use endpoint::{SOCKET_BUFFER_BYTES, tls_of_client, tls_of_server};
@@ -285,9 +287,18 @@ pub enum TransportEvent {
         address: SocketAddr,
         because: String,
     },
+    /// A client was refused because of its certificate. The handshake does not know the address.
+    ClientRefused {
+        /// The holder that the certificate claims.
+        client: String,
+        address: Option<SocketAddr>,
+        because: String,
+    },
     ClientOpened {
         client: ClientId,
-        /// From the certificate. The event loop decides what this subject may do.
+        /// None for a client in the process of the node.
+        address: Option<SocketAddr>,
+        /// What the certificate says. The event loop decides which rights its holder has.
         subject: Subject,
         /// Newest version of log entries that the client's program understands.
         speaks: u16,
@@ -359,7 +370,8 @@ impl Transport {
         tcp: &TcpPort,
         events: mpsc::Sender<TransportEvent>,
     ) -> Result<Transport, BindError> {
-        let configs = endpoint::node_configs(&setup.identity, setup.election_timeout)?;
+        let callers = callers(&events, &ClientCa::default());
+        let configs = endpoint::node_configs(&setup.identity, setup.election_timeout, &callers)?;
         let unusable = |source| BindError::Bind { address: setup.listen, source };
         let timers = Arc::new(Timers::start().map_err(unusable)?);
         let endpoint = endpoint::node_endpoint(&setup.identity, setup.listen, configs.of_endpoint(), timers.clone())?;
@@ -390,13 +402,13 @@ impl Transport {
             client_added: Notify::new(),
             joiner_room: Semaphore::new(join::JOINERS_MAX),
             silent_joiner_room: Semaphore::new(join::SILENT_JOINERS_MAX),
-            trusted: watch::channel(trust::Trust::default().next(&setup.identity)?).0,
+            trusted: watch::channel(trust::Trust::default().next(&setup.identity, &callers.client_ca)?).0,
             entry_version: watch::channel(setup.members.entry_version).0,
             limits: setup.limits,
             roster: Mutex::default(),
             clients: Mutex::default(),
             local_clients: LocalClients::default(),
-            revoked: Mutex::default(),
+            client_rules: Mutex::default(),
             contacts: contacts::Contacts::default(),
             joiners: Mutex::default(),
             events,
@@ -461,14 +473,20 @@ impl Transport {
     /// # Errors
     /// The identity cannot be used for TLS. Nothing has changed.
     pub fn set_identity(&mut self, identity: &Identity) -> Result<(), BindError> {
-        let next = self.shared.trusted.borrow().next(identity)?;
-        self.configure(identity, self.shared.election_timeout())?;
+        self.trust(identity, &self.shared.client_rules().declarations.client_ca)?;
         self.identity = identity.clone();
+        Ok(())
+    }
+
+    fn trust(&self, identity: &Identity, client_ca: &ClientCa) -> Result<(), BindError> {
+        let next = self.shared.trusted.borrow().next(identity, client_ca)?;
+        self.configure(identity, self.shared.election_timeout(), client_ca)?;
         let former = self.shared.trusted.send_replace(next);
         let trust = self.shared.trusted.borrow();
         if trust.retires_any_of(&former) {
             for client in self.shared.clients.lock().expect("no holder of this lock panics").values() {
-                client.drop_if(|_| !trust.still_accepts(&client.connection.chain()));
+                let is_trusted = trust.still_accepts(&client.connection.chain());
+                client.close_if_refused(|_| (!is_trusted).then(|| session::DISTRUSTED.to_owned()));
             }
         }
         Ok(())
@@ -479,13 +497,19 @@ impl Transport {
     /// connections keep theirs. They are not replaced: that would cost a reconnect now to save at most one later.
     pub fn set_election_timeout(&mut self, election_timeout: Duration) {
         if election_timeout != self.shared.election_timeout() {
-            self.configure(&self.identity, election_timeout).expect("this identity is in use");
+            let rules = self.shared.client_rules();
+            self.configure(&self.identity, election_timeout, &rules.declarations.client_ca).expect("both are in use");
             *self.shared.election_timeout.lock().expect("no holder of this lock panics") = election_timeout;
         }
     }
 
-    fn configure(&self, identity: &Identity, election_timeout: Duration) -> Result<(), BindError> {
-        let configs = endpoint::node_configs(identity, election_timeout)?;
+    fn configure(
+        &self,
+        identity: &Identity,
+        election_timeout: Duration,
+        client_ca: &ClientCa,
+    ) -> Result<(), BindError> {
+        let configs = endpoint::node_configs(identity, election_timeout, &callers(&self.shared.events, client_ca))?;
         self.shared.endpoint.set_server_config(Some(configs.of_endpoint()));
         *self.shared.configs.lock().expect("no holder of this lock panics") = configs;
         Ok(())
@@ -496,18 +520,31 @@ impl Transport {
         self.shared.max_value_size.store(bytes, Ordering::Relaxed);
     }
 
-    /// Refuses the certificates of these clients that were issued up to a time, in seconds since 1970, and closes the
-    /// connections made with them. The list replaces the previous one.
-    pub fn set_revoked(&mut self, revoked: Vec<(String, i64)>) {
-        *self.shared.revoked.lock().expect("no holder of this lock panics") = Revocations(revoked);
-        let shared = self.shared.clone();
-        self.drop_clients(|facts| shared.is_revoked(facts));
+    /// Judges clients by these rules from now on, and closes the connections that they refuse.
+    ///
+    /// # Errors
+    /// The company's CA cannot be used for TLS. The rules then apply without it.
+    pub fn set_client_rules(&mut self, mut rules: Arc<ClientRules>) -> Result<(), BindError> {
+        let mut result = Ok(());
+        if rules.declarations.client_ca != self.shared.client_rules().declarations.client_ca {
+            result = self.trust(&self.identity, &rules.declarations.client_ca);
+        }
+        if result.is_err() {
+            Arc::make_mut(&mut rules).declarations.client_ca = ClientCa::default();
+            self.trust(&self.identity, &ClientCa::default())?;
+        }
+        *self.shared.client_rules.lock().expect("no holder of this lock panics") = Arc::clone(&rules);
+        self.close_clients(|facts| match facts.name.subject {
+            Subject::Client { .. } => rules.judge(facts).err().map(|refusal| refusal.to_string()),
+            Subject::Node(_) | Subject::Authority => None,
+        });
+        result
     }
 
-    /// Closes the connections of all clients whose certificate is `unwanted`. These clients may connect again.
-    pub fn drop_clients(&mut self, unwanted: impl Fn(&CertificateFacts) -> bool) {
+    /// Closes the connections of all clients against whose certificate `refusal` has a reason.
+    pub fn close_clients(&mut self, refusal: impl Fn(&CertificateFacts) -> Option<String>) {
         for client in self.shared.clients.lock().expect("no holder of this lock panics").values() {
-            client.drop_if(&unwanted);
+            client.close_if_refused(&refusal);
         }
     }
 
@@ -692,6 +729,16 @@ impl Transport {
         peers.shutdown().await;
         let _ = timeout(CLOSING_TIME, self.shared.endpoint.wait_idle()).await;
     }
+}
+
+/// The clients of the native protocol. A refusal is not reported while the node is behind.
+fn callers(events: &mpsc::Sender<TransportEvent>, client_ca: &ClientCa) -> Callers {
+    let events = events.downgrade();
+    let report = move |client, because| {
+        let refused = TransportEvent::ClientRefused { client, address: None, because };
+        let _ = events.upgrade().map(|events| events.try_send(refused));
+    };
+    Callers { client_ca: client_ca.clone(), may_be_anonymous: false, report: Some(Arc::new(report)) }
 }
 
 impl Drop for Transport {

@@ -131,7 +131,7 @@ async fn greet_peer(shared: &Arc<Shared>, connection: &Connection) -> Result<(),
     let Subject::Node(id) = name.subject else {
         return Err(count(Refusal::new(format!("{} is not a node and may not speak as one", name.subject))));
     };
-    let refuse = |because: String| Refusal { peer: Some(id), code: CloseCode::Refused, because };
+    let refuse = |because: String| Refusal { peer: Some(id), ..Refusal::new(because) };
     let accept = shared.roster().accept(shared, id);
     let slot = accept.map_err(|unwelcome| match unwelcome {
         PeerRejection::Removed => Refusal::removed(id),
@@ -157,6 +157,6 @@ async fn greet_peer(shared: &Arc<Shared>, connection: &Connection) -> Result<(),
     let link = Link { connection: connection.clone(), hello, first: (send, reader), second };
     match shared.roster().hand_over(id, kind, link) {
         true => Ok(()),
-        false => Err(Refusal { peer: Some(id), code: CloseCode::Busy, because: String::new() }),
+        false => Err(Refusal { peer: Some(id), code: CloseCode::Busy, ..Refusal::unreported() }),
     }
 }

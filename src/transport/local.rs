@@ -50,6 +50,7 @@ impl LocalNode {
         shared
             .report(TransportEvent::ClientOpened {
                 client,
+                address: None,
                 subject: Subject::Node(self.id),
                 speaks: shared.speaks,
                 certificate: None,

@@ -51,8 +51,8 @@ const UNREAD_SHARE_BYTES_MIN: usize = 1 << 20;
 /// First entry version whose clients send a request again that an unused connection did not deliver.
 const ENTRY_VERSION_OF_UNUSED: u16 = 13;
 
-/// Reason that a client with a revoked certificate gets.
-pub(crate) const REVOKED: &str = "the certificate was revoked";
+/// Reason that a client gets when the cluster stops trusting its CA.
+pub(crate) const DISTRUSTED: &str = "the CA of the certificate is no longer trusted";
 
 /// A client connection as the event loop uses it.
 pub(crate) struct ClientSlot {
@@ -159,10 +159,10 @@ impl ClientSlot {
         true
     }
 
-    /// Closes the connection when its certificate is `unwanted`.
-    pub(crate) fn drop_if(&self, unwanted: impl FnOnce(&CertificateFacts) -> bool) {
-        if unwanted(&self.facts) {
-            self.connection.close(CloseCode::Refused, REVOKED);
+    /// Closes the connection if `refusal` has a reason against its certificate.
+    pub(crate) fn close_if_refused(&self, refusal: impl FnOnce(&CertificateFacts) -> Option<String>) {
+        if let Some(because) = refusal(&self.facts) {
+            self.connection.close(CloseCode::Refused, &because);
         }
     }
 
@@ -285,7 +285,7 @@ pub(crate) async fn close_unused(shared: Arc<Shared>) {
 }
 
 pub(crate) async fn serve(shared: &Arc<Shared>, client: Client, courier: Option<Courier>) {
-    let Client { connection, facts, messages, speaks, send, reader, room } = client;
+    let Client { connection, address, facts, messages, speaks, send, reader, room } = client;
     let metered = shared.client_meter.opened(connection.clone());
     shared.client_added.notify_one();
     let subject = facts.name.subject.clone();
@@ -300,7 +300,11 @@ pub(crate) async fn serve(shared: &Arc<Shared>, client: Client, courier: Option<
         connection.close(refusal.code, &refusal.because);
         return connection.linger().await;
     }
-    slot.report(shared, TransportEvent::ClientOpened { client: id, subject, speaks, certificate }).await;
+    slot.report(
+        shared,
+        TransportEvent::ClientOpened { client: id, address: Some(address), subject, speaks, certificate },
+    )
+    .await;
     // This set polls its future only when that was woken, not with each request.
     let mut sending = FuturesUnordered::from_iter([send_until_closed(shared, &slot, send)]);
     tokio::select! {

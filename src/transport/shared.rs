@@ -17,7 +17,7 @@ use raftctl_raft::{ClusterId, Lineage, NodeId, StorageId};
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 
 use crate::endpoint::NodeConfigs;
-use crate::identity::{CertificateFacts, Revocations};
+use crate::identity::ClientRules;
 use crate::local::LocalClients;
 use crate::roster::Roster;
 use crate::session::ClientSlot;
@@ -56,7 +56,7 @@ pub(crate) struct Shared {
     pub(crate) clients: Mutex<BTreeMap<ClientId, Arc<ClientSlot>>>,
     pub(crate) foreign_nodes: Mutex<super::foreign_nodes::ForeignNodes>,
     pub(crate) local_clients: LocalClients,
-    pub(crate) revoked: Mutex<Revocations>,
+    pub(crate) client_rules: Mutex<Arc<ClientRules>>,
     /// One permit per client connection that may be open.
     pub(crate) client_room: Arc<Semaphore>,
     pub(crate) client_added: Notify,
@@ -139,9 +139,8 @@ impl Shared {
         self.configs().accepting.to(address)
     }
 
-    /// Whether a client's certificate was revoked.
-    pub(crate) fn is_revoked(&self, facts: &CertificateFacts) -> bool {
-        self.revoked.lock().expect("no holder of this lock panics").cover(facts)
+    pub(crate) fn client_rules(&self) -> Arc<ClientRules> {
+        Arc::clone(&self.client_rules.lock().expect("no holder of this lock panics"))
     }
 }
 

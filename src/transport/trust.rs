@@ -6,12 +6,13 @@
 use core::time::Duration;
 use std::sync::Arc;
 
+use raftctl_raft::ClusterId;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 
-use crate::endpoint::{crypto_provider, trusted_hashes};
-use crate::identity::{CertificateFacts, Identity};
+use crate::client_verifier::{Callers, ClientVerifier};
+use crate::endpoint::trusted_hashes;
+use crate::identity::{CertificateFacts, ClientCa, Identity};
 
 /// The certificates that the other side has shown, its own first.
 pub type Chain = Vec<CertificateDer<'static>>;
@@ -24,12 +25,13 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// The trust once the node uses `identity`.
-    pub fn next(&self, identity: &Identity) -> Result<Trust, rustls::Error> {
+    /// The trust once the node uses `identity`, and accepts the clients of `client_ca`.
+    pub fn next(&self, identity: &Identity, client_ca: &ClientCa) -> Result<Trust, rustls::Error> {
         let mut next = Trust { authorities: trusted_hashes(identity), verifier: None };
+        next.authorities.extend(client_ca.facts().iter().map(|authority| authority.key));
         if self.verifier.is_some() || next.retires_any_of(self) {
-            let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(identity.roots()?), crypto_provider());
-            next.verifier = Some(builder.build().map_err(|error| rustls::Error::General(error.to_string()))?);
+            let callers = Callers { client_ca: client_ca.clone(), ..Callers::default() };
+            next.verifier = Some(Arc::new(ClientVerifier::new(identity, callers)?));
         }
         Ok(next)
     }
@@ -42,7 +44,7 @@ impl Trust {
     pub fn still_accepts(&self, chain: &[CertificateDer<'_>]) -> bool {
         let Some(verifier) = &self.verifier else { return true };
         let Some((leaf, intermediates)) = chain.split_first() else { return false };
-        let Ok(facts) = CertificateFacts::of(leaf) else { return false };
+        let Ok(facts) = CertificateFacts::of_client(leaf, ClusterId::default()) else { return false };
         // A connection may outlive its certificate.
         let at = jiff::Timestamp::now().max(facts.not_before).min(facts.not_after);
         let at = UnixTime::since_unix_epoch(Duration::from_secs(at.as_second().unsigned_abs()));

@@ -131,10 +131,8 @@ async fn answer(connection: &Connection, request: Request<Incoming>) -> Answer {
     service.meter.count_call("HTTP");
     caller.login.count(1, 0, 0);
     let needed = if is_read { Right::Read } else { Right::Write };
-    if caller.right.is_none_or(|right| right < needed) {
-        return Err(Failure::DENIED.into());
-    }
-    let login = service.login(&head.headers, caller).await;
+    caller.require(needed)?;
+    let login = service.login(head.uri.path(), &head.headers, caller).await?;
     let (path, options) = (head.uri.path(), Options::of(head.uri.query())?);
     let deadline = Instant::now() + CALL_TIME_MAX;
     let _timer = (!path.starts_with("/watch/")).then(|| service.principals.meter.time(Protocol::Http, !is_read));

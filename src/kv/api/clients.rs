@@ -32,6 +32,9 @@ pub struct KnownClient {
     pub prefixes: Vec<String>,
     /// Whether it may save backups without being an admin.
     pub backups: bool,
+    /// Whether the certificate follows the declaration of its name.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub declared: bool,
     pub serial: String,
     /// The short name of the CA that has signed it.
     pub issuer: String,

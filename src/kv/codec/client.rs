@@ -117,6 +117,8 @@ pub enum WireAsk {
     ListClients,
     /// From one member to another: its `KnownClients` as JSON. Answered with an empty `WireAnswer::Found`.
     ShareClients(Bytes),
+    /// A change of the declared clients, as JSON. Answered like `ChangeSettings`.
+    Declare(Bytes),
 }
 
 /// A response of any kind, as it travels from a node to a client.

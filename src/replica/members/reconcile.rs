@@ -12,7 +12,8 @@ use raftctl_kv::api::{AdministrationAnswer, Answer, ChangeProblem, HEARD_TIMEOUT
 use raftctl_raft::quorum::{is_pair_with, majority};
 use raftctl_raft::{
     ADDRESS_BYTES_MAX, CLIENT_URL_BYTES_MAX, Change, ChangeRefusal, Config, Core, ENTRY_VERSION_NEWEST,
-    ENTRY_VERSION_OF_WITNESS, Index, Invitation, LogId, MEMBERS_MAX, Member, NodeId, Rule, Time, TrustChange, WITNESS,
+    ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_WITNESS, Extension, Index, Invitation, LogId, MEMBERS_MAX, Member,
+    NodeId, Rule, Time, TrustChange,
 };
 
 use super::Members;
@@ -90,7 +91,7 @@ impl Members {
     pub(crate) fn client_urls(&self, core: &Core) -> BTreeMap<NodeId, String> {
         let config = core.config();
         let mut urls = config.client_urls.clone();
-        urls.retain(|id, _| *id == WITNESS || config.is_member(*id));
+        urls.retain(|id, _| Extension::is_key(*id) || config.is_member(*id));
         let reported = self.peer_infos.client_urls.iter().filter(|(id, _)| config.member(**id).is_some());
         urls.extend(reported.map(|(id, url)| (*id, url.clone())));
         urls.retain(|_, url| !url.is_empty());
@@ -334,6 +335,20 @@ impl Members {
         let (other, own) = (config.name_of(*other), config.name_of(core.id()));
         let because = format!("{other} {state}, and without the current witness {own} could not continue alone");
         Err(Refused::Unchanged { problem: ChangeProblem::QuorumLost, because })
+    }
+
+    /// Checks whether the declared clients can change now.
+    ///
+    /// # Errors
+    /// This node does not lead, or a member would ignore them.
+    pub(crate) fn may_declare(&self, core: &Core) -> Result<(), Refused> {
+        if !core.is_leader() {
+            return Err(Refused::NotLeader { leader: answers::hint(core.config(), core.leader()) });
+        }
+        if core.config().entry_version < ENTRY_VERSION_OF_DECLARATIONS {
+            return Err(Refused::Invalid { because: self.too_old("declared clients", core) });
+        }
+        Ok(())
     }
 
     /// Whether this leader has heard a member lately.

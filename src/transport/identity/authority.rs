@@ -22,7 +22,7 @@ use super::files::{
 use super::names::{ClientRole, Subject, URI_START, any_server_name, is_client_name, is_server_name, node_server_name};
 use super::request::{SigningRequest, new_key};
 use super::{AUTHORITIES_FILE, AUTHORITY_KEY_FILE, BACKDATE_MINUTES, Identity, IdentityError, LEAF_VALID_DAYS};
-use super::{backups, renewable};
+use super::{marks, renewable};
 
 /// Validity of an authority's certificate, in days.
 pub const AUTHORITY_VALID_DAYS: i64 = 3_650;
@@ -211,7 +211,7 @@ impl Authority {
                 params.subject_alt_names = names.collect::<Result<_, _>>()?;
             }
             Subject::Client { name, .. } if is_client_name(name) => {
-                for text in renewable::uri_for(hosts, now.unix_timestamp()).into_iter().chain(backups::uri_for(hosts)) {
+                for text in renewable::uri_for(hosts, now.unix_timestamp()).into_iter().chain(marks::uris_for(hosts)) {
                     let uri = text.clone().try_into().map_err(|_| IdentityError::Name { what: text })?;
                     params.subject_alt_names.push(SanType::URI(uri));
                 }

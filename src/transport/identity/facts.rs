@@ -4,11 +4,14 @@ use std::fmt;
 use std::time::Duration;
 
 use raftctl_kv::state_machine::Prefixes;
+use raftctl_raft::ClusterId;
 use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use super::names::{CertificateError, PeerName, hosts_in, name_of};
-use super::{BACKDATE_MINUTES, backups, renewable};
+use super::external::{self, External};
+use super::marks::{self, BACKUPS, DECLARED};
+use super::names::{CertificateError, ClientRole, PeerName, Subject, hosts_in, name_of};
+use super::{BACKDATE_MINUTES, renewable};
 
 /// Bytes of an issuer's hash that a certificate carries.
 pub const ISSUER_HASH_BYTES: usize = 20;
@@ -32,14 +35,46 @@ pub struct CertificateFacts {
     pub prefixes: Option<Prefixes>,
     /// Whether the holder may save backups without being an admin.
     pub may_back_up: bool,
+    /// Whether the holder has the rights of its declaration, and not those above.
+    pub follows_declaration: bool,
+    /// Set if raftctl has not issued the certificate. `name` then only describes it, and `ClientRules` finds its holder.
+    pub external: Option<Box<External>>,
     pub(super) public_key: Vec<u8>,
     pub(super) common_name: String,
 }
 
 impl CertificateFacts {
-    /// Reads one certificate. It does not check the signature.
+    /// Reads one certificate of raftctl. It does not check the signature.
     pub fn of(certificate: &[u8]) -> Result<CertificateFacts, CertificateError> {
         let (_, parsed) = X509Certificate::from_der(certificate).map_err(|_| CertificateError::Unreadable)?;
+        CertificateFacts::of_own(&parsed)
+    }
+
+    /// As `of`, also for a client of `cluster` with a certificate of the company's CA. That is every certificate without
+    /// a raftctl name, and `ClientVerifier` chooses the CAs by the same rule.
+    pub fn of_client(certificate: &[u8], cluster: ClusterId) -> Result<CertificateFacts, CertificateError> {
+        let (_, parsed) = X509Certificate::from_der(certificate).map_err(|_| CertificateError::Unreadable)?;
+        if name_of(&parsed).is_ok() {
+            return CertificateFacts::of_own(&parsed);
+        }
+        let external = External::of(&parsed);
+        let subject = Subject::Client { role: ClientRole::Client, name: external::listed(&external.names) };
+        let facts = CertificateFacts::without_rights(&parsed, PeerName { cluster, subject })?;
+        Ok(CertificateFacts { follows_declaration: true, external: Some(Box::new(external)), ..facts })
+    }
+
+    fn of_own(parsed: &X509Certificate<'_>) -> Result<CertificateFacts, CertificateError> {
+        let (name, prefixes) = name_of(parsed)?;
+        Ok(CertificateFacts {
+            prefixes,
+            may_back_up: marks::is_in(parsed, BACKUPS),
+            follows_declaration: marks::is_in(parsed, DECLARED),
+            renewable_since_s: renewable::since_in(parsed),
+            ..CertificateFacts::without_rights(parsed, name)?
+        })
+    }
+
+    fn without_rights(parsed: &X509Certificate<'_>, name: PeerName) -> Result<CertificateFacts, CertificateError> {
         let time = |at: x509_parser::time::ASN1Time| {
             jiff::Timestamp::from_second(at.timestamp()).map_err(|_| CertificateError::Unreadable)
         };
@@ -48,18 +83,19 @@ impl CertificateFacts {
             _ => None,
         });
         let common_name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
-        let (name, prefixes) = name_of(&parsed)?;
         Ok(CertificateFacts {
             name,
-            prefixes,
-            may_back_up: backups::is_in(&parsed),
+            prefixes: None,
+            may_back_up: false,
+            follows_declaration: false,
+            external: None,
             serial: parsed.raw_serial_as_string(),
             not_before: time(parsed.validity().not_before)?,
             not_after: time(parsed.validity().not_after)?,
             issuer: issuer.unwrap_or_default(),
             is_authority: parsed.is_ca(),
-            hosts: hosts_in(&parsed),
-            renewable_since_s: renewable::since_in(&parsed),
+            hosts: hosts_in(parsed),
+            renewable_since_s: None,
             public_key: parsed.public_key().subject_public_key.data.to_vec(),
             common_name: common_name.unwrap_or_default().to_owned(),
         })
@@ -92,7 +128,22 @@ impl CertificateFacts {
 
     /// Issue time in seconds since 1970, by the clock of the issuer.
     pub fn issued_s(&self) -> i64 {
-        self.not_before.as_second() + BACKDATE_MINUTES * 60
+        // It is not known by how much another CA back-dates, and a revocation must cover all that it has issued.
+        let backdated_s = if self.external.is_some() { 0 } else { BACKDATE_MINUTES * 60 };
+        self.not_before.as_second() + backdated_s
+    }
+
+    /// As `issued_s`, but of the first certificate if this one is a renewal.
+    pub fn first_issued_s(&self) -> i64 {
+        self.issued_s().min(self.renewable_since_s.unwrap_or(i64::MAX))
+    }
+
+    /// The holder that the certificate claims, for a message.
+    pub fn holder_text(&self) -> String {
+        match &self.external {
+            Some(external) => format!("{} (issued by {})", external::listed(&external.names), external.issuer),
+            None => self.name.subject.to_string(),
+        }
     }
 }
 
@@ -102,6 +153,12 @@ impl fmt::Display for CertificateFacts {
         let PeerName { cluster, subject } = name;
         write!(f, "{subject} of cluster {cluster}, valid from {not_before} to {not_after}, serial {serial}")
     }
+}
+
+/// A text from a certificate, short and on one line.
+pub(super) fn printable(text: &str) -> String {
+    const LENGTH_MAX: usize = 120;
+    text.chars().take(LENGTH_MAX).map(|sign| if sign.is_control() { '?' } else { sign }).collect()
 }
 
 /// Short name of an authority for users. The beginning of its `authority_hash` is enough.

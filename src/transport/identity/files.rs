@@ -8,8 +8,11 @@ use std::path::{Path, PathBuf};
 use rcgen::{KeyPair, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::sign::CertifiedKey;
 
 use super::IdentityError;
+use crate::client_verifier::{SUPPORTED_KEYS, explain};
+use crate::endpoint::crypto_provider;
 
 /// Largest file that is read as part of an identity, in bytes.
 const IDENTITY_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -86,6 +89,33 @@ pub(super) fn read_key(place: &Path, public_key: &[u8]) -> Result<PrivatePkcs8Ke
     Err(IdentityError::KeyMismatch { path: place.to_owned() })
 }
 
+/// The private key for a certificate of the company's CA. Other tools write RSA and ECDSA keys in older forms, too.
+pub(super) fn read_external_key(
+    path: &Path,
+    chain: &[CertificateDer<'static>],
+) -> Result<PrivateKeyDer<'static>, IdentityError> {
+    let key = PrivateKeyDer::from_pem_slice(&read_private_file(path)?)
+        .map_err(|_| malformed(path, "it contains no private key in PEM, or one that needs a passphrase"))?;
+    match CertifiedKey::from_der(chain.to_vec(), key.clone_key(), &crypto_provider()) {
+        Ok(_) => Ok(key),
+        Err(rustls::Error::InconsistentKeys(_)) => Err(IdentityError::KeyMismatch { path: path.to_owned() }),
+        Err(error @ rustls::Error::InvalidCertificate(_)) => {
+            Err(malformed(path, &format!("its certificate cannot be used: {}", explain(&error))))
+        }
+        Err(_) => Err(malformed(path, &format!("the kind of the key is not supported; {SUPPORTED_KEYS}"))),
+    }
+}
+
+/// A private key in the form in which it was read.
+pub(super) fn pem_key(key: &PrivateKeyDer<'_>) -> String {
+    let label = match key {
+        PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
+        PrivateKeyDer::Sec1(_) => "EC PRIVATE KEY",
+        _ => "PRIVATE KEY",
+    };
+    pem(label, key.secret_der())
+}
+
 /// Reads a file, and refuses it when other users can read or write it.
 pub(super) fn read_private_file(path: &Path) -> Result<Vec<u8>, IdentityError> {
     check_private(path, PRIVATE_FILE_MODE)?;
@@ -158,4 +188,10 @@ fn stage(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?;
     file.write_all(bytes)?;
     file.sync_all()
+}
+
+/// The text of a file with these certificates, which are in DER.
+pub fn pem_of(certificates: &[Vec<u8>]) -> Vec<u8> {
+    let certificates: Vec<_> = certificates.iter().cloned().map(CertificateDer::from).collect();
+    pem_certificates(&certificates)
 }

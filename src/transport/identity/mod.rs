@@ -8,13 +8,18 @@
 //! long a certificate counts.
 
 mod authority;
-mod backups;
+mod client_ca;
+mod client_rules;
+mod declarations;
+mod external;
 mod facts;
 mod files;
+mod marks;
 mod names;
 mod renewable;
 mod request;
 mod revocations;
+mod rights;
 mod signature;
 
 use core::time::Duration;
@@ -28,17 +33,21 @@ use raftctl_raft::ClusterId;
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use files::{
-    PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, check_private, malformed, pem, pem_certificates,
-    read_key, read_private_file, write_files,
+    PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, check_private, malformed, pem_certificates, pem_key,
+    read_external_key, read_key, read_private_file, write_files,
 };
 
 pub use authority::{AUTHORITY_VALID_DAYS, Authority, is_host};
-pub use backups::BACKUPS;
+pub use client_ca::{ClientCa, ClientCaFacts};
+pub use client_rules::{ClientRefusal, ClientRules, Holder};
+pub use declarations::{DECLARED_CLIENTS_MAX, Declaration, DeclarationChange, Declarations};
+pub use external::External;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};
-pub use files::read_certificates;
+pub use files::{pem_of, read_certificates};
+pub use marks::{BACKUPS, DECLARED};
 pub use names::{
     CLIENT_NAME_LENGTH_MAX, CertificateError, ClientRole, LOCAL_ADMIN, NODE_ADMIN, PeerName, Subject, any_server_name,
     host_of, is_client_name, is_for_others, name_in, node_server_name,
@@ -46,6 +55,7 @@ pub use names::{
 pub use renewable::RENEWABLE;
 pub use request::{SigningRequest, public_key_hash};
 pub use revocations::Revocations;
+pub use rights::Rights;
 pub use signature::Signature;
 
 /// Validity of a node's or client's certificate, in days.
@@ -59,6 +69,10 @@ const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 const CERTIFICATE_FILE: &str = "cert.pem";
 const KEY_FILE: &str = "key.pem";
 const RESET_KEY_FILE: &str = "reset.key";
+
+/// The names of a certificate and its key in a TLS Secret of Kubernetes, as cert-manager writes it.
+const SECRET_CERTIFICATE_FILE: &str = "tls.crt";
+const SECRET_KEY_FILE: &str = "tls.key";
 
 /// Directory of an authority's successor, within its own, until the cluster has accepted the successor.
 pub const SUCCESSOR_DIRECTORY: &str = "next";
@@ -100,7 +114,7 @@ pub struct Identity {
     chain: Vec<CertificateDer<'static>>,
     /// All that are trusted, at least one.
     authorities: Vec<CertificateDer<'static>>,
-    key: PrivatePkcs8KeyDer<'static>,
+    key: PrivateKeyDer<'static>,
     reset_key: [u8; RESET_KEY_BYTES],
     /// The directory from which it was read.
     directory: Option<PathBuf>,
@@ -137,7 +151,7 @@ impl Identity {
 
     /// Name, content and mode of each file that `save` writes.
     pub fn files(&self) -> [(&'static str, Vec<u8>, u32); 4] {
-        let key = pem("PRIVATE KEY", self.key.secret_pkcs8_der());
+        let key = pem_key(&self.key);
         [
             (RESET_KEY_FILE, self.reset_key.to_vec(), PRIVATE_FILE_MODE),
             (AUTHORITIES_FILE, pem_certificates(&self.authorities), PUBLIC_FILE_MODE),
@@ -146,19 +160,51 @@ impl Identity {
         ]
     }
 
-    /// Reads the files that `save` wrote. Refuses keys that others can read, and a key that does not belong to its
-    /// certificate.
+    /// Reads the files that `save` wrote, or a certificate of the company's CA with its key and the cluster's `ca.pem`.
+    /// Refuses keys that others can read, and a key that does not belong to its certificate.
     pub fn load(directory: &Path) -> Result<Identity, IdentityError> {
-        check_private(directory, PRIVATE_DIRECTORY_MODE)?;
+        // Other tools protect only the key file, and not its directory.
+        let mode_error = match check_private(directory, PRIVATE_DIRECTORY_MODE) {
+            Err(error @ IdentityError::Mode { mode, .. }) if mode & 0o022 == 0 => Some(error),
+            checked => checked.map(|()| None)?,
+        };
         let lock = files::lock(directory, std::fs::File::lock_shared);
         let authorities = read_certificates(&directory.join(AUTHORITIES_FILE))?;
-        let path = directory.join(CERTIFICATE_FILE);
+        let is_secret = !directory.join(CERTIFICATE_FILE).exists() && directory.join(SECRET_CERTIFICATE_FILE).exists();
+        let path = directory.join(if is_secret { SECRET_CERTIFICATE_FILE } else { CERTIFICATE_FILE });
+        let key_path = directory.join(if is_secret { SECRET_KEY_FILE } else { KEY_FILE });
         let chain = read_certificates(&path)?;
-        let facts = CertificateFacts::of(&chain[0]).map_err(|error| malformed(&path, &error.to_string()))?;
-        let key = read_key(&directory.join(KEY_FILE), &facts.public_key)?;
+        let facts = CertificateFacts::of_client(&chain[0], ClusterId::default())
+            .map_err(|error| malformed(&path, &error.to_string()))?;
+        if facts.external.is_some() {
+            let key = read_external_key(&key_path, &chain)?;
+            return Identity::external(directory, facts, chain, authorities, key);
+        }
+        mode_error.map_or(Ok(()), Err)?;
+        let key = read_key(&key_path, &facts.public_key)?.into();
         // The reset key may have to be written.
         drop(lock);
         let reset_key = read_reset_key(directory)?;
+        let directory = Some(directory.to_owned());
+        Ok(Identity { facts, chain, authorities, key, reset_key, directory, has_met_new_authority: Arc::default() })
+    }
+
+    /// Only `ca.pem` says to which cluster such a certificate belongs. Any other CA in that file must not certify nodes.
+    fn external(
+        directory: &Path,
+        mut facts: CertificateFacts,
+        chain: Vec<CertificateDer<'static>>,
+        mut authorities: Vec<CertificateDer<'static>>,
+        key: PrivateKeyDer<'static>,
+    ) -> Result<Identity, IdentityError> {
+        authorities.retain(|der| name_in(der).is_ok_and(|name| name.subject == Subject::Authority));
+        let Some(authority) = authorities.first() else {
+            let because = "it must have the CA of the cluster, which `raftctl cert show --pem` prints";
+            return Err(malformed(&directory.join(AUTHORITIES_FILE), because));
+        };
+        facts.name.cluster = name_in(authority)?.cluster;
+        // Only nodes use this key, and the directory belongs to another tool.
+        let reset_key = UnwrapErr(SysRng).random();
         let directory = Some(directory.to_owned());
         Ok(Identity { facts, chain, authorities, key, reset_key, directory, has_met_new_authority: Arc::default() })
     }
@@ -233,6 +279,11 @@ impl Identity {
         self.authorities.iter().map(|der| der.to_vec()).collect()
     }
 
+    /// The same, as the text of `ca.pem`.
+    pub fn authorities_pem(&self) -> Vec<u8> {
+        pem_certificates(&self.authorities)
+    }
+
     /// The `authority_hash` of the signing authority; none when its certificate cannot be read.
     pub fn signing_authority(&self) -> Option<[u8; 32]> {
         authority_hash(self.authorities.first()?).ok()
@@ -247,7 +298,7 @@ impl Identity {
     }
 
     pub(crate) fn key(&self) -> PrivateKeyDer<'static> {
-        PrivateKeyDer::Pkcs8(self.key.clone_key())
+        self.key.clone_key()
     }
 
     /// The secret from which stateless reset tokens are derived. It outlives the process, so that after a crash and a

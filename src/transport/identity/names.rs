@@ -83,7 +83,8 @@ impl fmt::Display for Subject {
 }
 
 /// Rights of a client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum ClientRole {
     /// Everything, including changes of members and of trusted authorities.
     Admin,
@@ -95,6 +96,16 @@ pub enum ClientRole {
 
 impl ClientRole {
     pub const ALL: [ClientRole; 3] = [ClientRole::Admin, ClientRole::Client, ClientRole::Reader];
+
+    /// Reads what `word` has returned.
+    pub fn parse(word: &str) -> Option<ClientRole> {
+        ClientRole::ALL.into_iter().find(|role| role.word() == word)
+    }
+
+    /// Whether this role may do everything that `other` may.
+    pub fn includes(self, other: ClientRole) -> bool {
+        self == other || self == ClientRole::Admin || other == ClientRole::Reader
+    }
 
     pub fn may(self, right: Right) -> bool {
         match self {
@@ -221,7 +232,7 @@ fn parse_name(text: &str) -> Option<PeerName> {
         None if rest == "authority" => Subject::Authority,
         Some(("node", id)) => Subject::Node(NodeId(id.parse().ok().filter(|id| *id > 0)?)),
         Some((word, name)) if is_client_name(name) => {
-            let role = ClientRole::ALL.into_iter().find(|role| role.word() == word)?;
+            let role = ClientRole::parse(word)?;
             Subject::Client { role, name: name.to_owned() }
         }
         _ => return None,

@@ -9,8 +9,8 @@
 use raftctl_kv::api::CertifyRequest;
 use x509_parser::prelude::{GeneralName, X509Certificate};
 
-use super::backups::BACKUPS;
 use super::facts::CertificateFacts;
+use super::marks::{BACKUPS, DECLARED};
 
 /// Word in the hosts of a request for a client's first renewable certificate. A renewal adds `.TIME`.
 pub const RENEWABLE: &str = "renewable";
@@ -38,7 +38,8 @@ impl CertificateFacts {
     /// The request for a client's next certificate, which is like this one. `request`: PKCS #10, DER.
     pub fn renewal(&self, request: Vec<u8>) -> CertifyRequest {
         let renewable = self.renewable_since_s.map(|since_s| format!("{RENEWABLE}.{since_s}"));
-        let hosts = renewable.into_iter().chain(self.may_back_up.then(|| BACKUPS.to_owned())).collect();
+        let marks = [self.may_back_up.then_some(BACKUPS), self.follows_declaration.then_some(DECLARED)];
+        let hosts = renewable.into_iter().chain(marks.into_iter().flatten().map(str::to_owned)).collect();
         CertifyRequest {
             request,
             subject: self.name.subject.limited_path(self.prefixes.as_ref()),
@@ -50,7 +51,10 @@ impl CertificateFacts {
     /// Whether the holder of this certificate may ask for this one without being an admin. A connection may outlast
     /// its certificate, so the time is checked again.
     pub fn may_renew(&self, asked: &CertifyRequest, now: jiff::Timestamp) -> bool {
-        self.renewable_since_s.is_some() && now <= self.not_after && *asked == self.renewal(asked.request.clone())
+        let mut same = self.renewal(asked.request.clone());
+        // Programs of 0.3.0 do not know this mark. Without it, a certificate allows no more than with it.
+        same.hosts.retain(|word| word != DECLARED || asked.hosts.contains(word));
+        self.renewable_since_s.is_some() && now <= self.not_after && *asked == same
     }
 }
 

@@ -53,7 +53,7 @@ impl SigningRequest {
         if facts.public_key != self.key.der_bytes() {
             return Err(IdentityError::ForeignKey);
         }
-        let key = PrivatePkcs8KeyDer::from(self.key.serialize_der());
+        let key = PrivatePkcs8KeyDer::from(self.key.serialize_der()).into();
         let reset_key = renewed.map_or_else(|| UnwrapErr(SysRng).random(), |identity| identity.reset_key);
         Identity {
             facts,

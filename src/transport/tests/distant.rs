@@ -33,7 +33,7 @@ struct End {
 impl End {
     /// The sender and the receiver.
     fn pair(is_tolerant: bool, now: Instant) -> [End; 2] {
-        let configs = node_configs(&node_identity(&authority(), 1), TIMEOUT).unwrap();
+        let configs = node_configs(&node_identity(&authority(), 1), TIMEOUT, &crate::Callers::default()).unwrap();
         let cubic = Arc::new(CubicConfig::default());
         let controller: Arc<dyn ControllerFactory + Send + Sync> =
             if is_tolerant { Arc::new(LossTolerance(cubic)) } else { cubic };

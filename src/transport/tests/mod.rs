@@ -2,6 +2,7 @@
 //! wait is for an event.
 
 mod clients;
+pub mod company;
 mod contacts;
 mod copies;
 mod distant;
@@ -31,6 +32,7 @@ use tokio::time::timeout;
 use crate::close::CloseCode;
 use crate::endpoint::{UDP_PAYLOAD_BYTES_MAX, node_configs, node_endpoint};
 use crate::identity::{Authority, ClientRole, Identity, any_server_name, node_server_name};
+use crate::identity::{ClientRules, Revocations};
 use crate::stream::{StreamReader, send_hello};
 use crate::testing::{CLUSTER, authority, client, loopback, members, node_identity, setup, storage};
 use crate::*;
@@ -201,7 +203,8 @@ fn hello(node: u64, kind: ConnectionKind) -> Hello {
 
 /// A hostile or broken peer: a bare QUIC endpoint with any identity.
 fn stranger(identity: &Identity) -> (Endpoint, ClientConfig) {
-    let configs = node_configs(identity, Duration::from_millis(500)).expect("the identity has a certificate and a key");
+    let configs = node_configs(identity, Duration::from_millis(500), &crate::Callers::default())
+        .expect("the identity has a certificate and a key");
     (
         node_endpoint(identity, loopback(0), configs.of_endpoint(), Arc::new(quinn::TokioRuntime))
             .expect("a loopback port is free"),
@@ -304,4 +307,9 @@ async fn responses(client: &mut ClientConnection) -> Result<Vec<Response>, Conne
 
 fn transferring(id: u64) -> Response {
     Response { id, answer: Answer::Transferring { to: NodeId(1) } }
+}
+
+/// Rules that refuse the certificates of these names up to a time.
+fn revoking(names: Vec<(String, i64)>) -> Arc<ClientRules> {
+    Arc::new(ClientRules { revocations: Revocations(names), ..ClientRules::default() })
 }

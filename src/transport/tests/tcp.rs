@@ -68,13 +68,13 @@ async fn a_relay_leads_only_to_members_and_both_nodes_check_the_client() {
         assert_eq!(dial(1).await.unwrap().expect("it is the relay itself").node(), NodeId(1));
         assert!(dial(3).await.unwrap().is_none());
 
-        member.transport.set_revoked(vec![("test".to_owned(), i64::MAX)]);
+        member.transport.set_client_rules(super::revoking(vec![("test".to_owned(), i64::MAX)])).unwrap();
         assert!(end_of(&mut client).await.to_string().contains("revoked"));
         assert!(matches!(dial(2).await, Err(DialError::RefusedCertificate { .. })));
-        member.transport.set_revoked(Vec::new());
-        relay.transport.set_revoked(vec![("test".to_owned(), i64::MAX)]);
+        member.transport.set_client_rules(super::revoking(Vec::new())).unwrap();
+        relay.transport.set_client_rules(super::revoking(vec![("test".to_owned(), i64::MAX)])).unwrap();
         assert!(!matches!(dial(2).await, Ok(Some(_))));
-        relay.transport.set_revoked(Vec::new());
+        relay.transport.set_client_rules(super::revoking(Vec::new())).unwrap();
     }
 }
 
@@ -189,7 +189,7 @@ async fn a_client_is_refused_if_its_ca_is_retired_before_its_hello() {
     }
     node.transport.set_identity(&node_identity(&next, 2)).unwrap();
     if let Ok(mut client) = client_connection::greet(&connection, NodeId(2), CLUSTER).await {
-        assert!(end_of(&mut client).await.to_string().contains("revoked"));
+        assert!(end_of(&mut client).await.to_string().contains("no longer trusted"));
     }
     assert_eq!(count_clients(&node, |_| true), 0);
 }

@@ -60,7 +60,7 @@ async fn old_and_new_authority_are_trusted_side_by_side() {
     // The change is complete.
     let only_new = node_identity(&new, 2).trusting(&new.certificates()[..1]).expect("these are certificates");
     node.transport.set_identity(&only_new).expect("it is an identity");
-    assert!(end_of(&mut of_old).await.to_string().contains("revoked"));
+    assert!(end_of(&mut of_old).await.to_string().contains("no longer trusted"));
     timeout(Duration::from_millis(50), of_new.responses()).await.expect_err("it stays connected");
     let refused = connect_as(old_client(), &node).await.err().expect("the old authority is no longer trusted");
     assert!(matches!(refused, DialError::RefusedCertificate { .. }), "{refused}");
@@ -124,14 +124,14 @@ async fn a_revoked_client_is_closed_and_refused_until_it_has_a_new_certificate()
     let opened = |event| matches!(event, TransportEvent::ClientOpened { .. }).then_some(());
     node.wait("client opened", opened).await;
     node.wait("client opened", opened).await;
-    node.transport.set_revoked(vec![("ann".to_owned(), issued_s)]);
+    node.transport.set_client_rules(super::revoking(vec![("ann".to_owned(), issued_s)])).unwrap();
     let lost = end_of(&mut { connected }).await;
     assert_eq!(lost, ConnectionLost::ClosedByNode { because: "the certificate was revoked".to_owned() });
     assert_eq!(other.close_reason(), None);
     let refused = connect_as(ann.clone(), &node).await.err().expect("it was revoked");
     assert!(matches!(refused, DialError::RefusedCertificate { .. }), "{refused}");
     // A certificate that was issued later is accepted.
-    node.transport.set_revoked(vec![("ann".to_owned(), issued_s - 1)]);
+    node.transport.set_client_rules(super::revoking(vec![("ann".to_owned(), issued_s - 1)])).unwrap();
     connect_as(ann, &node).await.expect("let in");
 }
 

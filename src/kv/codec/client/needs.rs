@@ -18,6 +18,7 @@ impl WireAsk {
             WireAsk::Query(question) => Need::of_query(&decode_query(question)?.query),
             WireAsk::CheckWitness => Vec::new(),
             WireAsk::ChangeSettings(_)
+            | WireAsk::Declare(_)
             | WireAsk::SetWitness(_)
             | WireAsk::ProbeWitness { .. }
             | WireAsk::Story(_)

@@ -5,7 +5,7 @@ use core::time::Duration;
 use bytes::BytesMut;
 use prost::Message;
 use raftctl_raft::{
-    Config, ConfigLength, Goal, Index, Invitation, InvitationId, Member, NodeId, PendingPromotion, Revoked,
+    Config, ConfigLength, Extension, Goal, Index, Invitation, InvitationId, Member, NodeId, PendingPromotion, Revoked,
     SettingsRevision, StorageId, Taken, Trust, WitnessId,
 };
 
@@ -127,6 +127,7 @@ fn config_to_message(config: &Config) -> ConfigMessage {
         sections: Vec::new(),
         witness: config.witness().unwrap_or_default().to_owned(),
         witness_id: config.witness_id().0,
+        declarations: config.extension(Extension::Declarations).unwrap_or_default().to_owned(),
         label: None,
     }
 }
@@ -164,6 +165,7 @@ fn config_from_message(message: ConfigMessage) -> Result<Config, EntryError> {
         client_urls,
     };
     config.set_witness(&message.witness, WitnessId(message.witness_id));
+    config.set_extension(Extension::Declarations, &message.declarations);
     Ok(config)
 }
 
@@ -302,6 +304,8 @@ message! { ConfigMessage {
     witness: string = 15,
     /// Id of the witness; zero for one without an id.
     witness_id: uint64 = 16,
+    /// The declared clients, as JSON; empty without any.
+    declarations: string = 17,
     /// Only in the header of a backup.
     label: message optional<LabelMessage> = 32,
 } }
@@ -375,7 +379,7 @@ mod tests {
 
     /// R141: a node that forgets the witness could need a voter that is gone.
     #[test]
-    fn entries_and_snapshots_keep_the_address_of_the_witness() {
+    fn entries_and_snapshots_keep_the_witness_and_the_declared_clients() {
         let member = |id: u64| Member {
             id: NodeId(id),
             name: format!("n{id}"),
@@ -385,6 +389,7 @@ mod tests {
         let mut config = Config::of(vec![member(1), member(2)], Vec::new());
         config.client_urls.insert(NodeId(2), "http://h2".to_owned());
         config.set_witness("file:/witness", WitnessId(u64::MAX - 1));
+        config.set_extension(Extension::Declarations, r#"{"clients":{}}"#);
         let settings = Settings::default();
         let mut entry = BytesMut::new();
         encode_config(&config, &settings, &mut entry);

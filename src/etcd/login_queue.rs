@@ -1,0 +1,141 @@
+//! Decides whose password is checked next, so that wrong ones starve neither the node nor the logins of others.
+//!
+//! A check takes some 50 ms on purpose. Each address has one check at a time, and the users at an address take turns.
+//! After a wrong password, that address waits a little, and that user at that address waits longer. The number of
+//! waiting logins is bounded far below that of all calls.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use tokio::sync::{Mutex as Turn, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
+use tokio::time::sleep;
+
+/// Maximum number of logins that wait, in all and from one address.
+const WAITING_MAX: usize = 4_096;
+const WAITING_OF_ADDRESS_MAX: usize = 512;
+
+/// Pause of an address after a wrong password. It keeps the checks of one address to a fifth of a processor.
+const ADDRESS_PAUSE: Duration = Duration::from_millis(200);
+
+/// Further pause of the same user at that address.
+const USER_PAUSE: Duration = Duration::from_millis(800);
+
+pub struct LoginQueue {
+    room: Arc<Semaphore>,
+    sources: Mutex<BTreeMap<Option<IpAddr>, Weak<Source>>>,
+}
+
+/// The logins from one address.
+struct Source {
+    room: Arc<Semaphore>,
+    turn: Arc<Turn<()>>,
+    users: Mutex<BTreeMap<String, Weak<Turn<()>>>>,
+}
+
+/// The place of one login among those that wait.
+pub struct Place {
+    source: Arc<Source>,
+    _room: [OwnedSemaphorePermit; 2],
+}
+
+impl LoginQueue {
+    pub fn new() -> LoginQueue {
+        LoginQueue { room: Arc::new(Semaphore::new(WAITING_MAX)), sources: Mutex::default() }
+    }
+
+    /// None if too many logins wait.
+    pub fn enter(&self, address: Option<IpAddr>) -> Option<Place> {
+        let of_all = Arc::clone(&self.room).try_acquire_owned().ok()?;
+        let source = shared(&self.sources, address.map(network), || Source {
+            room: Arc::new(Semaphore::new(WAITING_OF_ADDRESS_MAX)),
+            turn: Arc::default(),
+            users: Mutex::default(),
+        });
+        let of_address = Arc::clone(&source.room).try_acquire_owned().ok()?;
+        Some(Place { source, _room: [of_all, of_address] })
+    }
+}
+
+impl Place {
+    /// Runs the check of this user's password when it is its turn; none if the check has no result.
+    pub async fn check(
+        &self,
+        user: &str,
+        is_right: impl Future<Output = Option<bool>> + Send + 'static,
+    ) -> Option<bool> {
+        let of_user = shared(&self.source.users, user.to_owned(), Turn::default).lock_owned().await;
+        let of_address: OwnedMutexGuard<()> = Arc::clone(&self.source.turn).lock_owned().await;
+        let source = Arc::clone(&self.source);
+        let (sender, result) = tokio::sync::oneshot::channel();
+        // A client that gives up does not escape the pauses.
+        tokio::spawn(async move {
+            let is_right = is_right.await;
+            let _ = sender.send(is_right);
+            if is_right == Some(false) {
+                sleep(ADDRESS_PAUSE).await;
+                drop(of_address);
+                sleep(USER_PAUSE).await;
+            }
+            drop((of_user, source));
+        });
+        result.await.ok()?
+    }
+}
+
+/// The value for this key, which lives as long as a login uses it.
+fn shared<K: Ord, V>(all: &Mutex<BTreeMap<K, Weak<V>>>, key: K, create: impl FnOnce() -> V) -> Arc<V> {
+    let mut all = all.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = all.get(&key).and_then(Weak::upgrade) {
+        return known;
+    }
+    all.retain(|_, value| value.strong_count() > 0);
+    let new = Arc::new(create());
+    all.insert(key, Arc::downgrade(&new));
+    new
+}
+
+/// One machine can use all addresses of its IPv6 network.
+fn network(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & !u128::from(u64::MAX)).into(),
+        address => address,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    /// Attack: a stranger sends thousands of wrong passwords.
+    #[tokio::test(start_paused = true)]
+    async fn wrong_passwords_hold_up_neither_other_users_nor_other_addresses() {
+        let queue = LoginQueue::new();
+        let stranger = Some(IpAddr::from([192, 0, 2, 1]));
+        let mut places: Vec<Place> = std::iter::from_fn(|| queue.enter(stranger)).collect();
+        assert_eq!(places.len(), WAITING_OF_ADDRESS_MAX);
+        let neighbour = places.pop().unwrap();
+        let checks = Arc::new(Mutex::new(0));
+        for place in places {
+            let checks = Arc::clone(&checks);
+            let is_right = async move {
+                *checks.lock().unwrap() += 1;
+                Some(false)
+            };
+            tokio::spawn(async move { place.check("root", is_right).await });
+        }
+        tokio::task::yield_now().await;
+
+        let began = Instant::now();
+        let other = queue.enter(Some(IpAddr::from([192, 0, 2, 2]))).unwrap();
+        assert_eq!(other.check("root", async { Some(true) }).await, Some(true));
+        assert_eq!(began.elapsed(), Duration::ZERO);
+        assert_eq!(neighbour.check("shop", async { Some(true) }).await, Some(true));
+        assert!(began.elapsed() <= ADDRESS_PAUSE);
+        sleep(Duration::from_secs(10)).await;
+        assert_eq!(*checks.lock().unwrap(), 11);
+    }
+}

@@ -1,0 +1,122 @@
+//! Gives each native client the rights that the configuration allows it now, and lets admins change the declared clients.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::{Answer, ClientId, Refused, Response, Right};
+use raftctl_observe::Level;
+use raftctl_raft::{Change, Config};
+use raftctl_transport::identity::{
+    CertificateFacts, ClientRole, ClientRules, DeclarationChange, Declarations, Subject,
+};
+
+use crate::clock::wall_ms;
+use crate::event_loop::EventLoop;
+use crate::principal::Principal;
+
+impl EventLoop {
+    pub(crate) fn take_client(
+        &mut self,
+        client: ClientId,
+        address: Option<SocketAddr>,
+        subject: Subject,
+        speaks: u16,
+        certificate: Option<Box<CertificateFacts>>,
+    ) {
+        let who = match &subject {
+            Subject::Node(id) => self.name_of(*id),
+            subject => subject.to_string(),
+        };
+        self.log.line(Level::Debug, &format!("{client} connected as {who}"));
+        let address = address.map(|address| address.ip());
+        self.membership.access.add_client(client, speaks, certificate);
+        if matches!(subject, Subject::Node(_)) {
+            let principal = self.services.principals.connect(Some(&subject), None, None, address);
+            self.native_clients.add(client, principal, true);
+            self.membership.access.set_rights(client, subject, false);
+        } else if let Some(principal) = self.grant_rights(client, address) {
+            self.native_clients.add(client, principal, false);
+        }
+    }
+
+    /// Applies the revocations and declarations in this configuration, also to open connections.
+    pub(crate) fn follow_client_rules(&mut self, config: &Config) {
+        let rules = Arc::new(ClientRules::of(config));
+        if rules == self.membership.client_rules() {
+            return;
+        }
+        self.membership.set_client_rules(Arc::clone(&rules));
+        if let Err(error) = self.transport.set_client_rules(rules) {
+            self.log.problem(Level::Error, Code::NodeIdentity.as_str(), &format!("cannot use `client_ca`: {error}"));
+        }
+        for client in self.membership.access.clients() {
+            let address = self.native_clients.principal(client).and_then(|principal| principal.address);
+            match self.grant_rights(client, address) {
+                Some(principal) => self.native_clients.replace(client, principal),
+                None => self.native_clients.remove(client),
+            }
+        }
+    }
+
+    /// Judges the certificate of a client. If it is refused, the transport closes its connection by the same rules, and
+    /// the requests that have arrived meanwhile are dropped.
+    fn grant_rights(&mut self, client: ClientId, address: Option<std::net::IpAddr>) -> Option<Principal> {
+        let certificate = self.membership.access.certificate(client)?;
+        let principals = &self.services.principals;
+        match self.membership.client_rules().judge(certificate) {
+            Ok(holder) => {
+                let subject = holder.subject();
+                let principal = principals.connect(Some(&subject), holder.rights.limit(), Some(certificate), address);
+                self.membership.access.set_rights(client, subject, holder.rights.backups);
+                Some(principal)
+            }
+            Err(refusal) => {
+                let code = Code::CertificateRefused.as_str();
+                principals.refusals.note(code, &certificate.holder_text(), address, &refusal.to_string());
+                self.membership.access.remove_client(client);
+                None
+            }
+        }
+    }
+
+    /// Logs a request that the rights of its client do not allow.
+    pub(crate) fn log_denial(&self, client: ClientId, because: &str) {
+        if let Some(principal) = self.native_clients.principal(client) {
+            let who = format!("a request of {}", principal.name);
+            self.services.principals.refusals.note(Code::PermissionDenied.as_str(), &who, principal.address, because);
+        }
+    }
+
+    /// Handles an admin's request to change the declared clients.
+    pub(crate) fn take_declaration_change(&mut self, client: ClientId, id: u64, json: &[u8]) {
+        self.counts.requests.add("administration", 1);
+        match self.declarations_after(client, json) {
+            Ok(next) => self.change_for_client(client, id, Change::Declare(next.text())),
+            Err(because) => self.answer(client, Response { id, answer: Answer::Refused(because) }),
+        }
+    }
+
+    fn declarations_after(&self, client: ClientId, json: &[u8]) -> Result<Declarations, Refused> {
+        let invalid = |because: String| Refused::Invalid { because };
+        self.membership.access.authorize(client, Right::Administer)?;
+        self.replica.may_declare()?;
+        let change: DeclarationChange = serde_json::from_slice(json).map_err(|error| invalid(error.to_string()))?;
+        // The rules of connections follow the configuration only at the end of a turn.
+        let mut rules = ClientRules::of(self.replica.core().config());
+        let now_s = i64::try_from(wall_ms() / 1_000).unwrap_or(i64::MAX);
+        rules.declarations = rules.declarations.changed(&change, now_s);
+        rules.declarations.validate().map_err(invalid)?;
+        let stays_admin = |certificate: &CertificateFacts| {
+            let has_authority = certificate.external.is_none() || !rules.declarations.client_ca.is_empty();
+            has_authority && rules.judge(certificate).is_ok_and(|holder| holder.rights.role == ClientRole::Admin)
+        };
+        if !self.membership.access.certificate(client).is_some_and(stays_admin) {
+            let name = self.membership.access.client_name(client);
+            return Err(invalid(format!(
+                "{name} is the identity in use, and would no longer be an admin; use another admin"
+            )));
+        }
+        Ok(rules.declarations)
+    }
+}

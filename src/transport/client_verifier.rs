@@ -1,0 +1,189 @@
+//! Verifies the certificate of a caller, against the cluster's CAs or against those of the company.
+//!
+//! The name in a certificate chooses the CAs. One with a raftctl name must come from the cluster's CA, so the company's
+//! CA can make neither a node nor a client with rights of its own.
+
+use std::fmt;
+use std::sync::Arc;
+
+use raftctl_raft::ClusterId;
+use rustls::client::danger::HandshakeSignatureValid;
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+
+use crate::endpoint::crypto_provider;
+use crate::identity::{CertificateFacts, ClientCa, Identity, Subject, name_in};
+use crate::validity::with_readable_times;
+
+pub(crate) const SUPPORTED_KEYS: &str = "use RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519";
+
+/// Gets the holder that a refused certificate claims, and the reason. The error of a handshake has no room for a name.
+pub type ReportRefusal = Arc<dyn Fn(String, String) + Send + Sync>;
+
+/// Whom a server accepts besides the holders of the cluster's own certificates.
+#[derive(Clone, Default)]
+pub struct Callers {
+    pub client_ca: ClientCa,
+    /// Whether the handshake succeeds without a certificate.
+    pub may_be_anonymous: bool,
+    pub report: Option<ReportRefusal>,
+}
+
+pub(crate) struct ClientVerifier {
+    own: Arc<dyn ClientCertVerifier>,
+    external: Option<Arc<dyn ClientCertVerifier>>,
+    /// The names of all these CAs, by which some clients choose their certificate.
+    subjects: Vec<DistinguishedName>,
+    cluster: ClusterId,
+    callers: Callers,
+}
+
+impl ClientVerifier {
+    pub(crate) fn new(identity: &Identity, callers: Callers) -> Result<ClientVerifier, Error> {
+        let build = |roots: RootCertStore| {
+            let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), crypto_provider());
+            builder.build().map_err(|error| Error::General(error.to_string()))
+        };
+        let own = build(identity.roots()?)?;
+        let external = if callers.client_ca.is_empty() { None } else { Some(build(callers.client_ca.roots()?)?) };
+        let subjects =
+            external.iter().chain([&own]).flat_map(|verifier| verifier.root_hint_subjects()).cloned().collect();
+        Ok(ClientVerifier { own, external, subjects, cluster: identity.cluster(), callers })
+    }
+
+    fn report(&self, leaf: &CertificateDer<'_>, error: &Error) {
+        let Some(report) = &self.callers.report else { return };
+        let Ok(facts) = CertificateFacts::of_client(leaf, self.cluster) else { return };
+        let is_unknown = matches!(
+            error,
+            Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)
+        );
+        let because = match (&facts.external, &facts.name.subject) {
+            // Nodes report the certificates of their peers themselves.
+            (None, Subject::Node(_)) => return,
+            _ if !is_unknown => explain(error),
+            (Some(_), _) if self.external.is_none() => {
+                "raftctl has not issued it, and the cluster has no `client_ca`".to_owned()
+            }
+            (Some(_), _) => {
+                "no CA in `client_ca` has signed it, or the client has not sent its intermediate CA".to_owned()
+            }
+            (None, _) if facts.name.cluster != self.cluster => format!("it belongs to cluster {}", facts.name.cluster),
+            (None, _) => "it has a raftctl name, but no present CA of this cluster has signed it".to_owned(),
+        };
+        report(facts.holder_text(), because);
+    }
+}
+
+/// Why a certificate is refused, with the remedy for what other CAs commonly get wrong.
+pub(crate) fn explain(error: &Error) -> String {
+    let text = error.to_string();
+    // rustls has no variants for some of these errors.
+    let debug = format!("{error:?}");
+    let remedy = [
+        (
+            "UnsupportedCertVersion",
+            "it is an X.509 version 1 certificate; sign it with an extension, such as extendedKeyUsage=clientAuth",
+        ),
+        ("InvalidPurpose", "its extended key usage lacks clientAuth"),
+        ("CaUsedAsEndEntity", "it is the certificate of a CA; the client's own certificate must come first"),
+        (
+            "UnsupportedSignatureAlgorithm",
+            "its CA signs with an algorithm that is not supported; use SHA-256 or better",
+        ),
+    ];
+    match remedy.into_iter().find(|(name, _)| debug.contains(name)) {
+        Some((_, remedy)) => remedy.to_owned(),
+        None => with_readable_times(&text),
+    }
+}
+
+impl fmt::Debug for ClientVerifier {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ClientVerifier").field("subjects", &self.subjects).finish_non_exhaustive()
+    }
+}
+
+impl ClientCertVerifier for ClientVerifier {
+    fn client_auth_mandatory(&self) -> bool {
+        !self.callers.may_be_anonymous
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &self.subjects
+    }
+
+    fn verify_client_cert(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        let verified = match &self.external {
+            _ if name_in(leaf).is_ok() => self.own.verify_client_cert(leaf, intermediates, now),
+            Some(external) => external.verify_client_cert(leaf, intermediates, now),
+            None => Err(CertificateError::UnknownIssuer.into()),
+        };
+        verified.inspect_err(|error| self.report(leaf, error))
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.own.verify_tls12_signature(message, leaf, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.own.verify_tls13_signature(message, leaf, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.own.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use super::*;
+    use crate::identity::{Authority, ClientRole};
+    use crate::tests::company::Company;
+
+    /// Attack: the company's CA signs the name of a node, or of an admin.
+    #[test]
+    fn the_company_certifies_only_names_that_are_not_those_of_raftctl() {
+        let cluster = ClusterId(7);
+        let authority = Authority::create("demo", cluster).unwrap();
+        let own = authority.issue_client(ClientRole::Admin, "cli").unwrap();
+        let company = Company::new();
+        let reported = Arc::new(Mutex::new(Vec::new()));
+        let lines = Arc::clone(&reported);
+        let report: ReportRefusal =
+            Arc::new(move |holder, because| lines.lock().unwrap().push(format!("{holder}: {because}")));
+        let callers = Callers { client_ca: company.root(), may_be_anonymous: false, report: Some(report) };
+        let verifier = ClientVerifier::new(&own, callers).unwrap();
+        let accepts =
+            |chain: &[CertificateDer<'_>]| verifier.verify_client_cert(&chain[0], &chain[1..], UnixTime::now()).is_ok();
+
+        let shop = company.issue("shop", &[]).chain;
+        assert!(accepts(own.chain()) && accepts(&shop));
+        for path in ["node/1", "admin/cli", "client/shop", "authority"] {
+            assert!(!accepts(&company.issue("shop", &[&format!("raftctl://{cluster}/{path}")]).chain), "{path}");
+        }
+        assert!(!accepts(&Company::new().issue("shop", &[]).chain));
+        assert!(!accepts(&shop[..1]));
+        let last = reported.lock().unwrap().pop().unwrap();
+        assert!(last.starts_with("shop (issued by CN=") && last.contains("intermediate CA"), "{last}");
+    }
+}

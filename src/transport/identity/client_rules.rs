@@ -1,0 +1,214 @@
+//! Decides who the holder of a verified client certificate is, and which rights it has now. Every protocol asks here.
+//!
+//! | certificate | its name is declared | it is not |
+//! | --- | --- | --- |
+//! | of the cluster's CA, with rights of its own | what both allow | its own rights, unless the name was removed since |
+//! | of the cluster's CA, issued for a declaration | the declared rights | refused |
+//! | of the company's CA | the declared rights | refused |
+
+use raftctl_raft::Config;
+
+use super::declarations::Declarations;
+use super::facts::CertificateFacts;
+use super::names::{ClientRole, Subject};
+use super::revocations::Revocations;
+use super::rights::Rights;
+
+/// The parts of a configuration that concern clients.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClientRules {
+    pub revocations: Revocations,
+    pub declarations: Declarations,
+}
+
+/// A client that may use the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Holder {
+    pub name: String,
+    pub rights: Rights,
+}
+
+/// Why the holder of a valid certificate may not use the cluster. The holder gets this text, too.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ClientRefusal {
+    #[error("the certificate is not that of a client")]
+    NotAClient,
+    #[error("the certificate was revoked")]
+    Revoked,
+    #[error("{0} was removed from `clients:` in the cluster file")]
+    Removed(String),
+    #[error("{0} is not declared under `clients:` in the cluster file")]
+    Undeclared(String),
+    #[error("{0} is an admin, so a certificate of `client_ca` counts only if `certificate_name` names it")]
+    AdminNotNamed(String),
+    #[error("the names in the certificate belong to both {0} and {1}")]
+    Ambiguous(String, String),
+    #[error("the certificate of {0} and its declaration have no keys in common, or too many prefixes")]
+    NoCommonKeys(String),
+    #[error("this version cannot read the declared clients")]
+    Unreadable,
+}
+
+impl Holder {
+    pub fn subject(&self) -> Subject {
+        Subject::Client { role: self.rights.role, name: self.name.clone() }
+    }
+}
+
+impl ClientRules {
+    pub fn of(config: &Config) -> ClientRules {
+        ClientRules { revocations: Revocations::of(config), declarations: Declarations::of(config) }
+    }
+
+    /// # Errors
+    /// The certificate gives no access now.
+    pub fn judge(&self, certificate: &CertificateFacts) -> Result<Holder, ClientRefusal> {
+        let Subject::Client { name, .. } = &certificate.name.subject else { return Err(ClientRefusal::NotAClient) };
+        let name = match &certificate.external {
+            Some(external) => self.declared_name(&external.names)?,
+            None => name,
+        };
+        let own = Rights::in_certificate(certificate).filter(|_| !certificate.follows_declaration);
+        let rights = self.rights_of(name, own, certificate.first_issued_s())?;
+        Ok(Holder { name: name.clone(), rights })
+    }
+
+    /// The rights of a certificate for this name. `own` are those in the certificate, unless it follows a declaration.
+    /// `issued_s` is the issue time of the certificate, or of the first one that it renews.
+    ///
+    /// # Errors
+    /// The certificate gives no access now.
+    pub fn rights_of(&self, name: &str, own: Option<Rights>, issued_s: i64) -> Result<Rights, ClientRefusal> {
+        let Declarations { clients, removed, is_unreadable, .. } = &self.declarations;
+        if self.revocations.cover_name(name, issued_s, None) {
+            return Err(ClientRefusal::Revoked);
+        }
+        // An admin can still repair them.
+        if *is_unreadable && own.as_ref().is_none_or(|own| own.role != ClientRole::Admin) {
+            return Err(ClientRefusal::Unreadable);
+        }
+        match (clients.get(name), own) {
+            (Some(declared), None) => Ok(declared.rights.clone()),
+            (Some(declared), Some(own)) => own
+                .common(&declared.rights)
+                .filter(|common| common.validate().is_ok())
+                .ok_or_else(|| ClientRefusal::NoCommonKeys(name.to_owned())),
+            (None, _) if removed.get(name).is_some_and(|removed_s| issued_s <= *removed_s) => {
+                Err(ClientRefusal::Removed(name.to_owned()))
+            }
+            (None, None) => Err(ClientRefusal::Undeclared(name.to_owned())),
+            (None, Some(own)) => Ok(own),
+        }
+    }
+
+    /// The issue time up to which certificates for this name are refused, in seconds since 1970.
+    pub fn refused_until_s(&self, name: &str) -> Option<i64> {
+        let revoked = self.revocations.0.iter().find(|(revoked, _)| revoked == name).map(|(_, until_s)| *until_s);
+        revoked.max(self.declarations.removed.get(name).copied())
+    }
+
+    /// The client to which these names in a certificate of the company's CA belong.
+    fn declared_name(&self, names: &[String]) -> Result<&String, ClientRefusal> {
+        let has_name = |wanted: &str| names.iter().any(|name| name == wanted);
+        let clients = &self.declarations.clients;
+        let mut found = clients.iter().filter(|(name, declared)| declared.external_name(name).is_some_and(has_name));
+        match (found.next(), found.next()) {
+            (Some((name, _)), None) => return Ok(name),
+            (Some((first, _)), Some((second, _))) => {
+                return Err(ClientRefusal::Ambiguous(first.clone(), second.clone()));
+            }
+            (None, _) => {}
+        }
+        let admin = clients.iter().find(|(name, declared)| declared.external_name(name).is_none() && has_name(name));
+        Err(match admin {
+            Some((name, _)) => ClientRefusal::AdminNotNamed(name.clone()),
+            None => ClientRefusal::Undeclared(super::external::listed(names)),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_kv::state_machine::Prefixes;
+    use raftctl_raft::ClusterId;
+
+    use super::super::{Authority, DECLARED, SigningRequest};
+    use super::*;
+    use crate::tests::company::Company;
+
+    const DECLARATIONS: &str = r#"{"clients": {
+        "shop": {"role": "client", "prefixes": ["shop/", "cart/"]},
+        "ann": {"role": "admin"},
+        "bob": {"role": "admin", "certificate_name": "bob@example.com"},
+        "web": {"role": "reader", "certificate_name": "spiffe://example.com/web"}
+    }, "removed": {"old": 9000000000, "older": 1}}"#;
+
+    fn rules() -> ClientRules {
+        ClientRules { declarations: Declarations::from_text(DECLARATIONS), ..ClientRules::default() }
+    }
+
+    fn judged(rules: &ClientRules, certificate: &CertificateFacts) -> String {
+        match rules.judge(certificate) {
+            Ok(Holder { name, rights }) => format!("{} {name} {}", rights.role, rights.prefixes.join(" ")),
+            Err(refusal) => format!("{refusal:?}"),
+        }
+    }
+
+    fn own(role: ClientRole, name: &str, prefix: Option<&str>, words: &[&str]) -> CertificateFacts {
+        let authority = Authority::create("demo", ClusterId(7)).unwrap();
+        let request = SigningRequest::create().unwrap().der().unwrap();
+        let prefixes = prefix.map(|prefix| Prefixes::new([prefix]).unwrap());
+        let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        let subject = Subject::Client { role, name: name.to_owned() };
+        let chain = authority.sign_limited(&request, &subject, prefixes.as_ref(), &words, 1).unwrap();
+        CertificateFacts::of(&chain[0]).unwrap()
+    }
+
+    #[test]
+    fn a_certificate_of_the_cluster_gets_what_it_and_its_declaration_allow() {
+        use ClientRole::{Admin, Client, Reader};
+        for (certificate, expected) in [
+            (own(Admin, "shop", None, &[]), "client shop cart/ shop/"),
+            (own(Reader, "shop", Some("shop/a"), &[]), "reader shop shop/a"),
+            (own(Client, "shop", Some("billing/"), &[]), r#"NoCommonKeys("shop")"#),
+            (own(Reader, "shop", Some("billing/"), &[DECLARED]), "client shop shop/ cart/"),
+            (own(Client, "other", Some("other/"), &[]), "client other other/"),
+            (own(Client, "other", None, &[DECLARED]), r#"Undeclared("other")"#),
+            (own(Client, "old", None, &[]), r#"Removed("old")"#),
+            (own(Client, "older", None, &[]), "client older "),
+            (own(Client, "older", None, &["renewable.1"]), r#"Removed("older")"#),
+        ] {
+            assert_eq!(judged(&rules(), &certificate), expected);
+        }
+    }
+
+    #[test]
+    fn a_certificate_of_the_company_counts_only_for_one_declared_name() {
+        let company = Company::new();
+        let issued = |common_name: &str, others: &[&str]| company.issue(common_name, others).facts();
+        for (certificate, expected) in [
+            (issued("shop", &[]), "client shop shop/ cart/"),
+            (issued("", &["shop", "shop.example.com"]), "client shop shop/ cart/"),
+            (issued("", &["spiffe://example.com/web"]), "reader web "),
+            (issued("web", &[]), r#"Undeclared("web")"#),
+            (issued("cli", &[]), r#"Undeclared("cli")"#),
+            (issued("ann", &[]), r#"AdminNotNamed("ann")"#),
+            (issued("Bob", &["bob@example.com"]), "admin bob "),
+            (issued("shop", &["bob@example.com"]), r#"Ambiguous("bob", "shop")"#),
+        ] {
+            assert_eq!(judged(&rules(), &certificate), expected);
+        }
+        let revoked = ClientRules { revocations: Revocations(vec![("shop".to_owned(), i64::MAX)]), ..rules() };
+        assert_eq!(judged(&revoked, &issued("", &["shop"])), "Revoked");
+    }
+
+    #[test]
+    fn unreadable_declarations_admit_only_admins() {
+        let rules = ClientRules { declarations: Declarations::from_text("?"), ..ClientRules::default() };
+        assert_eq!(judged(&rules, &own(ClientRole::Client, "shop", None, &[])), "Unreadable");
+        assert_eq!(judged(&rules, &own(ClientRole::Admin, "cli", None, &[])), "admin cli ");
+    }
+}

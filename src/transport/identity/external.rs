@@ -1,0 +1,42 @@
+//! Client certificates that raftctl has not issued. They carry no rights, only names.
+
+use x509_parser::prelude::{GeneralName, X509Certificate};
+
+use super::facts::printable;
+
+/// Maximum number of names that a message lists.
+const LISTED_NAMES_MAX: usize = 4;
+
+/// What a certificate of the company's CA says about its holder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct External {
+    /// The common name, and then the DNS names, URIs and email addresses among the subject alternative names.
+    pub names: Vec<String>,
+    /// The name of the CA that has signed it.
+    pub issuer: String,
+}
+
+impl External {
+    pub(super) fn of(certificate: &X509Certificate<'_>) -> External {
+        let common_names = certificate.subject().iter_common_name().filter_map(|name| name.as_str().ok());
+        let extension = certificate.subject_alternative_name().ok().flatten();
+        let alternatives =
+            extension.iter().flat_map(|found| &found.value.general_names).filter_map(|name| match name {
+                GeneralName::DNSName(text) | GeneralName::URI(text) | GeneralName::RFC822Name(text) => Some(*text),
+                _ => None,
+            });
+        let mut names: Vec<String> = common_names.chain(alternatives).map(str::to_owned).collect();
+        names.retain(|name| !name.is_empty());
+        names.dedup();
+        External { names, issuer: printable(&certificate.issuer().to_string()) }
+    }
+}
+
+/// The first names of a certificate, for a message. Anybody may have chosen them.
+pub(super) fn listed(names: &[String]) -> String {
+    if names.is_empty() {
+        return "a client without a name".to_owned();
+    }
+    names.iter().take(LISTED_NAMES_MAX).map(|name| printable(name)).collect::<Vec<_>>().join(" or ")
+}
