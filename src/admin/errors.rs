@@ -91,7 +91,7 @@ pub fn unexpected_answer(what: &str) -> Failure {
 /// The failure for a certificate that the nodes refuse.
 pub fn not_accepted(error: &(dyn std::error::Error + 'static)) -> Failure {
     Failure::new(Code::CertificateRefused, "the cluster does not accept this client").because(error).fix((
-        "after a revocation or a rotation of the CA, it needs a new identity; see ",
+        "it may need a new identity, or an entry under `clients:`; the log of the node has the reason. See ",
         raftctl("explain").with(Code::CertificateRefused),
     ))
 }

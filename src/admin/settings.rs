@@ -1,12 +1,13 @@
-//! Reads and changes the settings that all members share, and their witness.
+//! Reads and changes the settings that all members share, their witness and their declared clients.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftctl_client::{ClientError, SettingsInForce};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::WitnessFacts;
-use raftctl_raft::{LogId, Settings};
+use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, LogId, Settings};
+use raftctl_transport::identity::DeclarationChange;
 use raftctl_witness::CHECK_PAUSE_MIN;
 
 use crate::errors::failure;
@@ -23,6 +24,21 @@ const FIRST_READ_TIME_MAX: Duration = Duration::from_millis(50);
 
 /// Time to wait for the voters to check a new witness.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Time that a leader gets to find out that all members run a new version, for example after their start.
+const VERSION_TIMEOUT: Duration = Duration::from_secs(3);
+
+const VERSION_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The failure for declared clients in a cluster with an older member.
+pub fn clients_need_upgrade(cause: impl Into<String>) -> Failure {
+    Failure::new(
+        Code::IdentityTooNew,
+        "the cluster does not support `clients`, `client_ca` and `etcd_password_login` yet",
+    )
+    .cause(cause)
+    .fix("upgrade all members to raftctl 0.4.0, and finish the upgrade; until then, leave these keys out")
+}
 
 impl Admin<'_> {
     /// The settings in force; none when no leader reports them.
@@ -41,6 +57,33 @@ impl Admin<'_> {
         let timeout = self.timeout_or(REQUEST_TIMEOUT);
         let changed = self.client().change_settings(|in_force| make(in_force).map_err(invalid), timeout).await;
         changed.map_err(|error| failure(CHANGE, &error))
+    }
+
+    /// Changes who may use the cluster. Returns the entry of the change.
+    pub async fn declare(&mut self, change: &DeclarationChange) -> Result<LogId, Failure> {
+        let deadline = Instant::now() + VERSION_TIMEOUT;
+        while self.configuration().await?.config.entry_version < ENTRY_VERSION_OF_DECLARATIONS {
+            if Instant::now() >= deadline {
+                return Err(clients_need_upgrade(self.older_members().await));
+            }
+            self.pause(VERSION_POLL_INTERVAL).await;
+        }
+        let timeout = self.timeout_or(REQUEST_TIMEOUT);
+        self.client().declare(change, timeout).await.map_err(|error| failure("the change of the clients", &error))
+    }
+
+    /// Says which members keep the cluster from the entry version of declarations.
+    async fn older_members(&mut self) -> String {
+        let mut causes = Vec::new();
+        for (endpoint, status) in self.status_of_all(CHECK_TIMEOUT).await {
+            match status {
+                Ok(status) if status.speaks >= ENTRY_VERSION_OF_DECLARATIONS => {}
+                Ok(status) => causes.push(format!("{} understands only entry version {}", status.name, status.speaks)),
+                Err(_) => causes.push(format!("{} does not answer", endpoint.name)),
+            }
+        }
+        causes.push(format!("these keys need entry version {ENTRY_VERSION_OF_DECLARATIONS} on all members"));
+        causes.join("; ")
     }
 
     /// Gives the cluster the witness at `address`, or none if the address is empty. Returns the entry of the change.

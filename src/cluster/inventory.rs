@@ -36,6 +36,8 @@ listed! {
         /// The certificate authority, and the certificates of the nodes.
         Authority => "CA",
         Revocations => "revocations",
+        /// `clients`, `client_ca` and `etcd_password_login`.
+        Declarations => "declared clients",
         /// The identities of applications and colleagues.
         Clients => "clients",
         /// The admin identity and the addresses with which the operator's own commands connect.
@@ -140,7 +142,7 @@ fn create(part: Part, placement: Placement) -> Outcome {
         Part::Data | Part::Revocations | Part::EtcdUsers | Part::JoinTokens => {
             Fate::Created.because("They begin empty")
         }
-        Part::Settings | Part::Members => Fate::Created.because("They come from the cluster file"),
+        Part::Settings | Part::Members | Part::Declarations => Fate::Created.because("They come from the cluster file"),
         Part::Authority | Part::Context => Fate::Created.because("Each cluster has its own CA, and a first admin"),
         Part::Clients => Fate::LockedOut.because("Certificates of an earlier cluster with that name do not work"),
         Part::SharedSecret => Fate::Created.because("`generate` writes one for containers"),
@@ -167,6 +169,7 @@ fn upgrade(part: Part, placement: Placement) -> Outcome {
         | Part::Members
         | Part::Authority
         | Part::Revocations
+        | Part::Declarations
         | Part::Clients
         | Part::Context
         | Part::EtcdUsers
@@ -189,6 +192,7 @@ fn upgrade(part: Part, placement: Placement) -> Outcome {
 fn recover(part: Part, placement: Placement) -> Outcome {
     match part {
         Part::Data | Part::EtcdUsers => Fate::Kept.because("Only what the chosen survivor has"),
+        Part::Declarations => Fate::Kept.because("They are those of the survivor"),
         Part::Settings => match placement {
             Placement::Local => Fate::Kept.because("They are those of the survivor"),
             Placement::Hosts => Fate::Kept.because("Also those from `config set`. Only edits of the file change them"),
@@ -228,6 +232,7 @@ fn recover(part: Part, placement: Placement) -> Outcome {
 fn restore(part: Part, placement: Placement) -> Outcome {
     match part {
         Part::Data | Part::EtcdUsers | Part::Program => Fate::Replaced.because("Their state is that of the backup"),
+        Part::Declarations => Fate::Replaced.because("The cluster file declares them. If it does not, the backup does"),
         Part::Settings => match placement {
             Placement::Local | Placement::Hosts => {
                 Fate::Replaced.because("The cluster file sets them. An archive supplies those that the file omits")
@@ -268,6 +273,7 @@ fn lock_out_thief(part: Part) -> Outcome {
         Part::Data | Part::Settings | Part::Revocations | Part::Binary => {
             Fate::Kept.because("The thief can read the stolen copy")
         }
+        Part::Declarations => Fate::LeftToOperator.because("The command lists them, because the thief could add some"),
         Part::Members => Fate::LeftToOperator.because("Remove the stolen node first"),
         Part::Authority => Fate::Replaced.because("Every voter has the key of the old one"),
         Part::Clients => NEW_CERTIFICATES,
@@ -290,6 +296,7 @@ fn delete(part: Part, placement: Placement) -> Outcome {
         | Part::Members
         | Part::Authority
         | Part::Revocations
+        | Part::Declarations
         | Part::Context
         | Part::EtcdUsers
         | Part::JoinTokens => match placement {

@@ -8,12 +8,15 @@ use std::io;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 
-use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Index, Member, NodeId, SettingsRevision, StorageId};
+use raftctl_raft::{
+    ClusterId, Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, Extension, Index, Member, NodeId,
+    SettingsRevision, StorageId,
+};
 use raftctl_storage::bootstrap::{self, Bootstrap, BootstrapError};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 use raftctl_storage::restore::{self, Loaded};
 use raftctl_transport::free_port;
-use raftctl_transport::identity::{Authority, ClientRole, IdentityError, LOCAL_ADMIN, host_of};
+use raftctl_transport::identity::{Authority, ClientRole, Declarations, IdentityError, LOCAL_ADMIN, host_of};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -48,6 +51,8 @@ pub enum MakeError {
     File(#[from] FileError),
     #[error("cannot write the cluster's files: {0}")]
     Remember(String),
+    #[error("declared clients need entry version {ENTRY_VERSION_OF_DECLARATIONS}")]
+    ClientsNeedVersion,
 }
 
 /// A cluster to create.
@@ -156,7 +161,7 @@ fn write_files(
     authority.issue_client(ClientRole::Admin, LOCAL_ADMIN)?.save(&directory.join(CLIENT_DIRECTORY))?;
     let members: Vec<Member> =
         spec.nodes.iter().zip(addresses).zip(1..).map(|((node, address), id)| member(node, *address, id)).collect();
-    let config = first_config(new_cluster, &members);
+    let config = first_config(new_cluster, &members)?;
     let nodes = directory.join("nodes");
     fs::create_dir_all(&nodes).map_err(|source| MakeError::Io { path: nodes.clone(), source })?;
     for ((node, member), address) in spec.nodes.iter().zip(&members).zip(addresses) {
@@ -219,13 +224,30 @@ fn created_facts(spec: &Spec) -> FlatSettings {
 }
 
 /// The first configuration of the cluster. Its history of settings begins with the settings of the cluster file.
-fn first_config(new_cluster: &NewCluster<'_>, members: &[Member]) -> Config {
+fn first_config(new_cluster: &NewCluster<'_>, members: &[Member]) -> Result<Config, MakeError> {
     let NewCluster { spec, wall_ms, backup, entry_version, .. } = *new_cluster;
     let learners = members.iter().zip(&spec.nodes).filter(|(_, node)| node.role == MemberRole::Learner);
     let learners = learners.map(|(member, _)| member.id).collect();
     let index = backup.map_or(Index(1), |backup| restore::last_before(backup.loaded.meta.last, wall_ms).index);
     let made_with = SettingsRevision { index, by: String::new(), wall_ms, settings: spec.first_settings().clone() };
-    Config { settings_history: vec![made_with], entry_version, ..Config::of(members.to_vec(), learners) }
+    let mut config =
+        Config { settings_history: vec![made_with], entry_version, ..Config::of(members.to_vec(), learners) };
+    let declarations = first_declarations(new_cluster);
+    if !declarations.is_empty() && entry_version < ENTRY_VERSION_OF_DECLARATIONS {
+        return Err(MakeError::ClientsNeedVersion);
+    }
+    config.set_extension(Extension::Declarations, &declarations);
+    Ok(config)
+}
+
+/// The stored form of the clients in the file. If the file does not say who they are, those of the backup stay.
+fn first_declarations(new_cluster: &NewCluster<'_>) -> String {
+    let of_backup = new_cluster.backup.and_then(|backup| backup.loaded.meta.config.extension(Extension::Declarations));
+    let of_backup = of_backup.unwrap_or_default();
+    let Some(wanted) = &new_cluster.spec.declarations else { return of_backup.to_owned() };
+    let before = Declarations::from_text(of_backup);
+    let now_s = i64::try_from(new_cluster.wall_ms / 1_000).unwrap_or(i64::MAX);
+    before.changed(&before.change_to(wanted), now_s).text()
 }
 
 fn member(node: &NodeSpec, address: SocketAddr, id: u64) -> Member {

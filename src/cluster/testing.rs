@@ -81,3 +81,12 @@ impl Operator for TestOperator<'_> {
 fn unanswered(what: String) -> Failure {
     Failure::new(Code::NoEffect, what)
 }
+
+/// The certificate of a new CA that is not one of raftctl, in PEM.
+#[cfg(test)]
+pub(crate) fn company_ca(name: &str) -> String {
+    let mut parameters = rcgen::CertificateParams::default();
+    parameters.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    parameters.distinguished_name.push(rcgen::DnType::CommonName, name);
+    parameters.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap().pem()
+}

@@ -96,7 +96,7 @@ impl Backend for PodBackend<'_> {
                 let Ok(config) = self.read_config() else {
                     return Ok(Observed { leader: Err(NoLeader::NoAnswer), ..Observed::new(cluster, Placement::Pods) });
                 };
-                let settings = self.session.request(async |admin| shared_settings::in_force(admin).await);
+                let settings = self.session.request(async |admin| shared_settings::in_force(admin, &config).await);
                 Observed::of_pods(cluster, Leader { name: None, config, settings }, |_| true)
             }
             PodGoal::Roles(_) => {

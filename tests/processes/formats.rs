@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use bytes::BytesMut;
 use raftctl::inspect::export::{Importer, Line};
 use raftctl::inspect::log::Source;
-use raftctl::raft::{LogId, Rules, SettingsRevision};
+use raftctl::raft::{Config, Extension, LogId, Rules, SettingsRevision};
 use raftctl::storage::{Journal, JournalOptions, SyncMode, layout};
+use raftctl::transport::identity::Declarations;
 use serde_json::{Value, json};
 
 use crate::common::{Ran, copy, raftctl};
@@ -80,6 +81,9 @@ fn what_is_found(dir: &Path) -> Value {
     let settings = json!({"log": settings.map(|known| history(known)), "snapshot": history(of_snapshot)});
     let last = found.entries.configs.last().map(|(_, config)| config.witness().map(str::to_owned));
     let witness = json!({"log": last, "snapshot": snapshot.meta.config.witness()});
+    let declared = |config: &Config| config.extension(Extension::Declarations).map(|_| Declarations::of(config));
+    let in_log = found.entries.configs.last().and_then(|(_, config)| declared(config));
+    let declarations = json!({"log": in_log, "snapshot": declared(&snapshot.meta.config)});
     let calls_and_users = json!({
         "log": calls_and_users::in_log(&Source::at(dir)),
         "snapshot": calls_and_users::in_state(machine),
@@ -101,6 +105,7 @@ fn what_is_found(dir: &Path) -> Value {
         "recovered": recovered,
         "settings": settings,
         "witness": witness,
+        "declarations": declarations,
         "state": before["state"],
         "export": before["export"],
         "segments": before["segments"],

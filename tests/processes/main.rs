@@ -22,6 +22,7 @@ mod common;
 mod completions;
 mod containers;
 mod copies;
+mod declared;
 mod directories;
 mod disk_use;
 mod endpoints;

@@ -7,6 +7,64 @@ use raftctl::etcd::meaning::{Concerns, METHODS};
 
 use crate::common::{Home, Reader, STEADY_LEADER, has_program, wait_until};
 
+/// Every kind of native request for keys. `shop` runs raftctl, and `APP` begins the keys.
+pub const NATIVE_KEY_REQUESTS: &[&str] = &[
+    "shop put APP/a 1",
+    "shop put APP/t 1 --ttl 1h",
+    "shop submit append APP/a 1",
+    "shop submit incr APP/a",
+    "shop get APP/a",
+    "shop get APP/a --consistency stale",
+    "shop scan APP/",
+    "shop scan APP/ --count",
+    "shop scan APP/ --sum",
+    "shop scan APP/ --at $(shop put cart/x 1 | grep ^revision | cut -d ' ' -f 2)",
+    "shop scan --from APP/a --to shop/z",
+    "shop watch --prefix APP/ --from 1 --count 1",
+    "shop get APP/a --at $(shop put cart/x 1 | grep ^revision | cut -d ' ' -f 2)",
+    "shop watch APP/a --from 1 --count 1",
+    "shop lock APP/lock -- true",
+    "shop put APP/leased 1 --lease 8",
+    "echo '{if: [{key: APP/a, exists: true}], then: [{op: get, key: shop/a}]}' | shop submit txn -f -",
+    "echo '{if: [{key: shop/a, exists: true}], else: [{op: get, key: APP/a}]}' | shop submit txn -f -",
+    "shop delete APP/a",
+    "shop delete --prefix APP/t",
+];
+
+/// Commands that concern more than the keys of one application.
+pub const NATIVE_WIDE_REQUESTS: &[&str] = &[
+    "scan",
+    "scan shop",
+    "scan --from shop/",
+    "scan --sum",
+    "leases revoke 7",
+    "leases keep-alive 7 --once",
+    "put shop/a 1 --lease 7",
+    "snapshot save stolen.snap",
+    "metrics",
+    "token list",
+    "config history",
+    "call {}",
+    "call --read {}",
+    "config set limits.history_changes=9999",
+    "cert issue --role client --name shop --renewable --out wider",
+];
+
+/// Requests for keys on the etcd port, besides those of its JSON API.
+pub const PORT_KEY_REQUESTS: &[&str] = &[
+    "http kv/APP/rate -X PUT -d 1",
+    "http 'kv/APP/rate?incr' -X POST",
+    "http kv/APP/rate",
+    "http 'kv/APP/?list'",
+    "http watch/APP/rate",
+    r#"http txn -d '{"then":[{"op":"get","key":"APP/rate"}]}'"#,
+    "http kv/APP/rate -X DELETE",
+    "http 'kv/APP/?prefix' -X DELETE",
+    "grpc put APP/rate 1",
+    "grpc get --prefix APP/",
+    "grpc del APP/rate",
+];
+
 /// A shell in which `shop` runs raftctl with a limited identity. Another application has a key with the lease 7.
 fn shared(home: &Home) -> Reader {
     let mut shell = home.reader();
@@ -17,7 +75,7 @@ fn shared(home: &Home) -> Reader {
 }
 
 #[track_caller]
-fn assert_prints(shell: &mut Reader, line: &str, wanted: &str) {
+pub fn assert_prints(shell: &mut Reader, line: &str, wanted: &str) {
     let printed = shell.run(line).0.join("\n");
     assert!(printed.contains(wanted), "$ {line}\nlacks {wanted:?}: {printed}");
 }
@@ -27,48 +85,11 @@ fn a_limited_identity_reaches_only_its_keys_over_the_native_protocol() {
     let home = Home::alone(&[]);
     let mut shell = shared(&home);
     shell.ok("shop cert rotate --client && shop leases grant 1h --id 8 && raftctl leases grant 1h --id 9");
-    for line in [
-        "shop put APP/a 1",
-        "shop put APP/t 1 --ttl 1h",
-        "shop submit append APP/a 1",
-        "shop submit incr APP/a",
-        "shop get APP/a",
-        "shop get APP/a --consistency stale",
-        "shop scan APP/",
-        "shop scan APP/ --count",
-        "shop scan APP/ --sum",
-        "shop scan APP/ --at $(shop put cart/x 1 | grep ^revision | cut -d ' ' -f 2)",
-        "shop scan --from APP/a --to shop/z",
-        "shop watch --prefix APP/ --from 1 --count 1",
-        "shop get APP/a --at $(shop put cart/x 1 | grep ^revision | cut -d ' ' -f 2)",
-        "shop watch APP/a --from 1 --count 1",
-        "shop lock APP/lock -- true",
-        "shop put APP/leased 1 --lease 8",
-        "echo '{if: [{key: APP/a, exists: true}], then: [{op: get, key: shop/a}]}' | shop submit txn -f -",
-        "echo '{if: [{key: shop/a, exists: true}], else: [{op: get, key: APP/a}]}' | shop submit txn -f -",
-        "shop delete APP/a",
-        "shop delete --prefix APP/t",
-    ] {
+    for line in NATIVE_KEY_REQUESTS {
         shell.ok(&line.replace("APP", "shop"));
         assert_prints(&mut shell, &line.replace("APP", "billing"), "E0304");
     }
-    for command in [
-        "scan",
-        "scan shop",
-        "scan --from shop/",
-        "scan --sum",
-        "leases revoke 7",
-        "leases keep-alive 7 --once",
-        "put shop/a 1 --lease 7",
-        "snapshot save stolen.snap",
-        "metrics",
-        "token list",
-        "config history",
-        "call {}",
-        "call --read {}",
-        "config set limits.history_changes=9999",
-        "cert issue --role client --name shop --renewable --out wider",
-    ] {
+    for command in NATIVE_WIDE_REQUESTS {
         assert_prints(&mut shell, &format!("shop {command}"), "E0304");
     }
     wait_until("a watch ends at its timeout", || shell.run("shop watch shop/a --timeout 1s").1 == 0);
@@ -89,8 +110,17 @@ fn a_limited_identity_reaches_only_its_keys_over_the_native_protocol() {
     assert_prints(&mut shell, "raftctl log show n1", "[refused: permission denied]");
 }
 
+/// Defines `http` and `grpc`, which use the variables `url` and `tls`.
+pub fn define_port_clients(shell: &mut Reader) {
+    // A stream stays open, so only its first line is read. Over HTTP/2, curl 7.88 may drop a refusal that arrives before
+    // it has sent its whole request.
+    shell.ok(r#"http() { head -n 1 < <(curl -sSN --http1.1 -m 60 $tls "$url/$1" "${@:2}" 2>&1); }"#);
+    shell
+        .ok(r#"grpc() { ETCDCTL_API=3 etcdctl --command-timeout 60s --dial-timeout 60s --endpoints $url $tls "$@"; }"#);
+}
+
 /// The JSON for a method. `KEY` and `LEASE` stand for those of the client, or of another application.
-fn request_for(method: &str) -> &'static str {
+pub fn request_for(method: &str) -> &'static str {
     match method {
         "Range" | "Put" | "DeleteRange" | "Unlock" => r#"{"key":"KEY"}"#,
         "Txn" => r#"{"failure":[{"request_txn":{"success":[{"request_range":{"key":"KEY"}}]}}]}"#,
@@ -115,11 +145,7 @@ fn a_limited_identity_reaches_only_its_keys_on_the_etcd_port_of_a_follower() {
     let follower = status["members"].as_array().unwrap().iter().find(|member| member["state"] == "follower").unwrap();
     shell.ok(&format!("url=https://{}", follower["etcd"].as_str().unwrap().trim_start_matches("https://")));
     shell.ok("tls='--cacert shop/ca.pem --cert shop/cert.pem --key shop/key.pem'");
-    // A stream stays open, so only its first line is read. Over HTTP/2, curl 7.88 may drop a refusal that arrives before
-    // it has sent its whole request.
-    shell.ok(r#"http() { head -n 1 < <(curl -sSN --http1.1 -m 60 $tls "$url/$1" "${@:2}" 2>&1); }"#);
-    shell
-        .ok(r#"grpc() { ETCDCTL_API=3 etcdctl --command-timeout 60s --dial-timeout 60s --endpoints $url $tls "$@"; }"#);
+    define_port_clients(&mut shell);
     let mut check = |line: &str, is_allowed: bool| {
         let printed = shell.run(line).0.join("\n");
         let is_answer = !printed.is_empty() && !printed.starts_with("curl");
@@ -139,19 +165,7 @@ fn a_limited_identity_reaches_only_its_keys_on_the_etcd_port_of_a_follower() {
             }
         }
     }
-    for line in [
-        "http kv/APP/rate -X PUT -d 1",
-        "http 'kv/APP/rate?incr' -X POST",
-        "http kv/APP/rate",
-        "http 'kv/APP/?list'",
-        "http watch/APP/rate",
-        r#"http txn -d '{"then":[{"op":"get","key":"APP/rate"}]}'"#,
-        "http kv/APP/rate -X DELETE",
-        "http 'kv/APP/?prefix' -X DELETE",
-        "grpc put APP/rate 1",
-        "grpc get --prefix APP/",
-        "grpc del APP/rate",
-    ] {
+    for line in PORT_KEY_REQUESTS {
         check(&line.replace("APP", "shop"), true);
         check(&line.replace("APP", "billing"), false);
     }
@@ -206,6 +220,9 @@ fn a_renewal_does_not_hide_the_certificate_of_an_open_connection() {
     let mut shell = shared(&home);
     shell.ok("env -u RAFTCTL_TIMEOUT raftctl watch shop/open --initial --identity shop &>watched &");
     wait_until("the watch is connected", || shell.run("grep yes watched").1 == 0);
+    // Of two certificates from the same second, the list keeps only one.
+    let issued = shell.ok("date +%s");
+    wait_until("the next second begins", || shell.ok("date +%s") != issued);
     shell.ok("shop cert rotate --client && shop get shop/open");
     wait_until("both are listed", || shell.ok("raftctl cert show | grep -c ^shop") == "2");
     shell.ok("kill $!");
@@ -281,9 +298,9 @@ fn a_context_reads_authors_and_saves_backups_only_with_that_right() {
 #[test]
 #[ignore = "thorough"]
 fn applications_share_a_cluster_as_the_guide_shows() {
-    let home = Home::alone(&[]);
+    let home = Home::new();
     let mut shell = home.reader();
-    shell.follow("docs/operate/client-access.md", &["## Limit", "## List the clients"]);
+    shell.follow("docs/operate/client-access.md", &["## 1.", "## 2.", "## Limit", "## List the clients"]);
     shell.follow("docs/operate/diagnose.md", &["## Who deleted", "## Which prefix"]);
     shell.ok("while raftctl put shop/busy 1 --identity shop &>/dev/null; do sleep 0.1; done &");
     wait_until("top shows the client", || shell.ok("raftctl top").contains("BYTES/S\nshop "));

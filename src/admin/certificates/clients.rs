@@ -37,6 +37,12 @@ pub struct Lockout {
 }
 
 impl Admin<'_> {
+    /// The clients that the members in this configuration know, for a look at their rights.
+    pub async fn clients_known_in(&mut self, config: &Config) -> ClientList {
+        // The signing CA only decides between certificates with equal rights.
+        self.known_clients(&ids_and_names(config), "").await
+    }
+
     /// Merges the lists of these members. `signing` is the name of the CA that signs now.
     pub async fn known_clients(&mut self, members: &[(NodeId, String)], signing: &str) -> ClientList {
         let ids: Vec<NodeId> = members.iter().map(|(id, _)| *id).collect();
@@ -90,7 +96,7 @@ impl<A: Access> Session<'_, A> {
     }
 }
 
-pub(super) fn ids_and_names(config: &Config) -> Vec<(NodeId, String)> {
+fn ids_and_names(config: &Config) -> Vec<(NodeId, String)> {
     config.members.iter().map(|member| (member.id, member.name.clone())).collect()
 }
 

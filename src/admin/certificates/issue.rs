@@ -8,10 +8,11 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest, MemberChange};
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
 use raftctl_raft::{Config, Revoked, TrustChange};
-use raftctl_transport::identity::{Authority, BACKUPS, Identity, RENEWABLE, SigningRequest, Subject};
+use raftctl_transport::identity::{
+    Authority, BACKUPS, ClientRules, Declarations, Identity, RENEWABLE, Rights, SigningRequest, Subject,
+};
 
-use super::clients::ids_and_names;
-use super::{Earlier, Rights, unusable};
+use super::{Earlier, unusable};
 use crate::Admin;
 use crate::errors::unexpected_answer;
 use crate::members::View;
@@ -26,7 +27,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy)]
 pub struct Terms<'a> {
     pub days: u32,
-    /// For a client: the words that make it renewable, or allow backups.
+    /// For a client: the words of its marks, such as the one that makes it renewable.
     pub hosts: &'a [String],
     pub prefixes: Option<&'a Prefixes>,
 }
@@ -34,8 +35,6 @@ pub struct Terms<'a> {
 /// A new identity of a client.
 pub struct Issued {
     pub identity: Identity,
-    /// The configuration of the cluster that has issued it.
-    pub config: Config,
     pub earlier: Earlier,
 }
 
@@ -44,6 +43,7 @@ pub struct Revocation {
     pub issued_until_s: i64,
     /// Whether a node has the same name. Its certificate stays valid.
     pub is_also_node: bool,
+    pub is_declared: bool,
 }
 
 impl Admin<'_> {
@@ -70,7 +70,7 @@ impl Admin<'_> {
                 .cause("it runs an older version")
                 .fix("upgrade the nodes, or omit --renewable"));
         }
-        Ok(Issued { identity, config: view.config, earlier })
+        Ok(Issued { identity, earlier })
     }
 
     /// Creates a key, and lets the cluster sign a certificate for it. `previous` is the identity that the new one
@@ -100,8 +100,7 @@ impl Admin<'_> {
 
     /// What the members know about earlier certificates of this name.
     async fn earlier_rights(&mut self, config: &Config, name: &str) -> Earlier {
-        // The signing CA only decides between certificates with equal rights, so it does not matter here.
-        let mut known = self.known_clients(&ids_and_names(config), "").await;
+        let mut known = self.clients_known_in(config).await;
         known.clients.retain(|earlier| earlier.name == name);
         known.clients.sort_by_key(|earlier| earlier.issued_s);
         let doubt = if config.trust.revoked.iter().any(|revoked| revoked.name == name) {
@@ -117,13 +116,16 @@ impl Admin<'_> {
         let issued_until_s = jiff::Timestamp::now().as_second();
         let revoked = Revoked { name: name.to_owned(), issued_until_s };
         self.change(REVOCATION, MemberChange::Trust(TrustChange::Revoke(revoked))).await?;
-        let is_also_node = self.configuration().await.is_ok_and(|view| view.config.member_named(name).is_some());
+        // The revocation is in force, so a failure here only costs two remarks.
+        let config = self.configuration().await.map(|view| view.config).unwrap_or_default();
+        let is_also_node = config.member_named(name).is_some();
+        let is_declared = Declarations::of(&config).clients.contains_key(name);
         // Certificates have times in whole seconds. A certificate that is requested right after this call must be from a
         // later second than the revocation.
         while jiff::Timestamp::now().as_second() <= issued_until_s {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        Ok(Revocation { issued_until_s, is_also_node })
+        Ok(Revocation { issued_until_s, is_also_node, is_declared })
     }
 }
 
@@ -151,11 +153,11 @@ pub fn sign_here(
     signed.map_err(|error| unusable("the certificate", &error))
 }
 
-/// How long the cluster will still refuse new certificates for this name. After a revocation, it accepts only
-/// certificates of later seconds, and if clocks differ, a new certificate can look older than the revocation.
+/// How long the cluster will still refuse new certificates for this name. After a revocation or a removal, it accepts
+/// only certificates of later seconds, and if clocks differ, a new certificate can look older than the revocation.
 fn time_refused(view: &View, name: &str, identity: &Identity) -> Duration {
-    let revoked = view.config.trust.revoked.iter().find(|revoked| revoked.name == name);
-    let refused_s = revoked.map_or(0, |revoked| revoked.issued_until_s + 1 - identity.facts().issued_s());
+    let until_s = ClientRules::of(&view.config).refused_until_s(name);
+    let refused_s = until_s.map_or(0, |until_s| until_s + 1 - identity.facts().issued_s());
     Duration::from_secs(u64::try_from(refused_s).unwrap_or(0))
 }
 

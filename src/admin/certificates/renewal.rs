@@ -6,7 +6,7 @@ use raftctl_client::Aim;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::Administration;
-use raftctl_transport::identity::Authority;
+use raftctl_transport::identity::{Authority, Identity};
 
 use super::{Access, CertificateEvent, Rotated, Session, Terms, sign_here, unusable};
 use crate::members::{LEADER, View};
@@ -50,7 +50,8 @@ impl<A: Access> Session<'_, A> {
                 Err(failure) => fail(&name, failure),
             }
         }
-        if matches!(scope, RenewalScope::All | RenewalScope::Client) {
+        let is_external = self.own.facts().external.is_some();
+        if scope == RenewalScope::Client || scope == RenewalScope::All && !is_external {
             match self.renew_own_and_report(None).await {
                 Ok(name) => renewed.push(name),
                 Err(failure) if failure.code == Code::PermissionDenied && scope == RenewalScope::Client => {
@@ -74,6 +75,7 @@ impl<A: Access> Session<'_, A> {
     /// is set if its key is on this machine. The session keeps the old identity.
     pub(super) async fn renew_own(&mut self, authority: Option<&Authority>) -> Result<PathBuf, Failure> {
         let own = &self.own;
+        refuse_external(own)?;
         let directory = self.access.identity_directory()?;
         if let Some(advice) = self.access.advice_if_mounted(own, &directory) {
             let what = format!("cannot renew the certificate in {}", directory.display());
@@ -103,4 +105,18 @@ fn nodes_in(scope: RenewalScope<'_>, view: &View) -> Result<Vec<(String, Aim)>, 
         RenewalScope::Nodes(names) => names.iter().map(named).collect(),
         RenewalScope::Client => Ok(Vec::new()),
     }
+}
+
+/// Refuses an identity of the company's CA. Its files belong to other tools, so raftctl never writes them.
+pub fn refuse_external(own: &Identity) -> Result<(), Failure> {
+    let Some(external) = &own.facts().external else { return Ok(()) };
+    Err(Failure::new(
+        Code::InvalidIdentity,
+        "this command has to renew the identity in use, and raftctl has not issued it",
+    )
+    .cause(format!("it comes from {}", external.issuer))
+    .fix((
+        "use an identity of the cluster's CA; an admin can create one: ",
+        raftctl("cert issue").with("--role admin --name NAME"),
+    )))
 }

@@ -1,15 +1,27 @@
-//! Compares the rights of a new client certificate with those that its name had before.
+//! Decides which rights a new client certificate gets, and compares them with those that its name had before.
 
+use std::collections::BTreeMap;
+
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::clients::KnownClient;
-use raftctl_transport::identity::{ClientRole, Identity, Subject};
+use raftctl_transport::identity::{ClientRole, Declaration, Declarations, Rights};
 
-/// What a client certificate allows.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rights {
-    pub role: ClientRole,
-    /// Empty for all keys.
+/// The rights that the options of a command ask for.
+#[derive(Clone, Debug, Default)]
+pub struct AskedRights {
+    pub role: Option<ClientRole>,
     pub prefixes: Vec<String>,
     pub backups: bool,
+}
+
+/// The rights of a new certificate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Grant {
+    pub rights: Rights,
+    pub is_declared: bool,
+    /// Whether the certificate will also get the rights that its declaration gains later.
+    pub follows_declaration: bool,
 }
 
 /// What is known about the earlier certificates of a name.
@@ -21,48 +33,43 @@ pub struct Earlier {
     pub doubt: Option<String>,
 }
 
-impl Rights {
-    /// None unless the identity is that of the client with this name.
-    pub fn of_identity(identity: &Identity, name: &str) -> Option<Rights> {
-        let Subject::Client { role, name: holder } = identity.subject() else { return None };
-        let facts = identity.facts();
-        (holder == name).then(|| Rights { role: *role, prefixes: facts.prefix_list(), backups: facts.may_back_up })
+impl AskedRights {
+    /// The declaration of the name supplies what the options leave open, and they may ask for less.
+    pub fn grant(&self, name: &str, declarations: &Declarations) -> Result<Grant, Failure> {
+        let Some(declared) = declarations.clients.get(name).map(|declaration| &declaration.rights) else {
+            let role = self.role.ok_or_else(|| undeclared(name, declarations))?;
+            let rights = Rights::new(role, self.prefixes.clone(), self.backups);
+            return Ok(Grant { rights, is_declared: false, follows_declaration: false });
+        };
+        let is_limited = !self.prefixes.is_empty();
+        let prefixes = if is_limited { &self.prefixes } else { &declared.prefixes };
+        let backups = self.backups || declared.backups && !is_limited;
+        let rights = Rights::new(self.role.unwrap_or(declared.role), prefixes.clone(), backups);
+        let gains = rights.beyond(declared);
+        if !gains.is_empty() {
+            return Err(Failure::new(
+                Code::Usage,
+                format!("the options give {name} more than the cluster file declares"),
+            )
+            .cause(format!("they add {}", gains.join(", ")))
+            .fix("omit them, or first change the client under `clients:` and apply the file"));
+        }
+        let follows_declaration = declared.beyond(&rights).is_empty();
+        Ok(Grant { rights, is_declared: true, follows_declaration })
     }
+}
 
-    /// A role of a later version counts as the weakest one, so that the comparison warns.
-    pub fn of_known(client: &KnownClient) -> Rights {
-        let role = ClientRole::ALL.into_iter().find(|role| role.word() == client.role);
-        Rights { role: role.unwrap_or(ClientRole::Reader), prefixes: client.prefixes.clone(), backups: client.backups }
-    }
-
-    /// What these rights allow and `other` does not.
-    pub fn beyond(&self, other: &Rights) -> Vec<String> {
-        let mut gains = Vec::new();
-        if other.role == ClientRole::Admin {
-            return gains;
-        }
-        if self.role != other.role && self.role != ClientRole::Reader {
-            gains.push(format!("the role {}", self.role.word()));
-        }
-        gains.extend(self.keys_beyond(other));
-        if self.backups && !other.backups {
-            gains.push("backups".to_owned());
-        }
-        gains
-    }
-
-    /// The keys that these rights allow and `other` does not.
-    pub fn keys_beyond(&self, other: &Rights) -> Option<String> {
-        if other.prefixes.is_empty() {
-            return None;
-        }
-        if self.prefixes.is_empty() {
-            return Some("all keys".to_owned());
-        }
-        let is_new = |prefix: &&String| !other.prefixes.iter().any(|allowed| prefix.starts_with(allowed));
-        let new: Vec<&str> = self.prefixes.iter().filter(is_new).map(String::as_str).collect();
-        (!new.is_empty()).then(|| format!("keys that begin with {}", new.join(" ")))
-    }
+fn undeclared(name: &str, declarations: &Declarations) -> Failure {
+    let names: Vec<&str> = declarations.clients.keys().map(String::as_str).collect();
+    let cause = if names.is_empty() {
+        "the cluster has no declared clients".to_owned()
+    } else {
+        format!("the declared clients are: {}", names.join(" "))
+    };
+    Failure::new(Code::Usage, format!("{name} is not a declared client, and --role is missing")).cause(cause).fix((
+        format!("add `{name}: {{role: client}}` under `clients:` in the cluster file, and apply it; or: "),
+        raftctl("cert issue").with(format_args!("--role client --name {name}")),
+    ))
 }
 
 impl Earlier {
@@ -77,6 +84,30 @@ impl Earlier {
     }
 }
 
+/// Declares the known clients that are not declared yet, so that each of their certificates keeps its rights. Returns
+/// their names, and why others could not be declared.
+pub fn declare_known(declarations: &mut Declarations, known: &[KnownClient]) -> (Vec<String>, Vec<String>) {
+    let mut merged: BTreeMap<&str, Rights> = BTreeMap::new();
+    for client in known.iter().filter(|client| !declarations.clients.contains_key(&client.name)) {
+        let rights = Rights::of_known(client);
+        let both = merged.get(client.name.as_str()).unwrap_or(&rights).including(&rights);
+        merged.insert(&client.name, both);
+    }
+    let mut added = Vec::new();
+    let mut problems = Vec::new();
+    for (name, rights) in merged {
+        declarations.clients.insert(name.to_owned(), Declaration::new(rights, None));
+        match declarations.validate() {
+            Ok(()) => added.push(name.to_owned()),
+            Err(cause) => {
+                declarations.clients.remove(name);
+                problems.push(format!("{name} cannot be declared, because {cause}"));
+            }
+        }
+    }
+    (added, problems)
+}
+
 #[cfg(test)]
 mod tests {
     use ClientRole::{Admin, Client, Reader};
@@ -84,7 +115,7 @@ mod tests {
     use super::*;
 
     fn rights(role: ClientRole, prefixes: &[&str], backups: bool) -> Rights {
-        Rights { role, prefixes: prefixes.iter().map(|prefix| (*prefix).to_owned()).collect(), backups }
+        Rights::new(role, prefixes.iter().map(|prefix| (*prefix).to_owned()).collect(), backups)
     }
 
     #[test]
@@ -105,5 +136,48 @@ mod tests {
         let earlier = Earlier { rights: vec![rights(Client, &["shop/"], false), wide.clone()], doubt: None };
         assert_eq!(earlier.narrower_than(&wide).unwrap().prefixes, ["shop/"]);
         assert_eq!(Earlier::default().narrower_than(&wide), None);
+    }
+
+    #[test]
+    fn options_can_only_narrow_a_declaration() {
+        let declarations = Declarations::from_text(r#"{"clients":{"shop":{"role":"client","prefixes":["a/","b/"]}}}"#);
+        let grant = |name: &str, role, prefixes: &[&str], backups| {
+            let prefixes = prefixes.iter().map(|&prefix| prefix.to_owned()).collect();
+            AskedRights { role, prefixes, backups }.grant(name, &declarations)
+        };
+        let whole = grant("shop", None, &[], false).unwrap();
+        assert!(whole.follows_declaration && whole.rights == declarations.clients["shop"].rights);
+        assert_eq!(grant("shop", Some(ClientRole::Client), &["b/", "a/"], false).unwrap(), whole);
+        assert!(!grant("shop", None, &["a/x"], false).unwrap().follows_declaration);
+        assert_eq!(grant("shop", Some(ClientRole::Reader), &[], false).unwrap().rights.prefixes, ["a/", "b/"]);
+        assert!(grant("shop", Some(ClientRole::Admin), &[], false).is_err());
+        assert!(grant("shop", None, &["a"], false).is_err());
+        assert!(grant("shop", None, &[], true).is_err());
+        assert!(grant("other", None, &[], false).is_err());
+        assert!(!grant("other", Some(ClientRole::Admin), &[], false).unwrap().is_declared);
+    }
+
+    #[test]
+    fn a_known_client_is_declared_with_the_rights_of_all_its_certificates() {
+        let known = |name: &str, role: &str, prefix: &str| {
+            let mut client = KnownClient::default();
+            client.name = name.to_owned();
+            client.role = role.to_owned();
+            client.prefixes = vec![prefix.to_owned()];
+            client
+        };
+        let mut declarations = Declarations::from_text(r#"{"clients":{"shop":{"role":"reader"}}}"#);
+        let all = [
+            known("app", "client", "a/"),
+            known("app", "reader", "b/"),
+            known("shop", "client", "c/"),
+            known("cli", "reader", "d/"),
+        ];
+        let (added, problems) = declare_known(&mut declarations, &all);
+        assert_eq!((added, problems.len()), (vec!["app".to_owned()], 1));
+        assert_eq!(
+            declarations.text(),
+            r#"{"clients":{"app":{"role":"client","prefixes":["a/","b/"]},"shop":{"role":"reader"}}}"#
+        );
     }
 }

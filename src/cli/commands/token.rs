@@ -13,7 +13,8 @@ use crate::base::arguments::{are_on_one_machine, node_name, timeout};
 use crate::base::facts;
 use crate::connection::admin;
 use crate::connection::invitations::{invitations, invite, table};
-use crate::connection::{members, remote};
+use crate::connection::members;
+use crate::connection::own_rights;
 use crate::targets::selection;
 use crate::terminal::output::object;
 
@@ -131,8 +132,8 @@ fn create(context: &Context, arguments: &CreateArgs) -> Result<Exit, Failure> {
 }
 
 fn list(context: &Context) -> Result<Exit, Failure> {
-    remote::refuse_limited(context, "the request for the invitations")?;
     let view = members::look(context)?;
+    own_rights::refuse_limited(context, &view.config, "the request for the invitations")?;
     let listed = invitations(&view);
     if !context.printer.is_table() {
         context.printer.document("raftctl.token-list/v1", &serde_json::json!({ "invitations": listed }))?;

@@ -18,6 +18,7 @@ pub(crate) mod members;
 pub(crate) mod new_member;
 pub mod old_witness;
 pub(crate) mod outage;
+pub mod own_rights;
 pub(crate) mod recording;
 pub mod remote;
 pub(crate) mod renewal;

@@ -187,15 +187,6 @@ pub fn read_with_client<T>(
     block_on_read(what, with_client(context, node, work))
 }
 
-/// Refuses a limited identity. Nodes leave out of the configuration what it may not know, so a list would seem empty.
-pub fn refuse_limited(context: &Context, what: &str) -> Result<(), Failure> {
-    // The request itself reports an identity that cannot be read.
-    let Ok(identity) = Identity::load(&selection::target(context)?.identity) else { return Ok(()) };
-    let Some(prefixes) = &identity.facts().prefixes else { return Ok(()) };
-    let because = format!("this identity is limited to keys that begin with {prefixes}");
-    Err(failure(what, &ClientError::Forbidden { because }))
-}
-
 /// The options for any number of clients of the selected cluster; the same errors as `open`.
 pub async fn options(context: &Context, node: Option<&str>) -> Result<ClientOptions, Failure> {
     let mut target = selection::target(context)?;
@@ -381,7 +372,7 @@ async fn options_with(
 /// Replaces a client's certificate that will soon expire, if the nodes are on this machine and one of them has the key
 /// that signs. Users who name an identity have to renew it themselves.
 fn renewed(context: &Context, target: &Target, identity: Identity) -> Result<Identity, Failure> {
-    let is_of_client = matches!(identity.subject(), Subject::Client { .. });
+    let is_of_client = matches!(identity.subject(), Subject::Client { .. }) && identity.facts().external.is_none();
     let Some(cluster) = target.cluster.as_ref().filter(|_| is_of_client && context.global.identity.is_none()) else {
         return Ok(identity);
     };
@@ -441,10 +432,13 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
                 let token = raftctl("token create").with("--replace NODE");
                 ("replace the node, with a token from an admin: ", token).into()
             }
+            false if identity.facts().external.is_some() => "get a new one from the CA that has issued it".into(),
             false => (raftctl("explain").with(Code::ClientExpired), " explains how to get a new one").into(),
         }));
     }
-    if left_s < CERTIFICATE_NOTED_S && !is_of_node && identity.facts().renewable_since_s.is_none() {
+    // The certificates of a company's CA often last only a day, and its own tools renew them.
+    let is_renewed = is_of_node || identity.facts().renewable_since_s.is_some() || identity.facts().external.is_some();
+    if left_s < CERTIFICATE_NOTED_S && !is_renewed {
         let days = left_s / (24 * 3_600);
         let expires = format!("the certificate of this client expires in {}; ", counted(days, "day"));
         let advice =

@@ -6,7 +6,7 @@ use raftctl_admin::settings::CHANGE;
 use raftctl_client::Client;
 use raftctl_cluster::shared_settings;
 use raftctl_diagnostic::Failure;
-use raftctl_raft::LogId;
+use raftctl_raft::{Config, LogId};
 
 use crate::Context;
 use crate::connection::{admin, remote};
@@ -20,8 +20,8 @@ pub async fn bring_into_force(context: &Context, client: &mut Client, wanted: &[
     shared_settings::bring_into_force(&mut admin::of(context, client), wanted).await
 }
 
-pub async fn shared_in_force(context: &Context, client: &mut Client) -> BTreeMap<String, String> {
-    shared_settings::in_force(&mut admin::of(context, client)).await
+pub async fn shared_in_force(context: &Context, client: &mut Client, config: &Config) -> BTreeMap<String, String> {
+    shared_settings::in_force(&mut admin::of(context, client), config).await
 }
 
 /// Refuses the witness of another cluster for a new one, before `--fresh` has deleted anything. The leader finds all other

@@ -96,7 +96,7 @@ pub(super) fn ask_leader(access: &Access, patience: Patience) -> Result<Leader, 
     remote::read_with_client(context, None, WHAT, async |client| {
         let config = members::view(context, client).await?.config;
         let settings = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
-        let settings = Shared::of(&settings.map_err(|error| remote::failure(WHAT, &error))?).facts();
+        let settings = Shared::of(&settings.map_err(|error| remote::failure(WHAT, &error))?, &config).facts();
         Ok(Leader { name: None, config, settings })
     })
 }

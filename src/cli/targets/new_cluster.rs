@@ -17,6 +17,7 @@ use raftctl_kv::codec::Settings;
 use raftctl_node::wall_ms;
 use raftctl_raft::Index;
 use raftctl_storage::layout;
+use raftctl_transport::identity::Declarations;
 
 use crate::base::files::{create_home, refuse_used};
 use crate::targets::node_settings::NodeSettings;
@@ -34,6 +35,8 @@ pub struct SingleNode<'a> {
     pub settings: &'a NodeSettings,
     /// `raft:` and `limits:` of the cluster.
     pub shared: Settings,
+    /// Who may use the cluster; with none, the clients of the backup.
+    pub declarations: Option<Declarations>,
     /// The node's directory, which does not exist yet or is empty.
     pub directory: &'a Path,
     /// The authority's key stays in the cluster's directory, and the node does not get it.
@@ -80,6 +83,7 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
     let mut spec = spec::read(&source, None, &[]).map_err(|error| Failure::from(&error))?;
     let NodeSettings { listen, advertise, http, etcd, program, storage, keep_logs_bytes, .. } = wanted.settings;
     spec.settings = wanted.shared.clone();
+    spec.declarations.clone_from(&wanted.declarations);
     // With port 0, the advertised address is known only after a free port was picked.
     let advertise = (*advertise != listen.to_string()).then(|| advertise.clone());
     let (program, listen) = (program.clone(), Some(*listen));

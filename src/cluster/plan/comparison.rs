@@ -9,6 +9,7 @@ use super::finding::Refusal;
 use super::observed::Observed;
 use super::site::{Node, Site, SiteState};
 use super::steps::{Steps, changes};
+use crate::declared;
 use crate::host_record::AppliedFiles;
 use crate::present::{CurrentMember, PresentState};
 use crate::record::FlatSettings;
@@ -75,7 +76,8 @@ pub(super) fn present_state(observed: &Observed, files: &AppliedFiles, spec: Opt
     if let Some(spec) = spec.filter(|_| is_restoring) {
         // A restored node has the settings of the backup. They give way to the file, unless they are inherited.
         let first = crate::spec::shared_facts(spec.first_settings());
-        let replaced = settings.clone().into_iter().filter(|(key, value)| first.get(key) != Some(value));
+        let is_replaced = |(key, value): &(String, String)| !declared::is_key(key) && first.get(key) != Some(value);
+        let replaced = settings.clone().into_iter().filter(is_replaced);
         earlier_files.push(spec.facts().into_iter().chain(replaced).collect());
     }
     let are_all_here = observed.known_config().is_some() && members.iter().all(|member| member.config.is_some());

@@ -192,7 +192,9 @@ pub(super) fn create(
     let member =
         Member { id: node.id, name: node.name.clone(), address: node.address.clone(), storage: Default::default() };
     settings.insert(WITNESS.key.to_owned(), WITNESS.text(&None));
-    hosts.leader = Ok(Leader { name: None, config: Config::of(vec![member], Vec::new()), settings });
+    let entry_version = first.release.hold.unwrap_or(first.release.binary.understands());
+    let config = Config { entry_version, ..Config::of(vec![member], Vec::new()) };
+    hosts.leader = Ok(Leader { name: None, config, settings });
     if let Some(site) = hosts.sites.iter_mut().find(|site| site.route == first.route) {
         (site.state, site.record) = (SiteState::Member(node), Some(record));
     }

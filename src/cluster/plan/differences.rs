@@ -8,6 +8,7 @@ use core::net::SocketAddr;
 
 use super::order::NodeUpdate;
 use super::steps::JoiningNode;
+use crate::declared;
 use crate::present::{CurrentMember, PresentState};
 use crate::record::FlatSettings;
 use crate::spec::{
@@ -118,6 +119,7 @@ pub(super) fn find(spec: &Spec, present: &PresentState) -> Found {
     comparison.roles(&mut found);
     comparison.configs(&mut found);
     found.settings = comparison.settings(&mut found);
+    comparison.clients(&mut found);
     for one in found.differences.iter_mut().filter(|one| one.edited) {
         one.variables = spec.variables_of(&one.key).to_vec();
     }
@@ -154,8 +156,10 @@ pub(super) struct Found {
     pub joining: Vec<JoiningNode>,
     pub removed: Vec<String>,
     pub updates: Vec<NodeUpdate>,
-    /// New values of `raft:` and `limits:`.
+    /// New values of cluster-wide settings.
     pub settings: FlatSettings,
+    /// Who loses all access through them.
+    pub locked_out: Vec<String>,
 }
 
 impl Found {
@@ -328,7 +332,7 @@ impl Comparison<'_> {
     /// Compares `raft:` and `limits:`, and returns the values to change.
     fn settings(&self, found: &mut Found) -> FlatSettings {
         let mut changed = FlatSettings::new();
-        for (key, now) in self.now.iter().filter(|(key, _)| is_shared(key)) {
+        for (key, now) in self.now.iter().filter(|(key, _)| is_shared(key) && !declared::is_key(key)) {
             // A file that an older version applied does not have all keys.
             let is_set = self.spec.given.contains(key);
             let is_other = |was: &String| was != now && (is_set || !FORMER_DEFAULTS.contains(&(key, was)));
@@ -347,5 +351,32 @@ impl Comparison<'_> {
             found.add(Difference { key: key.clone(), was, is, edited, cost, nodes, variables });
         }
         changed
+    }
+
+    /// Compares who may use the cluster. Without an earlier file, a file that says so is compared as a whole, because a
+    /// client that it no longer lists must lose its access.
+    fn clients(&self, found: &mut Found) {
+        let in_force = Some(&self.present.settings).filter(|settings| !settings.is_empty());
+        let is_whole = self.spec.declarations.is_some() && self.before.iter().any(|facts| facts.is_empty());
+        for key in declared::keys_in(self.before.iter().copied().chain(in_force).chain([&self.now])) {
+            let now = declared::value_in(&self.now, key);
+            let other_value = |facts| Some(declared::value_in(facts, key)).filter(|value| *value != now);
+            let in_earlier_file = self.before.iter().copied().find_map(other_value);
+            let Some(was) = in_force.map_or(in_earlier_file, other_value) else { continue };
+            let edited = is_whole || in_earlier_file.is_some();
+            if edited {
+                found.settings.insert(key.to_owned(), now.to_owned());
+                found.locked_out.extend(declared::locked_out(key, was, now));
+            }
+            found.add(Difference {
+                key: key.to_owned(),
+                was: Some(declared::shown(key, was)),
+                is: Some(declared::shown(key, now)),
+                edited,
+                cost: Cost::Nothing,
+                nodes: Vec::new(),
+                variables: Vec::new(),
+            });
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use raftctl_raft::{NodeId, with_predecessor_name_restored};
+use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, NodeId, with_predecessor_name_restored};
 
 use super::action::{Action, Change, Check, Condition, SiteAction, Start, WorkstationAction};
 use super::changes::{Changes, reorder, resolved};
@@ -12,8 +12,9 @@ use super::observed::{Leader, NoLeader, Observed};
 use super::order::NodeUpdate;
 use super::readiness::{self, PlannedNode, Readiness};
 use super::site::{Node, Service, Site, routes};
-use super::steps::{Risk, Step};
+use super::steps::{Risk, Step, Steps};
 use super::{FileGoal, Plan, addresses, creation, has_created, has_waited, old_nodes, releases};
+use crate::declared;
 use crate::spec::Spec;
 
 /// Needs an answer from every host that `Observed::require_all` asks for.
@@ -94,6 +95,7 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
     }
     plan.questions.extend(addresses::moves(observed, spec));
     plan.questions.extend(steps.risks().into_iter().map(Question::Change));
+    plan.refuse(refuse_clients(observed, &steps, done));
     match &observed.leader {
         _ if !policy.has_services && !has_waited(done) => changes.start_processes(&mut plan, spec)?,
         Ok(leader) => {
@@ -116,6 +118,15 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
     plan.steps = steps;
     plan.warn_of_drift();
     Ok(plan)
+}
+
+/// Refuses declared clients that a member would ignore. A local node starts with the binary of this command, so the
+/// entry version may still rise then, and the change itself is refused if it does not.
+fn refuse_clients(observed: &Observed, steps: &Steps, done: &[Action]) -> Option<Refusal> {
+    let version = observed.config()?.entry_version;
+    let may_rise = !observed.policy().has_services && (!steps.start.is_empty() || has_waited(done));
+    let declares = steps.settings().any(|(key, _)| declared::is_key(key));
+    (declares && version < ENTRY_VERSION_OF_DECLARATIONS && !may_rise).then_some(Refusal::ClientsNeedUpgrade(version))
 }
 
 /// Finds a learner that was to replace a member, and is not on its host in the file. Returns its name, and the hosts

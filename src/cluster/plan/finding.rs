@@ -238,6 +238,8 @@ pub enum Refusal {
         count: usize,
         elsewhere: usize,
     },
+    /// The file declares clients, and the log has this older entry version.
+    ClientsNeedUpgrade(u16),
     /// Each plan has led to another one.
     NotSettling,
 

@@ -3,7 +3,7 @@
 //! Their processes start and join without a plan. So only settings, roles and removals are left, and each is a goal of
 //! its own: if the cluster refuses one, the others still apply.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftctl_formation::ordinal;
 use raftctl_raft::Member;
@@ -17,6 +17,7 @@ use super::finding::{Refusal, Warning};
 use super::observed::{Leader, NoLeader, Observed};
 use super::site::Site;
 use super::steps::{Step, Steps, changes};
+use crate::declared;
 use crate::host_record::AppliedFiles;
 use crate::present::PresentState;
 use crate::record::FlatSettings;
@@ -37,8 +38,10 @@ impl PodGoal {
     /// The goals that make a cluster match this file.
     pub fn of_file(file: &Spec) -> Vec<PodGoal> {
         let facts = file.facts();
-        let mut sections: Vec<&str> = facts.keys().filter(|key| is_shared(key)).map(|key| section_of(key)).collect();
-        sections.dedup();
+        let mut sections: BTreeSet<&str> =
+            facts.keys().filter(|key| is_shared(key)).map(|key| section_of(key)).collect();
+        // A file without any client has no facts about them.
+        sections.insert(declared::CLIENTS);
         let settings = |section: &str| PodGoal::Settings { file: Box::new(file.clone()), section: section.to_owned() };
         sections.into_iter().map(settings).chain([PodGoal::Roles(Box::new(file.clone()))]).collect()
     }
@@ -72,6 +75,8 @@ fn roles(file: &Spec, observed: &Observed) -> Result<Plan, Refusal> {
 #[derive(Debug, Default)]
 pub struct Section {
     pub changes: Vec<Difference>,
+    /// The new values of `changes`, which show certificates only by their names.
+    values: FlatSettings,
     /// Values that the file does not set, and that return to their defaults because they conflict with the changes.
     pub resets: Vec<Difference>,
     /// The other values that the file does not set.
@@ -81,18 +86,18 @@ pub struct Section {
 impl Section {
     /// The changes and the resets, each as `KEY=VALUE`.
     pub fn assignments(&self) -> Vec<String> {
-        self.changes
-            .iter()
-            .chain(&self.resets)
-            .map(|new| assignment(&new.key, new.is.as_deref().unwrap_or_default()))
-            .collect()
+        self.new_values().iter().map(|(key, value)| assignment(key, value)).collect()
+    }
+
+    fn new_values(&self) -> FlatSettings {
+        let resets = self.resets.iter().map(|new| (new.key.clone(), new.is.clone().unwrap_or_default()));
+        self.values.clone().into_iter().chain(resets).collect()
     }
 
     fn into_plan(self) -> Plan {
         let mut plan = Plan::default();
         if !self.changes.is_empty() {
-            let value = |new: &Difference| (new.key.clone(), new.is.clone().unwrap_or_default());
-            plan.push(Change::Settings(self.changes.iter().chain(&self.resets).map(value).collect()));
+            plan.push(Change::Settings(self.new_values()));
         }
         plan.steps.differences = self.changes;
         plan.warnings = self.kept.into_iter().map(Warning::NotInForce).collect();
@@ -139,7 +144,7 @@ impl Replicas {
 }
 
 fn section_of(key: &str) -> &str {
-    key.split('.').next().unwrap_or_default()
+    if declared::is_key(key) { declared::CLIENTS } else { key.split('.').next().unwrap_or_default() }
 }
 
 /// The sections in which the settings in force differ from the file, by their names.
@@ -150,8 +155,11 @@ pub fn settings(file: &Spec, in_force: &FlatSettings) -> BTreeMap<String, Sectio
         settings: in_force.clone(),
         ..PresentState::default()
     };
-    let differences = changes(file, &present).differences;
-    for difference in differences.into_iter().filter(|difference| is_shared(&difference.key)) {
+    let steps = changes(file, &present);
+    for (key, value) in steps.settings() {
+        sections.entry(section_of(key).to_owned()).or_default().values.insert(key.clone(), value.clone());
+    }
+    for difference in steps.differences.into_iter().filter(|difference| is_shared(&difference.key)) {
         let section = sections.entry(section_of(&difference.key).to_owned()).or_default();
         if difference.edited { &mut section.changes } else { &mut section.kept }.push(difference);
     }
@@ -159,9 +167,9 @@ pub fn settings(file: &Spec, in_force: &FlatSettings) -> BTreeMap<String, Sectio
     sections
 }
 
-/// `KEY=VALUE` as in `--set`, where `$` begins a variable.
+/// `KEY=VALUE` as in `--set`.
 pub fn assignment(key: &str, value: &str) -> String {
-    format!("{key}={}", value.replace('$', "$$"))
+    format!("{key}={value}")
 }
 
 fn reset_conflicts(section: &mut Section, in_force: &FlatSettings) {

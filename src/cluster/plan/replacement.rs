@@ -11,9 +11,11 @@ use super::finding::{MissingWrites, Question, RestoreLoss, Warning};
 use super::remains::{Log, Remains};
 use super::witness::{NamedWitness, Source};
 use super::{BackupFacts, Plan};
+use crate::declared;
 use crate::host_record::AppliedFiles;
 use crate::inventory::{Fate, LifeEvent, Part, Placement};
 use crate::record::FlatSettings;
+use crate::shared_settings::{Difference, differences};
 use crate::spec::{Spec, WITNESS, shared_facts};
 
 /// The writes in a log that a new cluster lacks, if it has begun with the `kept` entries of the same cluster.
@@ -121,7 +123,8 @@ impl<'a> Replacement<'a> {
             let fate = fate_of(part);
             match part {
                 Part::Data if fate == Fate::Replaced => found.questions.extend(self.question_about_backup()),
-                Part::Settings if fate == Fate::Replaced => found.warnings.extend(self.reset_settings()),
+                Part::Settings if fate == Fate::Replaced => found.warnings.extend(self.reset_settings(false)),
+                Part::Declarations if fate == Fate::Replaced => found.warnings.extend(self.reset_settings(true)),
                 Part::Clients if fate == Fate::LockedOut => found.lockout = Some(Warning::ClientsLockedOut),
                 Part::Witness => {
                     let closes = fate == Fate::Closed;
@@ -135,7 +138,7 @@ impl<'a> Replacement<'a> {
                     found.delivers_secrets |= self.has_archive && fate == Fate::Delivered;
                 }
                 // Their other fates need nothing.
-                Part::Data | Part::Settings | Part::Clients | Part::Archive => {}
+                Part::Data | Part::Settings | Part::Declarations | Part::Clients | Part::Archive => {}
                 // These are in the directories of the nodes, and are created and deleted with them.
                 Part::Authority | Part::Revocations | Part::EtcdUsers | Part::JoinTokens | Part::Program => {}
                 // The actions for each site deal with these.
@@ -153,15 +156,19 @@ impl<'a> Replacement<'a> {
         Some(Question::Restore(restore_losses(backup, self.old_id, self.remains?)))
     }
 
-    /// The settings of the backup that a restored cluster does not get.
-    fn reset_settings(&self) -> Vec<Warning> {
+    /// The settings of the backup that a restored cluster does not get: those about clients, or the others.
+    fn reset_settings(&self, of_clients: bool) -> Vec<Warning> {
         let NewData::Backup { backup, spec } = self.data else { return Vec::new() };
+        if of_clients && spec.declarations.is_none() {
+            return Vec::new();
+        }
         let facts: FlatSettings = spec.facts().into_iter().chain(shared_facts(spec.first_settings())).collect();
-        let changed = backup.settings.iter().filter_map(|(key, was)| {
-            let is = facts.get(key).filter(|is| *is != was)?;
-            Some(Warning::SettingReset { key: key.clone(), was: was.clone(), is: is.clone() })
-        });
-        changed.collect()
+        let mut changed = differences(&backup.settings, &facts);
+        changed.retain(|difference| declared::is_key(&difference.key) == of_clients);
+        changed
+            .into_iter()
+            .map(|Difference { key, from, to }| Warning::SettingReset { key, was: from, is: to })
+            .collect()
     }
 
     /// Closes the witnesses, and asks about each.

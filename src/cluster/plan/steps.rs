@@ -49,6 +49,8 @@ pub struct Steps {
     voters: Vec<String>,
     /// Whether the cluster has a witness, with which one of two voters can go on without the other.
     has_witness: bool,
+    /// Who loses all access.
+    locked_out: Vec<String>,
 }
 
 /// A node that will join the cluster.
@@ -91,6 +93,8 @@ pub enum Risk {
     Outage(Vec<String>),
     /// These nodes no longer sync their logs.
     UnsafeSync(Vec<String>),
+    /// These holders of certificates or passwords can no longer use the cluster.
+    LockOut(String),
 }
 
 impl Risk {
@@ -100,6 +104,7 @@ impl Risk {
         match self {
             Risk::Remove(name) => format!("remove {name}{data}"),
             Risk::Replace { old, new } => format!("remove {old}{data} once {new} has replaced it"),
+            Risk::LockOut(clients) => format!("lock out {clients}"),
             Risk::Demote(name) => format!("demote {name} to learner"),
             Risk::Outage(names) => format!("restart {}, while the cluster accepts no writes", names.join(" ")),
             Risk::UnsafeSync(names) => format!("let {} lose acknowledged writes if the machine fails", names.join(" ")),
@@ -140,7 +145,7 @@ pub(super) fn scale(wanted: usize, present: &PresentState) -> Steps {
 
 /// The steps that let an existing cluster match an edited description.
 pub(super) fn changes(spec: &Spec, present: &PresentState) -> Steps {
-    let Found { differences, promoted, demoted, joining, removed, updates, settings } =
+    let Found { differences, promoted, demoted, joining, removed, updates, settings, locked_out } =
         differences::find(spec, present);
     let is_voter = |one: &&CurrentMember| one.role != Some(MemberRole::Learner) && !one.is_pending_voter;
     let voters = present.members.iter().filter(is_voter).map(|one| one.name.clone()).collect();
@@ -162,6 +167,7 @@ pub(super) fn changes(spec: &Spec, present: &PresentState) -> Steps {
         is_complete: present.is_complete,
         voters,
         has_witness,
+        locked_out,
         ..Steps::default()
     }
 }
@@ -187,6 +193,14 @@ impl Steps {
 
     pub(super) fn joining(&self) -> impl Iterator<Item = &JoiningNode> {
         self.changes.iter().filter_map(|step| if let Step::Join(node) = step { Some(node) } else { None })
+    }
+
+    /// The new values of cluster-wide settings.
+    pub(super) fn settings(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.changes
+            .iter()
+            .filter_map(|step| if let Step::Settings(values) = step { Some(values) } else { None })
+            .flatten()
     }
 
     /// The new settings of present nodes.
@@ -222,6 +236,7 @@ impl Steps {
         risks.extend(
             self.differences.iter().find(is_unsafe).map(|difference| Risk::UnsafeSync(difference.nodes.clone())),
         );
+        risks.extend(self.locked_out.iter().cloned().map(Risk::LockOut));
         risks
     }
 

@@ -20,6 +20,8 @@ pub(super) enum Measure {
     Rotate,
     /// The new CA locks them out, so the operator gets a list of them.
     ListClients,
+    /// The thief may have changed it, so the operator confirms it, and it must then stay the same.
+    Confirm,
     /// Only the operator can replace it, and is warned if the cluster uses it.
     Warn(SecretKind),
 }
@@ -68,6 +70,7 @@ fn measure(part: Part) -> Measure {
         Part::SharedSecret => Measure::Require(Precondition::NewSharedSecret),
         Part::JoinTokens => Measure::Revoke(Grant::JoinTokens),
         Part::Authority | Part::Context => Measure::Rotate,
+        Part::Declarations => Measure::Confirm,
         Part::Clients => Measure::ListClients,
         Part::Archive | Part::ArchiveKey | Part::ArchiveCredentials => Measure::Warn(SecretKind::Backup),
         Part::Witness => Measure::Warn(SecretKind::Witness),
@@ -127,7 +130,7 @@ mod tests {
         for part in Part::ALL.iter().copied() {
             let fate = match measure(part) {
                 Measure::Keep => Fate::Kept,
-                Measure::Require(_) | Measure::Warn(_) => Fate::LeftToOperator,
+                Measure::Require(_) | Measure::Confirm | Measure::Warn(_) => Fate::LeftToOperator,
                 Measure::Revoke(_) => Fate::Dropped,
                 Measure::Rotate => Fate::Replaced,
                 Measure::ListClients => Fate::LockedOut,

@@ -17,6 +17,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::{InvitationId, Member, TrustChange};
+use raftctl_transport::identity::Declarations;
 
 pub use measures::StolenSecret;
 use measures::{Grant, Measure};
@@ -35,11 +36,11 @@ pub enum TheftEvent<'a> {
 }
 
 /// Replaces the CA at once, and revokes what leads to the new one. `external` is the directory of a CA whose key the
-/// nodes do not have. `confirmed` are the members that the user knows to be their own.
+/// nodes do not have. `confirmed` has the members and the clients that the user knows to be their own.
 pub async fn lock_out(
     access: &impl Access,
     external: Option<&Path>,
-    confirmed: &[Member],
+    confirmed: &Survey,
     on_event: &dyn Fn(TheftEvent<'_>),
 ) -> Result<Rotated, Failure> {
     let mut session = Session::open(access).await?;
@@ -60,16 +61,20 @@ pub async fn lock_out(
     Ok(Rotated { renewed, ..finished })
 }
 
-/// Revokes everything that admits a node, and checks that none has joined since the user confirmed the members.
-async fn revoke_grants(session: &mut Session<'_, impl Access>, confirmed: &[Member]) -> Result<(), Failure> {
+/// Revokes everything that admits a node, and checks that the members and clients are still the confirmed ones.
+async fn revoke_grants(session: &mut Session<'_, impl Access>, confirmed: &Survey) -> Result<(), Failure> {
     for measure in measures::all() {
         let Measure::Revoke(grant) = measure else { continue };
         match grant {
             Grant::JoinTokens => revoke_tokens(session).await?,
         }
     }
-    let present = session.admin().configuration().await?.config.members;
-    refuse_newcomers(&present, confirmed)
+    let present = session.admin().configuration().await?.config;
+    if Declarations::of(&present) != confirmed.declarations {
+        return Err(Failure::new(Code::ThiefMayRenew, "the declared clients have changed in the meantime")
+            .fix(("check them, because the thief may have added some: ", raftctl("config export"))));
+    }
+    refuse_newcomers(&present.members, &confirmed.members)
 }
 
 async fn revoke_tokens(session: &mut Session<'_, impl Access>) -> Result<(), Failure> {

@@ -9,6 +9,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::NodeFacts;
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_raft::Member;
+use raftctl_transport::identity::Declarations;
 
 use super::measures::{self, Measure, Precondition, StolenSecret};
 use super::{TIMEOUT, TheftEvent, thief_may_renew};
@@ -16,6 +17,8 @@ use super::{TIMEOUT, TheftEvent, thief_may_renew};
 /// The cluster before the lock-out.
 pub struct Survey {
     pub members: Vec<Member>,
+    /// Certificates of `client_ca` and passwords do not depend on the CA, so they outlast the lock-out.
+    pub declarations: Declarations,
     /// Members whose version does not report whether they have a shared secret.
     pub unreported: Vec<String>,
     /// The known clients, except the one that the rotation renews. The members forget them with the old CA.
@@ -50,6 +53,7 @@ pub async fn survey(
     let own_serial = &session.own.facts().serial;
     let survey = Survey {
         members: session.view.config.members.clone(),
+        declarations: Declarations::of(&session.view.config),
         unreported: names_with(&members, Readiness::Unreported),
         locked_out: known.clients.into_iter().filter(|client| client.serial != *own_serial).collect(),
         gaps: known.gaps,

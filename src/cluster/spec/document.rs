@@ -2,7 +2,7 @@
 
 use core::fmt;
 use std::borrow::Cow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use raftctl_storage::layout::BackupConfig;
 use serde_yaml::Value;
@@ -65,13 +65,18 @@ impl Document {
         Document { origin, text, written, variables: Vec::new(), overridden: Vec::new() }
     }
 
-    /// Makes the path of the key file absolute. One in the cluster file begins in the directory of that file.
+    /// Makes the path of the key file absolute.
     pub(super) fn with_key_path(&self, backup: &BackupConfig) -> BackupConfig {
-        let is_in_file = self.option_at(&["backup", "key_file"].map(|key| Step::Key(key.to_owned()))).is_none();
-        let directory = Path::new(&self.origin).parent().filter(|_| is_in_file).unwrap_or(Path::new(""));
-        let directory = Path::new(".").join(directory).canonicalize().unwrap_or_else(|_| directory.to_path_buf());
-        let key_file = backup.key_file.as_ref().map(|file| directory.join(file).display().to_string());
+        let at = ["backup", "key_file"].map(|key| Step::Key(key.to_owned()));
+        let key_file = backup.key_file.as_ref().map(|file| self.path_at(&at, file).display().to_string());
         BackupConfig { key_file, ..backup.clone() }
+    }
+
+    /// The path that the value at `at` means. One in the cluster file begins in the directory of that file.
+    pub(super) fn path_at(&self, at: &[Step], path: &str) -> PathBuf {
+        let is_in_file = self.option_at(at).is_none();
+        let directory = Path::new(&self.origin).parent().filter(|_| is_in_file).unwrap_or(Path::new(""));
+        Path::new(".").join(directory).canonicalize().unwrap_or_else(|_| directory.to_path_buf()).join(path)
     }
 
     /// Notes that an option has replaced the value at `path`.
@@ -186,9 +191,9 @@ impl Document {
         (written, true)
     }
 
-    /// The option that has replaced the value at `at`. Of several, the last one counts.
+    /// The option that has replaced the value at `at`, or one around it. Of several, the last one counts.
     pub(super) fn option_at(&self, at: &[Step]) -> Option<&str> {
-        self.overridden.iter().rfind(|(path, _)| path == at).map(|(_, option)| option.as_str())
+        self.overridden.iter().rfind(|(path, _)| at.starts_with(path)).map(|(_, option)| option.as_str())
     }
 
     pub(super) fn variables_at(&self, at: &[Step]) -> &[String] {

@@ -5,6 +5,7 @@
 //! ignored.
 
 pub mod characters;
+mod clients;
 mod document;
 mod error;
 mod hosts;
@@ -29,6 +30,9 @@ use raftctl_kv::codec::settings::Settings;
 use raftctl_storage::layout::{
     self, BackupConfig, EtcdAddress, HTTP_DEFAULT, KEEP_LOGS_BYTES_DEFAULT, NodeFile, ProgramCommand, StorageSection,
 };
+use raftctl_transport::identity::Declarations;
+
+use crate::declared;
 
 pub use document::ValueOrigin;
 pub use error::SpecError;
@@ -60,6 +64,8 @@ pub struct Spec {
     pub settings: Settings,
     /// Address of the witness with which one of two voters can go on alone.
     pub witness: Option<String>,
+    /// Who may use the cluster; none if the file does not say.
+    pub declarations: Option<Declarations>,
     /// Keys that the file or an option sets, such as `http`, `storage.sync` and `nodes.n1.http`. All others have their
     /// defaults.
     pub given: BTreeSet<String>,
@@ -242,6 +248,7 @@ impl Spec {
         }
         add(WITNESS.key.to_owned(), WITNESS.text(&self.witness));
         facts.extend(shared_facts(&self.settings));
+        facts.extend(self.declarations.iter().flat_map(declared::facts));
         facts
     }
 
@@ -254,7 +261,7 @@ impl Spec {
         facts.sort_by_key(|(key, _)| place(key));
         let known = |(key, value): (String, String)| {
             let origin = self.document.origin_of(&self.path_of(&key));
-            KnownValue { key, value, origin }
+            KnownValue { value: declared::shown(&key, &value), key, origin }
         };
         facts.into_iter().map(known).collect()
     }

@@ -16,6 +16,7 @@ use super::tree::{self, Refusal, VALUES_MAX};
 use super::variables::Lookup;
 use super::{FILE_BYTES_MAX, NODES_MAX, Spec, is_name, text_of_size};
 use super::{table, walk};
+use crate::declared;
 
 /// Maximum number of opening brackets and braces in a file. The time of the parser grows with the square of their
 /// nesting.
@@ -27,8 +28,8 @@ const SIZE_HINT: &str = "a cluster file has only a few lines; create one with `r
 /// file.
 pub(super) const EXTENSION: &str = "x-";
 
-/// Maximum number of `--set` options of one command.
-const OVERRIDES_MAX: usize = 100;
+/// Maximum number of `--set` options. A change of all clients has one for each old name and each new one.
+const OVERRIDES_MAX: usize = 2_000;
 
 /// The source of the description of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -317,6 +318,9 @@ fn place_of_offset(text: &str, offset: usize) -> Place {
 fn parse_override(one: &str) -> Result<(Vec<String>, Value), SpecError> {
     const BYTES_MAX: usize = 1_024;
     let origin = "--set";
+    if let Some((key, text)) = one.split_once('=').filter(|(key, _)| declared::is_key(key)) {
+        return Ok((key.splitn(2, '.').map(str::to_owned).collect(), declared_value(key, text)?));
+    }
     let Some((path, value)) = one.split_once('=').filter(|_| one.len() <= BYTES_MAX) else {
         return Err(SpecError::whole(origin, format!("`{}` is not a setting", shorten(one)))
             .hint("use KEY=VALUE, for example --set raft.election_timeout=2s"));
@@ -338,6 +342,16 @@ fn parse_override(one: &str) -> Result<(Vec<String>, Value), SpecError> {
         text => text.parse::<u64>().map_or_else(|_| Value::String(text.to_owned()), Value::from),
     };
     Ok((steps, value))
+}
+
+/// Clients are the only values with a structure, so their options contain YAML.
+fn declared_value(key: &str, text: &str) -> Result<Value, SpecError> {
+    if key == declared::CLIENT_CA {
+        return Ok(Value::String(text.to_owned()));
+    }
+    let origin = format!("--set {key}");
+    refuse_brackets(&origin, text)?;
+    tree::read(text).map_err(|(refusal, error)| tree_error(&origin, text, refusal, &error))
 }
 
 fn shorten(text: &str) -> String {

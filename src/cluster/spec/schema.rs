@@ -6,6 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
+use super::clients::ROLES;
 use super::read::EXTENSION;
 use super::table::{self, Described, SECTIONS, Slot};
 use super::{MemberRole, NAME_LENGTH_MAX, NODES_MAX};
@@ -26,6 +27,10 @@ const KEYS: &[(&str, &str)] = &[
     ("nodes.http", "Address for the health checks and metrics of this node, instead of the common one"),
     ("nodes.etcd", "Address for the etcd v3 API of this node, instead of the common one"),
     ("nodes.storage", "Storage settings of this node, if different from the others"),
+    ("clients.role", "A reader can read, a client can also write, and an admin can also change the cluster"),
+    ("clients.prefixes", "The client may use only keys that begin with one of these; without them, all keys"),
+    ("clients.backups", "Whether a client without prefixes may save backups and read the log"),
+    ("clients.certificate_name", "The name in certificates of `client_ca`, if it is not that of the client"),
 ];
 
 const DESTINATION: &str = r"^([A-Za-z0-9._]|\[)([A-Za-z0-9._@:/-]|\[|\])*$";
@@ -101,6 +106,28 @@ fn nodes(name: &Value) -> Value {
     described(json!({"anyOf": [count, list, variable()]}), about("nodes"))
 }
 
+fn clients() -> Value {
+    let off = json!({"enum": ["off", false]});
+    let prefixes = json!({"type": "array", "minItems": 1, "items": {"type": "string"}});
+    let client = json!({
+        "type": "object",
+        "required": ["role"],
+        "additionalProperties": false,
+        "properties": {
+            "role": described(one_of(&ROLES), about("clients.role")),
+            "prefixes": described(prefixes, about("clients.prefixes")),
+            "backups": described(Slot::Truth(&mut false).schema(), about("clients.backups")),
+            "certificate_name": described(json!({"type": "string"}), about("clients.certificate_name")),
+        },
+    });
+    json!({
+        "type": ["object", "null"],
+        "additionalProperties": false,
+        "properties": {},
+        "patternProperties": {"^[a-z0-9-]+$": {"anyOf": [client, off]}},
+    })
+}
+
 fn service(address: &str) -> Value {
     json!({"anyOf": [{"enum": ["off", false]}, text(address)]})
 }
@@ -154,7 +181,8 @@ impl Slot<'_> {
             }
             Slot::Program(_) => or_variable(json!({"type": ["string", "boolean"]})),
             Slot::Store(_) => service("^(/|s3:)"),
-            Slot::File(_) => json!({"anyOf": [{"enum": [false]}, {"type": "string"}]}),
+            Slot::Clients(_) => clients(),
+            Slot::File(_) | Slot::ClientCa(_) => json!({"anyOf": [{"enum": [false]}, {"type": "string"}]}),
             Slot::Witness(_) => service(WITNESS_ADDRESS),
         }
     }

@@ -14,10 +14,12 @@ use raftctl_storage::layout::{
     ENTRIES_MAX, EtcdAddress, KEEP_LOGS_BYTES_MAX, ProgramCommand, SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN,
     SNAPSHOT_EVERY_MIN,
 };
+use raftctl_transport::identity::{ClientCa, Declaration, Declarations};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{NodeConfig, duration_text, percent_text, size_text};
+use crate::declared;
 
 /// Sections of a cluster file that contain settings, in the order of `config init`.
 pub(super) const SECTIONS: [&str; 4] = ["raft", "storage", "limits", "backup"];
@@ -87,6 +89,26 @@ pub const WITNESS: Setting<Option<String>> = setting(
     "With two voters: a location outside both machines, such as a directory on a network share, that lets one voter \
      continue when the other is down, or `off`",
 );
+
+/// Who may use the cluster. These stand with its members, and change like cluster-wide settings.
+pub(super) const OF_CLIENTS: &[Setting<Declarations>] = &[
+    setting(
+        declared::CLIENTS,
+        |all| Slot::Clients(&mut all.clients),
+        "Applications and people by name, each with a `role` and perhaps `prefixes`: `shop: {role: client, prefixes: \
+         [shop/]}`",
+    ),
+    setting(
+        declared::CLIENT_CA,
+        |all| Slot::ClientCa(&mut all.client_ca),
+        "PEM file with your company's CA, whose certificates count for declared clients, or `off`",
+    ),
+    setting(
+        declared::PASSWORD_LOGIN,
+        |all| Slot::Truth(&mut all.etcd_password_login),
+        "Admit etcd clients that have a password but no certificate, over TLS, while etcd authentication is enabled",
+    ),
+];
 
 /// Settings of a single node. They take effect when the node starts.
 pub const OF_NODE: &[Setting<NodeConfig>] = &[
@@ -200,6 +222,8 @@ pub(super) enum Slot<'v> {
     /// The address of an archive.
     Store(&'v mut Option<String>),
     File(&'v mut Option<String>),
+    Clients(&'v mut BTreeMap<String, Declaration>),
+    ClientCa(&'v mut ClientCa),
 }
 
 const fn setting<T>(key: &'static str, slot: fn(&mut T) -> Slot<'_>, about: &'static str) -> Setting<T> {
@@ -247,6 +271,9 @@ impl Slot<'_> {
             Slot::Word(value, _) => value.word(),
             Slot::Http(address) => address.map_or_else(|| "off".to_owned(), |address| address.to_string()),
             Slot::Etcd(address) => address.map_or_else(|| "off".to_owned(), |address| address.to_string()),
+            Slot::Clients(clients) => declared::clients_text(clients),
+            Slot::ClientCa(authorities) if authorities.is_empty() => "off".to_owned(),
+            Slot::ClientCa(authorities) => authorities.pem(),
             Slot::Hosts(hosts) if hosts.is_empty() => "off".to_owned(),
             Slot::Hosts(hosts) => hosts.join(","),
             Slot::Program(program) => program.as_ref().map_or("off", |program| &program.command).to_owned(),
@@ -266,6 +293,8 @@ impl Slot<'_> {
             (Slot::Http(to), Slot::Http(from)) => *to = *from,
             (Slot::Etcd(to), Slot::Etcd(from)) => *to = *from,
             (Slot::Hosts(to), Slot::Hosts(from)) => to.clone_from(from),
+            (Slot::Clients(to), Slot::Clients(from)) => to.clone_from(from),
+            (Slot::ClientCa(to), Slot::ClientCa(from)) => to.clone_from(from),
             (Slot::Witness(to), Slot::Witness(from))
             | (Slot::Store(to), Slot::Store(from))
             | (Slot::File(to), Slot::File(from)) => to.clone_from(from),
@@ -312,7 +341,8 @@ pub(super) struct Described {
 
 /// All settings.
 pub(super) fn all() -> Vec<Described> {
-    let of_cluster = OF_CLUSTER.iter().map(described).chain([described(&WITNESS)]);
+    let of_cluster =
+        OF_CLUSTER.iter().map(described).chain(OF_CLIENTS.iter().map(described)).chain([described(&WITNESS)]);
     of_cluster.chain(OF_NODE.iter().map(described)).collect()
 }
 
@@ -324,7 +354,8 @@ fn described<T: Default>(setting: &Setting<T>) -> Described {
 
 /// All keys: first those in sections, then the others.
 pub(super) fn keys() -> Vec<&'static str> {
-    let all = || OF_CLUSTER.iter().map(|one| one.key).chain([WITNESS.key]).chain(OF_NODE.iter().map(|one| one.key));
+    let of_cluster = || OF_CLUSTER.iter().map(|one| one.key).chain(OF_CLIENTS.iter().map(|one| one.key));
+    let all = || of_cluster().chain([WITNESS.key]).chain(OF_NODE.iter().map(|one| one.key));
     let in_section = |section: &'static str| all().filter(move |key| name_in(section, key).is_some());
     SECTIONS.into_iter().flat_map(in_section).chain(all().filter(|key| !key.contains('.'))).collect()
 }
@@ -339,12 +370,13 @@ pub fn is_of_backup(key: &str) -> bool {
     key.starts_with("backup.")
 }
 
-/// Whether a key, or the key of a `KEY=VALUE`, is that of the witness or in a section of cluster-wide settings. The key
-/// itself may be unknown.
+/// Whether a key, or the key of a `KEY=VALUE`, is about the witness or the clients, or in a section of cluster-wide
+/// settings. The key itself may be unknown.
 pub fn is_shared(key: &str) -> bool {
     let key = key.split('=').next().unwrap_or(key);
     let section = key.split_once('.').map(|(section, _)| section);
     key == WITNESS.key
+        || declared::is_key(key)
         || section.is_some_and(|section| OF_CLUSTER.iter().any(|one| name_in(section, one.key).is_some()))
 }
 
@@ -372,7 +404,8 @@ mod tests {
             Slot::Truth(_) => "`true` `false`".to_owned(),
             Slot::Word(_, words) => words.iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(" "),
             Slot::Http(_) | Slot::Etcd(_) | Slot::Witness(_) | Slot::Store(_) => "address, or `off`".to_owned(),
-            Slot::File(_) => "path, or `off`".to_owned(),
+            Slot::File(_) | Slot::ClientCa(_) => "path, or `off`".to_owned(),
+            Slot::Clients(_) => "[clients](../operate/client-access.md)".to_owned(),
             Slot::Hosts(_) => "list".to_owned(),
             Slot::Program(_) => "command, or `off`".to_owned(),
         }
@@ -396,7 +429,7 @@ mod tests {
     fn the_manual_lists_every_setting() {
         let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/settings.md");
         let mut page = std::fs::read_to_string(&path).unwrap();
-        let of_cluster = rows(OF_CLUSTER) + &rows(&[WITNESS]);
+        let of_cluster = rows(OF_CLUSTER) + &rows(OF_CLIENTS) + &rows(&[WITNESS]);
         for table in [manual("cluster-wide setting", &of_cluster), manual("setting of a node", &rows(OF_NODE))] {
             let heading = table.lines().next().unwrap();
             let start =
@@ -430,11 +463,14 @@ mod tests {
             Slot::Word(value, words) => value.choose(words[1]),
             Slot::Http(value) => *value = None,
             Slot::Etcd(value) => *value = Some(EtcdAddress::FREE_LOOPBACK),
+            Slot::Clients(value) => *value = serde_yaml::from_str("shop: {role: client}").unwrap(),
+            Slot::ClientCa(value) => *value = ClientCa::from_pem(&crate::testing::company_ca("Root")).unwrap(),
             Slot::Hosts(value) => value.push("etcd.example".to_owned()),
             Slot::Witness(value) | Slot::Store(value) | Slot::File(value) => *value = Some("/mnt/share".to_owned()),
             Slot::Program(value) => *value = Some(Box::new(ProgramCommand::new("bank", std::path::Path::new("/")))),
         };
         check(OF_CLUSTER, change);
+        check(OF_CLIENTS, change);
         check(&[WITNESS], change);
         check(OF_NODE, change);
     }

@@ -36,8 +36,22 @@ const ENTRY_OVERHEAD_BYTES: u64 = 128 * 1024;
 /// of the former size, so that older cluster files stay valid. A longer entry gets a larger segment.
 const FORMER_VALUE_SIZE_BYTES: u64 = 1 << 20;
 
-pub(super) const TOP_KEYS: &[&str] =
-    &["cluster", "nodes", "witness", "http", "etcd", "etcd_name", "program", "raft", "storage", "limits", "backup"];
+pub(super) const TOP_KEYS: &[&str] = &[
+    "cluster",
+    "nodes",
+    "clients",
+    "client_ca",
+    "etcd_password_login",
+    "witness",
+    "http",
+    "etcd",
+    "etcd_name",
+    "program",
+    "raft",
+    "storage",
+    "limits",
+    "backup",
+];
 pub(super) const NODE_KEYS: &[&str] =
     &["name", "host", "data_dir", "listen", "advertise", "role", "http", "etcd", "storage"];
 /// Word that commands accept in place of a node's name. So no node may have this name.
@@ -60,11 +74,11 @@ pub(super) fn refuse_shared_ports(spec: &Spec) -> Checked<()> {
 }
 
 /// Checks the values of a document.
-struct Walk {
-    document: Arc<Document>,
+pub(super) struct Walk {
+    pub document: Arc<Document>,
 }
 
-type Checked<T> = Result<T, SpecError>;
+pub(super) type Checked<T> = Result<T, SpecError>;
 
 const SERVICE_HINT: &str = "for example 127.0.0.1:0, where port 0 picks a free port, or `off`";
 
@@ -112,6 +126,7 @@ impl Walk {
             common,
             settings,
             witness,
+            declarations: self.declarations(top, &given)?,
             given,
             inherited: None,
             document: Arc::clone(&self.document),
@@ -317,7 +332,13 @@ impl Walk {
 
     /// Reads the values of `settings` from the mapping at `at` into `to`. Settings that the mapping lacks keep their
     /// values.
-    fn settings<T: Clone>(&self, mapping: &Mapping, at: &[Step], settings: &[Setting<T>], to: &mut T) -> Checked<()> {
+    pub(super) fn settings<T: Clone>(
+        &self,
+        mapping: &Mapping,
+        at: &[Step],
+        settings: &[Setting<T>],
+        to: &mut T,
+    ) -> Checked<()> {
         for setting in settings {
             let (mapping, at, name) = match setting.key.split_once('.') {
                 None => (Some(mapping), at.to_vec(), setting.key),
@@ -357,6 +378,8 @@ impl Walk {
                 *to = address.map(|text| text.parse().map_err(|error| refused(&text, error))).transpose()?;
             }
             Slot::Hosts(to) => *to = self.certificate_hosts(value, at)?,
+            Slot::Clients(to) => *to = self.clients(value, at)?,
+            Slot::ClientCa(to) => *to = self.client_ca(value, at)?,
             Slot::Witness(to) => *to = self.witness(value, at)?,
             Slot::Store(to) => *to = self.store(value, at)?,
             Slot::File(to) => {
@@ -445,7 +468,7 @@ impl Walk {
     }
 
     /// Reads the address of a service; none for `off`.
-    fn service(&self, value: &Value, at: &[Step]) -> Checked<Option<String>> {
+    pub(super) fn service(&self, value: &Value, at: &[Step]) -> Checked<Option<String>> {
         match self.document.typed(value, at).as_ref() {
             // Parsers of YAML 1.1 turn `off` into this value.
             Value::Bool(false) => Ok(None),
@@ -520,7 +543,7 @@ impl Walk {
     }
 
     /// Checks that a value is a mapping with no other keys than these.
-    fn mapping<'v>(&self, value: &'v Value, at: &[Step], keys: &[&str]) -> Checked<&'v Mapping> {
+    pub(super) fn mapping<'v>(&self, value: &'v Value, at: &[Step], keys: &[&str]) -> Checked<&'v Mapping> {
         let Value::Mapping(mapping) = value else {
             let what = match at.last() {
                 None if value.is_null() => "the file is empty".to_owned(),
@@ -584,7 +607,7 @@ impl Walk {
         }
     }
 
-    fn boolean(&self, value: &Value, at: &[Step]) -> Checked<bool> {
+    pub(super) fn boolean(&self, value: &Value, at: &[Step]) -> Checked<bool> {
         if let Value::Bool(truth) = self.document.typed(value, at).as_ref() {
             return Ok(*truth);
         }
@@ -597,7 +620,7 @@ impl Walk {
         Err(wrong.hint(format!("{meant}yes, no, on and off are ordinary words here")))
     }
 
-    fn word(&self, value: &Value, at: &[Step], to: &mut dyn Word, words: &[&str]) -> Checked<()> {
+    pub(super) fn word(&self, value: &Value, at: &[Step], to: &mut dyn Word, words: &[&str]) -> Checked<()> {
         let text = self.scalar(value, at)?;
         if words.contains(&text.as_str()) {
             to.choose(&text);
@@ -672,7 +695,7 @@ impl Walk {
         }
     }
 
-    fn error_at(&self, at: &[Step], what: impl Into<String>) -> SpecError {
+    pub(super) fn error_at(&self, at: &[Step], what: impl Into<String>) -> SpecError {
         self.document.error_at(at, what)
     }
 }
@@ -698,11 +721,11 @@ fn field<'v>(mapping: &'v Mapping, key: &str) -> Option<&'v Value> {
     mapping.get(key)
 }
 
-fn path(keys: &[&str]) -> Vec<Step> {
+pub(super) fn path(keys: &[&str]) -> Vec<Step> {
     keys.iter().map(|key| Step::Key((*key).to_owned())).collect()
 }
 
-fn below(at: &[Step], key: &str) -> Vec<Step> {
+pub(super) fn below(at: &[Step], key: &str) -> Vec<Step> {
     let mut path = at.to_vec();
     path.push(Step::Key(key.to_owned()));
     path
@@ -748,7 +771,7 @@ fn is_typographic_quote(one: char) -> bool {
     matches!(one, '\u{2018}'..='\u{201f}' | '«' | '»')
 }
 
-fn kind(value: &Value) -> &'static str {
+pub(super) fn kind(value: &Value) -> &'static str {
     match value {
         Value::Null => "nothing",
         Value::Bool(_) => "a boolean",

@@ -52,6 +52,11 @@
   {{- end -}}
   {{- $hosts = without (concat $hosts (list "localhost" "127.0.0.1") (regexSplit "[ ,]+" $ownHosts -1)) "" "off" -}}
 
+  {{- $clientCa := $file.client_ca | default "off" | toString -}}
+  {{- if not (or (eq $clientCa "off") (contains "-----BEGIN" $clientCa)) -}}
+    {{- fail "clusterFile: the pods have no file for `client_ca`; write the certificates themselves below `client_ca: |`" -}}
+  {{- end -}}
+
   {{- $backup := $file.backup | default dict -}}
   {{- $store := $backup.to | default "off" | toString -}}
   {{- $needsSecret := or (ne (toString $backup.encrypt) "false") (hasPrefix "s3:" $store) -}}

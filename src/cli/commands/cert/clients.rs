@@ -3,6 +3,7 @@
 use raftctl_admin::certificates::{Lockout, Session};
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::clients::KnownClient;
+use raftctl_transport::identity::Declarations;
 
 use super::access::CommandAccess;
 use crate::Context;
@@ -16,6 +17,7 @@ pub(super) async fn warn_of_lockouts(context: &Context) -> Result<Vec<String>, F
     let access = CommandAccess(context);
     let mut session = Session::open(&access).await?;
     let lockouts = session.lockouts().await;
+    let declarations = Declarations::of(&session.view.config);
     session.close().await;
     let Some(lockouts) = lockouts else { return Ok(Vec::new()) };
     for Lockout { client, has_new_certificate } in &lockouts.clients {
@@ -31,6 +33,7 @@ pub(super) async fn warn_of_lockouts(context: &Context) -> Result<Vec<String>, F
     for gap in lockouts.gaps {
         context.printer.alert(format_args!("this may lock out further clients: {gap}"));
     }
+    warn_of_copied_ca(context, &declarations);
     context.printer.note(NOT_LISTED);
     let mut names: Vec<String> = lockouts.clients.into_iter().map(|lockout| lockout.client.name).collect();
     names.sort();
@@ -40,4 +43,14 @@ pub(super) async fn warn_of_lockouts(context: &Context) -> Result<Vec<String>, F
 
 pub(super) fn last_connection(client: &KnownClient) -> Option<String> {
     Some(jiff::Timestamp::from_second(i64::try_from(client.connected_ms? / 1_000).ok()?).ok()?.to_string())
+}
+
+/// Clients without an identity of raftctl verify the nodes with a copy of the CA, which nothing updates.
+pub(super) fn warn_of_copied_ca(context: &Context, declarations: &Declarations) {
+    if !declarations.client_ca.is_empty() || declarations.etcd_password_login {
+        context.printer.alert(
+            "clients with a certificate of `client_ca`, or with only a password, need the new CA in their ca.pem; \
+             `raftctl cert show --pem` prints it",
+        );
+    }
 }

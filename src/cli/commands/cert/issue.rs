@@ -3,28 +3,34 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftctl_admin::certificates::{Earlier, Issued, Rights, Terms, load_authority, sign_here, unusable};
+use clap_complete::ArgValueCandidates;
+use raftctl_admin::certificates::{AskedRights, Earlier, Grant, Issued, Terms, load_authority, sign_here, unusable};
 use raftctl_client::{Aim, Client};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::RequestBody;
 use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::{ClusterId, Config};
-use raftctl_transport::identity::{BACKUPS, ClientRole, Identity, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE, Subject};
+use raftctl_transport::identity::{
+    BACKUPS, ClientRole, DECLARED, Declarations, Identity, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE, Rights, Subject,
+};
+use serde_json::{Value, json};
 
-use super::issued;
+use super::{issue_all, issued};
 use crate::Context;
 use crate::base::arguments::client_name;
 use crate::base::facts;
-use crate::connection::{admin, remote};
+use crate::connection::{admin, members, remote};
 use crate::targets::identity_secret;
-use crate::terminal::output::object;
 use crate::text::hints::issue_options;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]
 #[command(after_help = "\
 Examples:
+  raftctl config set 'clients.shop={role: client, prefixes: [shop/]}'
+  raftctl cert issue --name shop               for a declared client, into ./shop
+  raftctl cert issue --all --out identities    for all declared clients
   raftctl cert issue --role client --name app1 --out app1 --renewable
   raftctl cert issue --role reader --name grafana --out grafana --days 365
   raftctl cert issue --role client --name orders --out orders --prefix orders/ --prefix locks/orders/
@@ -33,23 +39,30 @@ Examples:
   # on a server, with your own hosts and paths:
   raftctl --endpoint n1.example:7101 --identity app1 get colour
 
+A client that is declared under `clients:` in the cluster file has the rights of its declaration, also when that changes,
+and its identity is renewable. Options can give it less, but never more. For any other name, the rights come only from
+the options, and the command warns if they exceed those of an earlier certificate of NAME.
+
 A reader can read, a client can also write, and an admin can also change the cluster. The private key is created on
-this machine and stays in DIR. With --ca, no cluster is contacted: anyone who can read a voter's identity, or an
-external CA, can sign.
-
-The rights come only from the options. The command warns if they exceed those of an earlier certificate of NAME.")]
+this machine and stays in DIR. With --ca and --role, no cluster is contacted: anyone who can read a voter's identity, or
+an external CA, can sign.")]
 pub struct Args {
-    /// Role of the holder
+    /// Role of the holder [default: that of its declaration]
     #[arg(long, value_name = "ROLE")]
-    pub role: Role,
+    pub role: Option<Role>,
 
-    /// Name of the holder, as used by `cert revoke`
-    #[arg(long, value_name = "NAME", value_parser = client_name)]
-    pub name: String,
+    /// Name of the holder, as used by `clients:` and `cert revoke`
+    #[arg(long, value_name = "NAME", value_parser = client_name, required_unless_present = "all",
+        add = ArgValueCandidates::new(issued::candidates))]
+    pub name: Option<String>,
 
-    /// Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME
+    /// Issue an identity in DIR/NAME for each declared client that has no valid one there
+    #[arg(long, conflicts_with_all = ["name", "role", "prefix", "backups"])]
+    pub all: bool,
+
+    /// Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME [default: NAME; with --all: .]
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
-    pub out: PathBuf,
+    pub out: Option<PathBuf>,
 
     /// Validity period in days
     #[arg(long, value_name = "N", default_value_t = LEAF_VALID_DAYS as u32, value_parser = clap::value_parser!(u32).range(1..=365))]
@@ -59,19 +72,26 @@ pub struct Args {
     #[arg(long)]
     pub renewable: bool,
 
-    /// Allow only keys that begin with this, on every protocol; repeatable [default: all keys]
+    /// Allow only keys that begin with this, on every protocol; repeatable [default: the declared keys, or all]
     #[arg(long, value_name = "PREFIX", add = facts::Offer::Keys)]
     pub prefix: Vec<String>,
     /// Let a reader or client save backups and read the log, which contain all keys and etcd password hashes
     #[arg(long, conflicts_with = "prefix")]
     pub backups: bool,
-    /// Sign with the CA in this directory, without contacting a cluster
+    /// Sign with the CA in this directory, instead of asking the cluster to sign
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     pub ca: Option<PathBuf>,
 
     /// Overwrite an existing identity
     #[arg(long)]
     pub force: bool,
+}
+
+impl Args {
+    /// Whether the identity is printed as a Secret.
+    pub(super) fn is_printed(&self) -> bool {
+        self.out.as_ref().is_some_and(|out| out.as_os_str() == "-")
+    }
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -92,50 +112,72 @@ impl From<Role> for ClientRole {
 }
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
-    let is_printed = arguments.out.as_os_str() == "-";
-    if !is_printed {
-        check_place(&arguments.out, arguments.force)?;
-    } else if arguments.renewable {
+    if arguments.is_printed() && arguments.renewable {
         return Err(Failure::new(Code::TwoTargets, "--renewable cannot be used with --out -")
             .cause("a mounted Secret is read-only, so its holder cannot renew it")
             .fix("use --days 365, and issue it again before it expires"));
     }
-    let role = ClientRole::from(arguments.role);
-    let subject = Subject::Client { role, name: arguments.name.clone() };
-    let (identity, config, earlier) = issue(context, arguments, &subject)?;
-    warn_of_more_rights(context, arguments, &identity, earlier);
-    let place = arguments.out.display().to_string();
-    if !is_printed {
-        let written = identity.save(&arguments.out).and_then(|()| Identity::load(&arguments.out));
-        written.map_err(|error| unusable(&format!("the identity in {place}"), &error))?;
+    let Some(name) = &arguments.name else { return issue_all::run(context, arguments) };
+    let place = arguments.out.clone().unwrap_or_else(|| PathBuf::from(name));
+    if !arguments.is_printed() {
+        check_place(&place, arguments.force)?;
     }
-    if let Err(failure) = issued::remember(&context.environment, identity.cluster(), &arguments.name) {
-        let why = failure.cause.unwrap_or(failure.what);
-        context.printer.warning(format_args!("the name could not be recorded for `cert revoke`: {why}"));
-    }
-    let (expires, serial) = (identity.expires().to_string(), identity.facts().serial.clone());
-    if is_printed {
-        context.printer.line(identity_secret::encode(&arguments.name, &identity))?;
+    let (identity, config) = issue(context, arguments, name, &place)?;
+    let subject = identity.subject();
+    let expires = identity.expires();
+    if arguments.is_printed() {
+        remember(context, name, &identity);
+        context.printer.line(identity_secret::encode(name, &identity))?;
         context.printer.note(format_args!("{subject}: valid until {expires}"));
         context
             .printer
             .note("in Kubernetes, this replaces a Secret of the same name, so use another --name for each cluster");
         return Ok(Exit::Done);
     }
+    save(context, name, &identity, &place)?;
     if !context.printer.is_table() {
-        let (name, prefixes) = (&arguments.name, identity.facts().prefix_list());
-        let issued = object! { role: role.word(), name, directory: place, expires, serial, prefixes };
-        context.printer.document("raftctl.identity/v1", &issued)?;
+        context.printer.document("raftctl.identity/v1", &described(name, &identity, &place))?;
         return Ok(Exit::Done);
     }
-    context.printer.note(format_args!("{subject}: saved in {place}, valid until {expires}"));
+    context.printer.note(format_args!("{subject}: saved in {}, valid until {expires}", place.display()));
     if let Some(prefixes) = &identity.facts().prefixes {
         context.printer.note(format_args!("it can use only keys that begin with {prefixes}"));
     }
-    if let Some(line) = config.and_then(|config| etcdctl_line(&config, &arguments.out)) {
+    if identity.facts().follows_declaration {
+        context.printer.note("its rights follow the cluster file, and commands of raftctl renew it");
+    }
+    if let Some(line) = config.and_then(|config| etcdctl_line(&config, &place)) {
         context.printer.note(format_args!("for etcd clients, for example:\n  {line}"));
     }
     Ok(Exit::Done)
+}
+
+pub(super) fn save(context: &Context, name: &str, identity: &Identity, place: &Path) -> Result<(), Failure> {
+    let written = identity.save(place).and_then(|()| Identity::load(place));
+    written.map_err(|error| unusable(&format!("the identity in {}", place.display()), &error))?;
+    remember(context, name, identity);
+    Ok(())
+}
+
+pub(super) fn remember(context: &Context, name: &str, identity: &Identity) {
+    if let Err(failure) = issued::remember(&context.environment, identity.cluster(), name) {
+        let why = failure.cause.unwrap_or(failure.what);
+        context.printer.warning(format_args!("the name could not be recorded for `cert revoke`: {why}"));
+    }
+}
+
+/// `raftctl.identity/v1`
+pub(super) fn described(name: &str, identity: &Identity, place: &Path) -> Value {
+    let facts = identity.facts();
+    json!({
+        "role": Rights::in_certificate(facts).map(|rights| rights.role),
+        "name": name,
+        "directory": place.display().to_string(),
+        "expires": identity.expires().to_string(),
+        "serial": facts.serial,
+        "prefixes": facts.prefix_list(),
+        "declared": facts.follows_declaration,
+    })
 }
 
 /// The command with which etcd's own client uses the new certificate; none when no node asks clients for one.
@@ -146,61 +188,118 @@ fn etcdctl_line(config: &Config, place: &Path) -> Option<String> {
     (!urls.is_empty()).then(|| format!("etcdctl --endpoints {} {files} get KEY", urls.join(",")))
 }
 
-/// Gets the certificate. The configuration is none if no cluster was contacted.
-fn issue(
-    context: &Context,
-    arguments: &Args,
-    subject: &Subject,
-) -> Result<(Identity, Option<Config>, Earlier), Failure> {
-    let prefixes = prefixes(arguments)?;
-    let words = [arguments.renewable.then_some(RENEWABLE), arguments.backups.then_some(BACKUPS)];
-    let hosts: Vec<String> = words.into_iter().flatten().map(str::to_owned).collect();
-    let terms = Terms { days: arguments.days, hosts: &hosts, prefixes: prefixes.as_ref() };
+/// Gets the certificate, and warns of its rights. The configuration is none if no cluster was contacted.
+fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Result<(Identity, Option<Config>), Failure> {
+    let asked = asked_rights(context, arguments)?;
+    if let (Some(directory), Some(_)) = (&arguments.ca, asked.role) {
+        let grant = asked.grant(name, &Declarations::default())?;
+        let identity = Order::new(arguments, name, &grant).sign_with(directory)?;
+        context.printer.note(match grant.rights.limit() {
+            Some(_) => "nodes before 0.3.0 reject this identity, and an etcd port without TLS does not limit it",
+            None => "if etcd authentication is enabled, this identity bypasses it over raftctl's own protocol",
+        });
+        let is_known = was_issued_here(context, identity.cluster(), name);
+        let doubt = "with --ca, no cluster is asked for earlier certificates";
+        if !is_known {
+            context.printer.note(format_args!("{doubt}, so their rights were not compared with these"));
+        }
+        let earlier = Earlier { rights: Vec::new(), doubt: is_known.then(|| doubt.to_owned()) };
+        warn_of_more_rights(context, name, place, &grant.rights, earlier);
+        return Ok((identity, None));
+    }
+    remote::request_with_client(context, None, "the certificate", async |client| {
+        let config = members::view(context, client).await?.config;
+        let grant = asked.grant(name, &Declarations::of(&config))?;
+        refuse_limited_admin(grant.rights.role, arguments)?;
+        let (identity, mut earlier) = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
+        explain_etcd_users(context, client, name, &grant.rights).await;
+        if grant.rights.limit().is_some() {
+            warn_of_plain_port(context, &config);
+            warn_of_wider_certificate(context, name, &grant.rights, &earlier);
+        }
+        if !grant.is_declared {
+            if was_issued_here(context, identity.cluster(), name) {
+                earlier.doubt.get_or_insert_with(|| "the cluster does not list its earlier certificate".to_owned());
+            }
+            warn_of_more_rights(context, name, place, &grant.rights, earlier);
+        }
+        Ok((identity, Some(config)))
+    })
+}
+
+/// What a new certificate is to say.
+pub(super) struct Order<'a> {
+    name: &'a str,
+    subject: Subject,
+    days: u32,
+    marks: Vec<String>,
+    prefixes: Option<Prefixes>,
+}
+
+impl<'a> Order<'a> {
+    pub(super) fn new(arguments: &Args, name: &'a str, grant: &Grant) -> Order<'a> {
+        let is_renewable = arguments.renewable || grant.is_declared && !arguments.is_printed();
+        let marks = [
+            is_renewable.then_some(RENEWABLE),
+            grant.rights.backups.then_some(BACKUPS),
+            grant.follows_declaration.then_some(DECLARED),
+        ];
+        Order {
+            name,
+            subject: Subject::Client { role: grant.rights.role, name: name.to_owned() },
+            days: arguments.days,
+            marks: marks.into_iter().flatten().map(str::to_owned).collect(),
+            prefixes: grant.rights.limit(),
+        }
+    }
+
+    fn terms(&self) -> Terms<'_> {
+        Terms { days: self.days, hosts: &self.marks, prefixes: self.prefixes.as_ref() }
+    }
+
+    fn sign_with(&self, authority: &Path) -> Result<Identity, Failure> {
+        sign_here(&load_authority(authority)?, &self.subject, self.terms(), None)
+    }
+
+    /// Gets the identity from the CA in `--ca`, or else from the cluster.
+    pub(super) async fn obtain(
+        &self,
+        context: &Context,
+        client: &mut Client,
+        arguments: &Args,
+    ) -> Result<(Identity, Earlier), Failure> {
+        if let Some(directory) = &arguments.ca {
+            return Ok((self.sign_with(directory)?, Earlier::default()));
+        }
+        let Issued { identity, earlier } =
+            admin::of(context, client).issue(&self.subject, self.name, self.terms()).await?;
+        Ok((identity, earlier))
+    }
+}
+
+fn asked_rights(context: &Context, arguments: &Args) -> Result<AskedRights, Failure> {
+    let role = arguments.role.map(ClientRole::from);
+    role.map_or(Ok(()), |role| refuse_limited_admin(role, arguments))?;
+    if !arguments.prefix.is_empty() {
+        Prefixes::new(arguments.prefix.iter().map(String::as_str)).map_err(|error| {
+            Failure::new(Code::Usage, "invalid --prefix").because(&error).fix("for example --prefix shop/")
+        })?;
+    }
     for prefix in arguments.prefix.iter().filter(|prefix| prefix.contains([',', '*'])) {
         context.printer.alert(format_args!(
             "`{prefix}` is one literal prefix, not a list or a pattern; repeat --prefix for several"
         ));
     }
-    if let Some(directory) = &arguments.ca {
-        let identity = sign_here(&load_authority(directory)?, subject, terms, None)?;
-        context.printer.note(match prefixes {
-            Some(_) => "nodes before 0.3.0 reject this identity, and an etcd port without TLS does not limit it",
-            None => "if etcd authentication is enabled, this identity bypasses it over raftctl's own protocol",
-        });
-        let is_known = was_issued_here(context, identity.cluster(), &arguments.name);
-        let doubt = "with --ca, no cluster is asked for earlier certificates";
-        if !is_known {
-            context.printer.note(format_args!("{doubt}, so their rights were not compared with these"));
-        }
-        return Ok((identity, None, Earlier { rights: Vec::new(), doubt: is_known.then(|| doubt.to_owned()) }));
-    }
-    remote::request_with_client(context, None, "the certificate", async |client| {
-        let Issued { identity, config, mut earlier } =
-            admin::of(context, client).issue(subject, &arguments.name, terms).await?;
-        if was_issued_here(context, identity.cluster(), &arguments.name) {
-            earlier.doubt.get_or_insert_with(|| "the cluster does not list its earlier certificate".to_owned());
-        }
-        explain_etcd_users(context, client, arguments).await;
-        if prefixes.is_some() {
-            warn_of_wider_access(context, &config, &arguments.name, &identity, &earlier);
-        }
-        Ok((identity, Some(config), earlier))
-    })
+    Ok(AskedRights { role, prefixes: arguments.prefix.clone(), backups: arguments.backups })
 }
 
-fn prefixes(arguments: &Args) -> Result<Option<Prefixes>, Failure> {
-    if arguments.prefix.is_empty() {
-        return Ok(None);
+fn refuse_limited_admin(role: ClientRole, arguments: &Args) -> Result<(), Failure> {
+    if role != ClientRole::Admin || arguments.prefix.is_empty() {
+        return Ok(());
     }
-    if matches!(arguments.role, Role::Admin) {
-        return Err(Failure::new(Code::Usage, "an admin cannot be limited with --prefix")
-            .cause("an admin can issue further identities")
-            .fix("use --role client or --role reader"));
-    }
-    let prefixes = Prefixes::new(arguments.prefix.iter().map(String::as_str));
-    prefixes.map(Some).map_err(|error| {
-        Failure::new(Code::Usage, "invalid --prefix").because(&error).fix("for example --prefix shop/")
-    })
+    Err(Failure::new(Code::Usage, "an admin cannot be limited with --prefix")
+        .cause("an admin can issue further identities")
+        .fix("use --role client or --role reader"))
 }
 
 fn was_issued_here(context: &Context, cluster: ClusterId, name: &str) -> bool {
@@ -209,16 +308,15 @@ fn was_issued_here(context: &Context, cluster: ClusterId, name: &str) -> bool {
 
 /// Warns if the new identity allows more than its name had, which includes the identity that `--force` overwrites.
 /// Scripts may widen a name on purpose, so this is no error.
-fn warn_of_more_rights(context: &Context, arguments: &Args, new: &Identity, mut earlier: Earlier) {
-    let name = &arguments.name;
+fn warn_of_more_rights(context: &Context, name: &str, place: &Path, new: &Rights, mut earlier: Earlier) {
     // No list has this name, and it is an admin's from the start.
     if name == LOCAL_ADMIN {
         return;
     }
-    let overwritten = Identity::load(&arguments.out).ok();
-    earlier.rights.extend(overwritten.and_then(|identity| Rights::of_identity(&identity, name)));
-    let Some(new) = Rights::of_identity(new, name) else { return };
-    if let Some(narrower) = earlier.narrower_than(&new) {
+    let is_of_name = |old: &Identity| matches!(old.subject(), Subject::Client { name: holder, .. } if holder == name);
+    let overwritten = Identity::load(place).ok().filter(is_of_name);
+    earlier.rights.extend(overwritten.and_then(|identity| Rights::in_certificate(identity.facts())));
+    if let Some(narrower) = earlier.narrower_than(new) {
         context.printer.alert(format_args!(
             "this certificate gives {name} more than an earlier one: {}\n\
              if you did not mean that, delete it, and issue one with: {}\n\
@@ -236,15 +334,17 @@ fn warn_of_more_rights(context: &Context, arguments: &Args, new: &Identity, mut 
     }
 }
 
-/// Warns if the holder of a limited identity can still reach other keys.
-fn warn_of_wider_access(context: &Context, config: &Config, name: &str, new: &Identity, earlier: &Earlier) {
+/// Warns if the holder of a limited identity can reach all keys without it.
+pub(super) fn warn_of_plain_port(context: &Context, config: &Config) {
     if let Some((_, url)) = config.member_urls().find(|(_, url)| !url.starts_with("https://")) {
         context
             .printer
             .alert(format_args!("prefixes do not apply at {url}: without TLS, every client can use all keys"));
     }
-    let Some(own) = Rights::of_identity(new, name) else { return };
-    if earlier.rights.iter().any(|rights| rights.keys_beyond(&own).is_some()) {
+}
+
+fn warn_of_wider_certificate(context: &Context, name: &str, new: &Rights, earlier: &Earlier) {
+    if earlier.rights.iter().any(|rights| rights.keys_beyond(new).is_some()) {
         context.printer.alert(format_args!(
             "an earlier certificate of {name} allows other keys, and `cert revoke {name}` would end both; \
              issue this one with another --name, and revoke {name} once the application has switched"
@@ -253,24 +353,24 @@ fn warn_of_wider_access(context: &Context, config: &Config, name: &str, new: &Id
 }
 
 /// Says how the new identity relates to the users of the etcd API, if authentication is enabled.
-async fn explain_etcd_users(context: &Context, client: &mut Client, arguments: &Args) {
-    let (name, printer) = (&arguments.name, &context.printer);
+async fn explain_etcd_users(context: &Context, client: &mut Client, name: &str, rights: &Rights) {
+    let printer = &context.printer;
     if let Err(error) = client.call(RequestBody::Status, Aim::Leader, remote::REQUEST_TIMEOUT).await {
         return printer.warning(format_args!("cannot check whether etcd authentication is enabled: {error}"));
     }
     if !client.facts().values().any(|facts| facts.etcd_auth) {
         return;
     }
-    match arguments.role {
-        Role::Admin => printer.note(format_args!("as an admin, {name} bypasses etcd authentication")),
-        _ if arguments.prefix.is_empty() => printer.alert(format_args!(
-            "{name} bypasses etcd authentication: raftctl's own protocol gives it all keys; --prefix limits it"
+    match rights.role {
+        ClientRole::Admin => printer.note(format_args!("as an admin, {name} bypasses etcd authentication")),
+        _ if rights.prefixes.is_empty() => printer.alert(format_args!(
+            "{name} bypasses etcd authentication: raftctl's own protocol gives it all keys; prefixes limit it"
         )),
         _ => printer.note(format_args!("on the etcd port, {name} also needs the permissions of an etcd user")),
     }
 }
 
-fn check_place(place: &Path, force: bool) -> Result<(), Failure> {
+pub(super) fn check_place(place: &Path, force: bool) -> Result<(), Failure> {
     let is_empty = fs::read_dir(place).map_or(!place.exists(), |mut entries| entries.next().is_none());
     if is_empty || force {
         return Ok(());

@@ -12,6 +12,7 @@ use crate::targets::selection;
 mod access;
 mod clients;
 mod issue;
+mod issue_all;
 mod issued;
 mod revoke;
 mod rotate;

@@ -24,7 +24,7 @@ Examples:
 All running nodes close the client's connections immediately; the others do so when they catch up. To lock out a node,
 remove it from the cluster.
 
-The command warns if this machine has issued no certificate for NAME, because NAME may be misspelled.")]
+The command warns if NAME is not declared and this machine has issued no certificate for it, because it may be misspelled.")]
 pub struct Args {
     /// Name in the certificate, as given to `cert issue`
     #[arg(value_name = "NAME", value_parser = client_name, add = ArgValueCandidates::new(issued::candidates))]
@@ -33,16 +33,18 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let name = &arguments.name;
-    let Revocation { issued_until_s, is_also_node } = remote::block_on_request(REVOCATION, async {
+    let Revocation { issued_until_s, is_also_node, .. } = remote::block_on_request(REVOCATION, async {
         let options = remote::options(context, None).await?;
         refuse_own_revocation(&options.identity, name)?;
-        if let Some(warning) = issued::unknown_name_warning(&context.environment, options.identity.cluster(), name) {
-            context.printer.warning(warning);
-        } else if name == LOCAL_ADMIN && selection::target(context)?.cluster.is_none() {
+        let unknown = issued::unknown_name_warning(&context.environment, options.identity.cluster(), name);
+        if name == LOCAL_ADMIN && selection::target(context)?.cluster.is_none() {
             context.printer.warning("only a cluster that was created locally or by hand has the admin cli");
         }
         let mut client = remote::start(options)?;
         let revocation = admin::of(context, &mut client).revoke(name).await?;
+        if let Some(warning) = unknown.filter(|_| !revocation.is_declared) {
+            context.printer.warning(warning);
+        }
         client.close().await;
         Ok(revocation)
     })?;

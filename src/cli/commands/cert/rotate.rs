@@ -2,17 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use raftctl_admin::certificates::{ExternalAuthority, RenewalScope, Rotated, Session, rotation};
+use raftctl_admin::certificates::{ExternalAuthority, RenewalScope, Rotated, Session, refuse_external, rotation};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_transport::identity::{Identity, Subject};
+use raftctl_transport::identity::{Declarations, Identity, Subject};
 
 use super::access::CommandAccess;
 use super::{clients, theft};
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::connection::remote;
+use crate::connection::{members, remote};
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::text::hints::issue_options;
@@ -65,6 +65,10 @@ pub struct Args {
 }
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+    // The request itself reports an identity that cannot be read.
+    if let (Some(_), Ok(own)) = (&arguments.ca, Identity::load(&selection::target(context)?.identity)) {
+        refuse_external(&own)?;
+    }
     let rotated = match &arguments.ca {
         None => remote::block_on_request("the renewal", renew(context, arguments))?,
         Some(directory) if arguments.after_theft => {
@@ -80,6 +84,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
 }
 
 fn begin(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Rotated, Failure> {
+    clients::warn_of_copied_ca(context, &Declarations::of(&members::look(context)?.config));
     confirm(context, yes, &format!("replacing the CA of {}", selected(context)?))?;
     let external = ExternalAuthority::load(directory)?;
     let rotated = remote::block_on_request(rotation::BEGIN, rotation::begin(&CommandAccess(context), external))?;

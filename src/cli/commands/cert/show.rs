@@ -3,21 +3,24 @@
 //! Nodes report their own certificates. For a node that does not answer, the command reads its directory, if it is on
 //! this machine.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_admin::certificates::unusable;
 use raftctl_client::{Aim, Client};
+use raftctl_cluster::declared;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_kv::api::{Administration, AdministrationAnswer, NodeStatus};
-use raftctl_raft::{NodeId, Trust};
+use raftctl_raft::{ClusterId, Config, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{
-    CertificateFacts, ClientRole, Identity, Subject, authority_hash, authority_text, read_certificates,
+    CertificateFacts, ClientCaFacts, ClientRole, Declaration, Declarations, Identity, Subject, authority_hash,
+    authority_text, pem_of, read_certificates,
 };
 use serde::Serialize;
 
@@ -39,6 +42,7 @@ Examples:
   raftctl cert show
   raftctl cert show --within 30d               exit with 5 if any expires sooner, for cron
   raftctl cert show --pretend-date 2027-06-01  exit with 5 if any will have expired by then
+  raftctl cert show --pem                      the CA with which clients verify the nodes
   # on a server, with your own hosts and paths:
   raftctl cert show app1 /srv/raft/n1/identity/cert.pem")]
 pub struct Args {
@@ -53,13 +57,23 @@ pub struct Args {
     /// Check expiry as of the end of this day, or as of this time (UTC)
     #[arg(long, value_name = "TIME", value_parser = end_of_day_or_instant)]
     pub pretend_date: Option<jiff::Timestamp>,
+
+    /// Print only the cluster's CA, as ca.pem for clients with a password or a certificate of `client_ca`
+    #[arg(long, conflicts_with_all = ["paths", "within", "pretend_date"])]
+    pub pem: bool,
 }
 
-/// Names of files with certificates in the directories that raftctl creates.
-const CERTIFICATE_FILES: [&str; 2] = ["cert.pem", "ca.pem"];
+/// Names of files with certificates in the directory of an identity.
+const CERTIFICATE_FILES: [&str; 3] = ["cert.pem", "tls.crt", "ca.pem"];
 
 /// Note beside the certificate that runs the command.
 const THIS_CLIENT: &str = "this client";
+
+/// The role of a CA in `client_ca`.
+const CLIENT_CA: &str = "client-ca";
+
+/// The role of a certificate that raftctl has not issued. Only a declaration gives it rights.
+const EXTERNAL: &str = "external";
 
 /// Depth of the directories to search: a cluster's directory has nodes/NAME/identity.
 const DEPTH_MAX: usize = 4;
@@ -72,7 +86,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 struct CertificateView {
     /// Name of the node, client or authority.
     name: String,
-    /// `node`, `admin`, `client`, `reader` or `authority`.
+    /// `node`, `admin`, `client`, `reader`, `authority`, `client-ca` or `external`.
     role: &'static str,
     /// Name of the authority that signed it.
     issuer: Option<String>,
@@ -97,6 +111,7 @@ struct Clients {
     /// Names for which certificates were issued from this machine.
     issued: Vec<String>,
     revoked: Vec<RevokedName>,
+    declared: BTreeMap<String, Declaration>,
     /// Reasons why clients may be missing; none if the certificates come from files.
     gaps: Option<Vec<String>>,
     /// As `Known::has_failed`.
@@ -111,6 +126,9 @@ struct RevokedName {
 }
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+    if arguments.pem {
+        return print_authorities(context).map(|()| Exit::Done);
+    }
     let now = arguments.pretend_date.unwrap_or_else(jiff::Timestamp::now);
     let (mut shown, clients) = match arguments.paths.as_slice() {
         [] => remote::block_on_read("the request for the certificates", of_cluster(context))?,
@@ -135,6 +153,9 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let mut causes: Vec<String> = shown.iter().filter(ends).map(|one| format!("{} {}", one.role, one.name)).collect();
     let client = shown.iter().filter(ends).find(|one| is_of_client(one));
     let (expires, fix): (_, Advice) = match client {
+        Some(one) if [CLIENT_CA, EXTERNAL].contains(&one.role) => {
+            ("expires", "get a new one from your company's CA; a CA belongs in `client_ca`".into())
+        }
         Some(one) => {
             // The advice must not undo a limit that the client has received since.
             let limited = shown.iter().rfind(|other| other.name == one.name && !other.prefixes.is_empty());
@@ -174,10 +195,10 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
         let answered = status.as_ref().ok().map(|status| of_status(status, fingerprint));
         shown.push(answered.or_else(of_directory).unwrap_or_else(|| silent(&endpoint.name)));
     }
-    let trust = match statuses.iter().any(|(_, status)| status.is_ok()) {
-        true => trust(context, &mut client).await?,
-        false => Trust::default(),
-    };
+    let is_any_up = statuses.iter().any(|(_, status)| status.is_ok());
+    let config = if is_any_up { config_of_any(context, &mut client).await? } else { Config::default() };
+    let declarations = Declarations::of(&config);
+    let trust = config.trust;
     let listed = if trust.authorities.is_empty() { own.authorities() } else { trust.authorities };
     let trusted = authorities(&listed);
     let signing = trusted.first().map(|authority| authority.name.clone()).unwrap_or_default();
@@ -186,6 +207,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     let known = admin::of(context, &mut client).known_clients(&members, &signing).await;
     client.close().await;
     shown.extend(trusted);
+    shown.extend(declarations.client_ca.facts().into_iter().map(of_client_ca));
     shown.push(CertificateView { note: Some(THIS_CLIENT), ..of_facts(own.facts(), None) });
     let others = known.clients.into_iter().filter(|known| known.serial != own.facts().serial);
     shown.extend(others.map(|known| of_known(known, &signing)));
@@ -198,6 +220,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
         shown,
         Clients {
             issued,
+            declared: declarations.clients,
             revoked: trust.revoked.into_iter().map(revoked).collect(),
             gaps: Some(known.gaps),
             has_failed: known.has_failed,
@@ -205,10 +228,32 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     ))
 }
 
-async fn trust(context: &Context, client: &mut Client) -> Result<Trust, Failure> {
+/// Prints the CAs that the nodes trust, of which there are two during a rotation.
+fn print_authorities(context: &Context) -> Result<(), Failure> {
+    let read = async |client: &mut Client| config_of_any(context, client).await;
+    let listed = remote::read_with_client(context, None, "the request for the CAs", read)?.trust.authorities;
+    let directory = selection::target(context)?.identity;
+    let own = Identity::load(&directory).map_err(|error| unusable("the identity", &error))?;
+    let pem = if listed.is_empty() { own.authorities_pem() } else { pem_of(&listed) };
+    if context.printer.is_table() {
+        return context.printer.bytes(&pem);
+    }
+    context.printer.document("raftctl.ca/v1", &serde_json::json!({ "pem": String::from_utf8_lossy(&pem) }))
+}
+
+fn of_client_ca(authority: ClientCaFacts) -> CertificateView {
+    CertificateView {
+        name: authority.subject,
+        role: CLIENT_CA,
+        expires: Some(authority.not_after.to_string()),
+        ..CertificateView::default()
+    }
+}
+
+async fn config_of_any(context: &Context, client: &mut Client) -> Result<Config, Failure> {
     let what = "the request for the CAs";
     match admin::of(context, client).administer(what, Administration::Config, Aim::Anyone).await? {
-        AdministrationAnswer::Config { config, .. } => Ok(config.trust),
+        AdministrationAnswer::Config { config, .. } => Ok(*config),
         _ => Err(remote::unexpected_answer(what)),
     }
 }
@@ -244,7 +289,7 @@ fn of_known(client: KnownClient, signing: &str) -> CertificateView {
 /// The keys that a client may use.
 fn keys_of(certificate: &CertificateView) -> Option<String> {
     match certificate.role {
-        "node" | "authority" => None,
+        "node" | "authority" | CLIENT_CA | EXTERNAL => None,
         _ if certificate.backups => Some("(all, and backups)".to_owned()),
         _ if certificate.prefixes.is_empty() => Some("(all)".to_owned()),
         _ => Some(certificate.prefixes.iter().map(|prefix| quoted(prefix)).collect::<Vec<_>>().join(" ")),
@@ -267,12 +312,15 @@ fn of_facts(facts: &CertificateFacts, name: Option<String>) -> CertificateView {
     let (role, own_name) = match &facts.name.subject {
         Subject::Authority => ("authority", String::new()),
         Subject::Node(id) => ("node", id.to_string()),
+        Subject::Client { name, .. } if facts.external.is_some() => (EXTERNAL, name.clone()),
         Subject::Client { role, name } => (role.word(), name.clone()),
     };
+    let issuer =
+        facts.external.as_ref().map_or_else(|| authority_text(&facts.issuer), |external| external.issuer.clone());
     CertificateView {
         name: name.unwrap_or(own_name),
         role,
-        issuer: Some(authority_text(&facts.issuer)),
+        issuer: Some(issuer),
         expires: Some(facts.not_after.to_string()),
         serial: Some(facts.serial.clone()),
         prefixes: facts.prefix_list(),
@@ -312,7 +360,7 @@ fn of_files(paths: &[PathBuf]) -> Result<Vec<CertificateView>, Failure> {
     for file in &files {
         let what = file.display().to_string();
         for der in read_certificates(file).map_err(|error| unusable(&what, &error))? {
-            let facts = CertificateFacts::of(&der)
+            let facts = CertificateFacts::of_client(&der, ClusterId::default())
                 .map_err(|error| Failure::new(Code::InvalidIdentity, format!("cannot use {what}")).because(&error))?;
             let is_authority = facts.name.subject == Subject::Authority;
             let name = authority_hash(&der).ok().filter(|_| is_authority).map(|hash| authority_text(&hash));
@@ -339,8 +387,8 @@ fn find(directory: &Path, depth: usize, into: &mut Vec<PathBuf>) {
 fn print(context: &Context, shown: &[CertificateView], clients: &Clients) -> Result<(), Failure> {
     let printer = &context.printer;
     if !printer.is_table() {
-        let Clients { issued, revoked, gaps, .. } = clients;
-        let all = serde_json::json!({ "certificates": shown, "issued": issued, "revoked": revoked, "gaps": gaps });
+        let Clients { issued, revoked, declared, gaps, .. } = clients;
+        let all = serde_json::json!({ "certificates": shown, "issued": issued, "revoked": revoked, "declared": declared, "gaps": gaps });
         return printer.document("raftctl.certificates/v1", &all);
     }
     let mut table = Table::new(&["NAME", "ROLE", "PREFIXES", "ISSUER", "EXPIRES", ">DAYS", "SERIAL", "NOTE"]);
@@ -370,6 +418,9 @@ fn print(context: &Context, shown: &[CertificateView], clients: &Clients) -> Res
     let unlisted: Vec<&str> = clients.issued.iter().map(String::as_str).filter(|name| !is_listed(name)).collect();
     if !unlisted.is_empty() {
         printer.line(format_args!("issued on this machine, but not checked: {}", unlisted.join(" ")))?;
+    }
+    for (name, declaration) in &clients.declared {
+        printer.line(format_args!("declared: {name} {}", declared::client_text(declaration)))?;
     }
     if clients.gaps.is_some() {
         printer.line(NOT_LISTED)?;

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use raftctl_admin::certificates::rotation::BEGIN;
 use raftctl_admin::certificates::{ExternalAuthority, Rotated};
+use raftctl_cluster::declared;
 use raftctl_cluster::rotation::{StolenSecret, Survey, TheftEvent, lock_out, survey};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -15,6 +16,7 @@ use raftctl_pods::channel;
 use serde::Serialize;
 
 use super::access::CommandAccess;
+use super::clients;
 use crate::Context;
 use crate::base::files::unreadable;
 use crate::connection::remote;
@@ -53,13 +55,18 @@ pub(super) fn run(
         yes,
         &format!("replacing the CA of {cluster} ({}), which locks out all other clients", target.how),
     )?;
-    let rotated = remote::block_on_request(BEGIN, lock_out(&access, external, &survey.members, &on_event))
+    let rotated = remote::block_on_request(BEGIN, lock_out(&access, external, &survey, &on_event))
         .map_err(|failure| failure.also("the stolen keys may still work, so run this command again afterwards"))?;
     context.printer.note("every node refuses the old CA, and no join token is left");
     context.printer.next_step((
         "give each of your clients a new identity, with the role and prefixes that it had: ",
         raftctl("cert issue").with("OPTIONS --out DIR"),
     ));
+    if !survey.declarations.clients.is_empty() {
+        let issue = raftctl("cert issue").with("--all --force --out DIR");
+        context.printer.next_step(("for all declared clients at once: ", issue));
+    }
+    clients::warn_of_copied_ca(context, &survey.declarations);
     for secret in &survey.stolen_secrets {
         context.printer.alert(warning(secret));
     }
@@ -121,6 +128,16 @@ fn print_survey(context: &Context, survey: &Survey, issue_options: &[String]) {
     }
     for member in &survey.members {
         context.printer.note(format_args!("{} at {} stays a member", member.name, member.address));
+    }
+    let kept = declared::facts(&survey.declarations);
+    for (key, value) in &kept {
+        context.printer.note(format_args!("{key} stays {}", declared::shown(key, value)));
+    }
+    if !kept.is_empty() {
+        context.printer.alert(
+            "compare these values with your cluster file, because the thief could change them; \
+             `raftctl config set KEY=off` removes a client or `client_ca`",
+        );
     }
     for options in issue_options {
         context.printer.note(format_args!("this locks out a client with: {options}"));

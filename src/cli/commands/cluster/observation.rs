@@ -74,7 +74,7 @@ fn ask_leader(context: &Context, client: impl Future<Output = Result<Client, Fai
     remote::block_on_read("the request for the member list", async {
         let mut client = client.await?;
         let config = members::view(context, &mut client).await?.config;
-        let settings = shared_in_force(context, &mut client).await;
+        let settings = shared_in_force(context, &mut client, &config).await;
         client.close().await;
         Ok(Leader { name: None, config, settings })
     })

@@ -18,6 +18,7 @@ use raftctl_inspect::outline::Outline;
 use raftctl_kv::codec::Settings;
 use raftctl_recovery::archives::is_archive;
 use raftctl_storage::snapshot_file::write_backup;
+use raftctl_transport::identity::Declarations;
 
 use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
@@ -79,6 +80,7 @@ impl Request {
             let witness =
                 loaded.meta.config.witness().filter(|_| description.spec.witness.is_none()).map(str::to_owned);
             let witness = witness.or_else(|| description.spec.witness.clone());
+            let declarations = Declarations::of(&loaded.meta.config);
             let mut outline = Outline::ending_at(loaded.meta.last);
             outline.commit = loaded.meta.last.index.0;
             BackupFacts {
@@ -87,7 +89,7 @@ impl Request {
                 voter_sets: voter_sets(&loaded.meta.config),
                 witness: NamedWitness::in_config(*cluster_id, &loaded.meta.config),
                 digest: format!("{:016x}", loaded.meta.digest),
-                settings: Shared { settings: loaded.settings.clone(), witness }.facts(),
+                settings: Shared { settings: loaded.settings.clone(), witness, declarations }.facts(),
             }
         });
         Goal::File(Box::new(FileGoal {
@@ -101,7 +103,7 @@ impl Request {
 
 /// As with pods, the values that the file sets win, and all others stay unless they conflict with those.
 fn inherited_settings(file: &Spec, backup: &Backup) -> Result<Settings, Failure> {
-    let archived = Shared { settings: backup.loaded.settings.clone(), witness: None };
+    let archived = Shared { settings: backup.loaded.settings.clone(), ..Shared::default() };
     let sections = pods::settings(file, &spec::shared_facts(&archived.settings));
     let changes: Vec<String> = sections.values().flat_map(pods::Section::assignments).collect();
     Ok(with_changes(&archived, &changes)?.settings)

@@ -16,6 +16,7 @@ use serde::Serialize;
 use crate::Context;
 use crate::base::facts;
 use crate::connection::remote;
+use crate::connection::{members, own_rights};
 use crate::entry::completions;
 use crate::terminal::output::{Cell, Table};
 
@@ -72,7 +73,7 @@ pub(super) fn run(context: &Context) -> Result<Exit, Failure> {
 }
 
 async fn request(context: &Context, client: &mut Client) -> Result<Vec<SettingsRevision>, Failure> {
-    remote::refuse_limited(context, REQUEST)?;
+    own_rights::refuse_limited(context, &members::view(context, client).await?.config, REQUEST)?;
     let answer = client.settings_history(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
     answer.map_err(|error| remote::failure(REQUEST, &error))
 }

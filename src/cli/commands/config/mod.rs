@@ -1,6 +1,7 @@
 //! `raftctl config`: writes a cluster file to start from, checks cluster files, describes them for editors, and shows
 //! the settings in force.
 
+mod exported_clients;
 mod history;
 mod init;
 mod shared;

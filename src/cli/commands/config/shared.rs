@@ -7,22 +7,27 @@ use std::path::{Path, PathBuf};
 use clap_complete::{ArgValueCandidates, CompletionCandidate};
 use raftctl_admin::members::View;
 use raftctl_admin::settings::CHANGE;
+use raftctl_cluster::declared;
 use raftctl_cluster::plan::comparison::{MemberDifference, member_differences};
 use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::shared_settings::{Difference, Shared, differences, needs_request, with_changes};
 use raftctl_cluster::spec::{self, MemberRole, OF_CLUSTER, Source, Spec, WITNESS, is_shared};
+use raftctl_cluster::steps::Risk;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::Member;
 use raftctl_storage::layout::NodeFile;
+use raftctl_transport::identity::Declarations;
 use serde::Serialize;
 
+use super::exported_clients;
 use super::history::{self, settings_at};
 use crate::Context;
 use crate::base::facts;
 use crate::connection::shared_settings::bring_into_force;
 use crate::connection::{members, remote};
 use crate::targets::selection::{self, LocalCluster};
+use crate::terminal::confirm::confirm;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]
@@ -31,19 +36,25 @@ Examples:
   raftctl config set raft.election_timeout=2s
   raftctl config set raft.election_timeout=2s raft.heartbeat_interval=200ms --dry-run
   raftctl config set witness=off
+  raftctl config set 'clients.shop={role: client, prefixes: [shop/]}'
+  raftctl config set clients.shop=off --yes     lock this client out
   # on a server, with your own hosts and paths:
   raftctl config set witness=/mnt/share/raft    so that one of two nodes can continue alone
   raftctl --endpoint n1.example:7101 --identity admin config set limits.max_value_size=4MiB
 
 The change is written to the replicated log and takes effect on all members without a restart.")]
 pub struct SetArgs {
-    /// Settings to change: `witness`, and those under `raft:` and `limits:` in a cluster file
+    /// Settings to change: `witness`, those about clients, and those under `raft:` and `limits:` in a cluster file
     #[arg(value_name = "KEY=VALUE", required = true, add = ArgValueCandidates::new(candidates))]
     pub settings: Vec<String>,
 
     /// Show the changes without applying them
     #[arg(long)]
     pub dry_run: bool,
+
+    /// Lock out clients without asking
+    #[arg(long)]
+    pub yes: bool,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -55,8 +66,9 @@ Examples:
   raftctl config apply cluster.yaml
   raftctl config apply --revision 12
 
-Keys that the file does not contain stay as they are. Nodes must be added and removed where they run: the commands for
-that are printed, and the exit code is 5 while any remain. For a local cluster, use `raftctl cluster up FILE`.")]
+Keys that the file does not contain stay as they are. `clients`, `client_ca` and `etcd_password_login` belong together:
+a file with one of them replaces all three. Nodes must be added and removed where they run: the commands for that are
+printed, and the exit code is 5 while any remain. For a local cluster, use `raftctl cluster up FILE`.")]
 pub struct ApplyArgs {
     /// Cluster file; `-` is stdin
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath, required_unless_present = "revision")]
@@ -69,6 +81,10 @@ pub struct ApplyArgs {
     /// Show the changes without applying them
     #[arg(long)]
     pub dry_run: bool,
+
+    /// Lock out clients without asking
+    #[arg(long)]
+    pub yes: bool,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -76,7 +92,9 @@ pub struct ApplyArgs {
 #[command(after_help = "\
 Examples:
   raftctl config export
-  raftctl config export --cluster prod > prod.yaml")]
+  raftctl config export --cluster prod > prod.yaml
+
+`clients:` has the declared clients, and all others whose certificates the members know.")]
 pub struct ExportArgs {}
 
 /// `raftctl.settings/v1`
@@ -113,7 +131,9 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
         )));
     }
     if let Some(other) = arguments.settings.iter().find(|one| !is_shared(one)) {
-        if other.starts_with("log") {
+        if ["log", "log_level", "log-level", "log.level", "loglevel"]
+            .contains(&other.split('=').next().unwrap_or_default())
+        {
             return Err(Failure::new(Code::Usage, "the log level is not a cluster-wide setting")
                 .fix("a node reads it from the variable RAFTCTL_LOG when it starts; see docs/operate/diagnose.md"));
         }
@@ -124,10 +144,10 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
                 .fix(raftctl("config set").with(quoted(&format!("{meant}={value}")))));
         }
         return Err(Failure::new(Code::Usage, format!("`{other}` is not a cluster-wide setting"))
-            .cause("only `witness` and the keys under `raft:` and `limits:` are; others belong to a single node")
+            .cause("only `witness`, the clients and the keys under `raft:` and `limits:` are; others belong to a single node")
             .fix(("for settings of a single node, see: ", raftctl("node").with("--help"))));
     }
-    change(context, arguments.dry_run, Change::Values(arguments.settings.clone()), |_| Vec::new())
+    change(context, arguments.dry_run, arguments.yes, Change::Values(arguments.settings.clone()), |_| Vec::new())
 }
 
 /// The cluster-wide setting whose name the user has typed without its section, or with hyphens.
@@ -139,25 +159,28 @@ fn meant_setting(typed: &str) -> Option<&'static str> {
 
 pub(super) fn apply(context: &Context, arguments: &ApplyArgs) -> Result<Exit, Failure> {
     match (&arguments.file, arguments.revision) {
-        (Some(file), _) => apply_file(context, file, arguments.dry_run),
+        (Some(file), _) => apply_file(context, file, arguments),
         (None, revision) => {
             let revision = revision.expect("one of the two is required");
-            change(context, arguments.dry_run, Change::Revision(revision), |_| Vec::new())
+            change(context, arguments.dry_run, arguments.yes, Change::Revision(revision), |_| Vec::new())
         }
     }
 }
 
-fn apply_file(context: &Context, file: &Path, is_dry: bool) -> Result<Exit, Failure> {
+fn apply_file(context: &Context, file: &Path, arguments: &ApplyArgs) -> Result<Exit, Failure> {
     let source = if file.as_os_str() == "-" { Source::Stdin } else { Source::File(file.to_path_buf()) };
     let wanted = spec::read(&source, None, &[]).map_err(|error| Failure::from(&error))?;
     refuse_other_cluster(context, &wanted.cluster)?;
     let facts = wanted.facts();
-    let stated: Vec<String> = facts
-        .iter()
-        .filter(|(key, _)| wanted.given.contains(*key) && is_shared(key))
-        .map(|(key, value)| format!("{key}={value}"))
-        .collect();
-    change(context, is_dry, Change::Values(stated), |members| member_commands(members, &wanted))
+    let mut stated = Vec::new();
+    if wanted.declarations.is_some() {
+        stated.extend(["clients={}", "client_ca=off", "etcd_password_login=false"].map(str::to_owned));
+    }
+    let given = facts.iter().filter(|(key, _)| wanted.given.contains(*key) && is_shared(key));
+    stated.extend(given.map(|(key, value)| format!("{key}={value}")));
+    change(context, arguments.dry_run, arguments.yes, Change::Values(stated), |members| {
+        member_commands(members, &wanted)
+    })
 }
 
 /// Refuses the file of one known cluster if another one was selected without being named.
@@ -181,13 +204,15 @@ pub(super) fn export(context: &Context) -> Result<Exit, Failure> {
         let in_force = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
         let in_force = in_force.map_err(|error| remote::failure(what, &error))?;
         let view = members::view(context, client).await?;
-        Ok((Shared::of(&in_force), view))
+        let declarations = exported_clients::find(context, client, &view.config).await?;
+        Ok((Shared { declarations, ..Shared::of(&in_force, &view.config) }, view))
     })?;
     let target = selection::target(context)?;
     let file = Exported {
         cluster: target.name.unwrap_or_else(|| "exported".to_owned()),
         nodes: exported_nodes(target.cluster.as_ref(), &view),
         settings: in_force.facts(),
+        declarations: in_force.declarations,
     };
     if context.printer.is_table() {
         context.printer.bytes(file.text().as_bytes())?;
@@ -203,6 +228,8 @@ struct Exported {
     nodes: Vec<ExportedNode>,
     /// Values by key, such as `raft.election_timeout`.
     settings: BTreeMap<String, String>,
+    #[serde(skip)]
+    declarations: Declarations,
 }
 
 #[derive(Debug, Serialize)]
@@ -248,6 +275,9 @@ impl Exported {
                 text += &format!("    role: {role}\n");
             }
         }
+        if !declared::facts(&self.declarations).is_empty() {
+            text += &declared::yaml(&self.declarations);
+        }
         if let Some(witness) = self.settings.get(WITNESS.key).filter(|witness| *witness != "off") {
             text += &format!("witness: {}\n", quoted(witness));
         }
@@ -266,6 +296,7 @@ impl Exported {
 fn change(
     context: &Context,
     is_dry: bool,
+    yes: bool,
     wanted: Change,
     member_commands: impl Fn(&View) -> Vec<Advice>,
 ) -> Result<Exit, Failure> {
@@ -289,8 +320,16 @@ fn change(
             ));
         }
         let left = member_commands(&view);
-        let shared = Shared::of(&before);
-        let changes = differences(&shared.facts(), &with_changes(&shared, &wanted)?.facts());
+        let shared = Shared::of(&before, &view.config);
+        let facts_before = shared.facts();
+        let facts_after = with_changes(&shared, &wanted)?.facts();
+        let changes = differences(&facts_before, &facts_after);
+        let (wanted, lockouts) = with_single_clients(wanted, &facts_before, &facts_after);
+        if is_dry {
+            lockouts.iter().for_each(|lockout| context.printer.alert(format_args!("this would {lockout}")));
+        } else if !lockouts.is_empty() {
+            confirm(context, yes, &lockouts.join(", and "))?;
+        }
         let at = if is_dry || !needs_request(&changes, &wanted) {
             before.at
         } else {
@@ -320,13 +359,30 @@ fn change(
     Ok(exit)
 }
 
+/// Replaces the settings about clients by one for each value that changes. Also returns who is locked out.
+fn with_single_clients(
+    mut wanted: Vec<String>,
+    before: &BTreeMap<String, String>,
+    after: &BTreeMap<String, String>,
+) -> (Vec<String>, Vec<String>) {
+    wanted.retain(|setting| !setting.split_once('=').is_some_and(|(key, _)| declared::is_key(key)));
+    let mut lockouts = Vec::new();
+    for key in declared::keys_in([before, after]) {
+        let [was, is] = [before, after].map(|facts| declared::value_in(facts, key));
+        if was != is {
+            wanted.push(format!("{key}={is}"));
+            lockouts.extend(declared::locked_out(key, was, is).into_iter().map(|who| Risk::LockOut(who).text(false)));
+        }
+    }
+    (wanted, lockouts)
+}
+
 /// Every key with its default, for completion in a shell.
 fn candidates() -> Vec<CompletionCandidate> {
-    Shared::default()
-        .facts()
-        .into_iter()
-        .map(|(key, value)| CompletionCandidate::new(format!("{key}={value}")))
-        .collect()
+    let of_clients = [(declared::CLIENT_CA, declared::OFF), (declared::PASSWORD_LOGIN, "false")];
+    let mut defaults = Shared::default().facts();
+    defaults.extend(of_clients.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    defaults.into_iter().map(|(key, value)| CompletionCandidate::new(format!("{key}={value}"))).collect()
 }
 
 /// Commands as a user types them. They name the cluster if they would otherwise act on another one.
@@ -364,7 +420,7 @@ mod tests {
     #[test]
     fn settings_are_checked_together_with_those_that_stay() {
         let settings = Settings { election_timeout: Duration::from_secs(2), ..Settings::default() };
-        let before = Shared { settings, witness: None };
+        let before = Shared { settings, ..Shared::default() };
         let changed = with_changes(&before, &["raft.heartbeat_interval=200ms".to_owned()]).unwrap();
         let expected = Settings { heartbeat_interval: Duration::from_millis(200), ..before.settings.clone() };
         assert_eq!(changed.settings, expected);

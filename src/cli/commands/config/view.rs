@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_cluster::declared;
 use raftctl_cluster::spec::{self, Source, duration_text, is_shared};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_storage::layout::{self, FileError, NodeFile};
@@ -121,16 +122,16 @@ fn common(context: &Context) -> Vec<Setting> {
     ]
 }
 
-/// `raft:` and `limits:` in force, as the cluster reports them; none when it does not answer soon.
+/// The cluster-wide settings in force, as the cluster reports them; none when it does not answer soon.
 fn shared_by_members(context: &Context) -> Vec<Setting> {
     let timeout = Some(context.timeout_or(REQUEST_TIMEOUT).min(REQUEST_TIMEOUT));
     let quick = context.with(GlobalArguments { timeout, ..context.global.clone() });
     let answer = remote::block_on(remote::with_client(&quick, None, async |client| {
-        let settings = shared::shared_in_force(&quick, client).await;
-        Ok(settings)
+        let config = crate::connection::members::view(&quick, client).await?.config;
+        Ok(shared::shared_in_force(&quick, client, &config).await)
     }));
     let settings = answer.unwrap_or_default().into_iter();
-    settings.map(|(key, value)| Setting::new(key, Some(value), "the cluster")).collect()
+    settings.map(|(key, value)| Setting::new(&key, Some(declared::shown(&key, &value)), "the cluster")).collect()
 }
 
 fn value_name(value: &impl clap::ValueEnum) -> String {

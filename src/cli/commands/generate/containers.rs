@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use raftctl_cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, Spec, WITNESS, is_shared};
+use raftctl_cluster::declared;
+use raftctl_cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, Spec, is_shared};
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
@@ -112,9 +113,11 @@ fn lines<'a>(settings: impl IntoIterator<Item = (&'a str, String)>) -> Vec<Strin
 /// only the user's, so that those of `config set` stay.
 fn cluster_file(spec: &Spec, nodes: &[(&NodeSpec, String, Option<String>)]) -> (String, String) {
     let (common, facts) = (node_settings(&spec.common), spec.facts());
-    let is_given = |key: &str| spec.given.contains(key) && (is_shared(key) || key == WITNESS.key);
+    let is_given = |key: &str| spec.given.contains(key) && is_shared(key) && !declared::is_key(key);
     let shared = facts.iter().filter(|(key, _)| is_given(key)).map(|(key, value)| (key.as_str(), value.clone()));
-    let settings = lines(shared.chain(common.clone())).join("\n");
+    let mut settings = lines(shared.chain(common.clone()));
+    settings.extend(spec.declarations.iter().map(|declarations| declared::yaml(declarations).trim_end().to_owned()));
+    let settings = settings.join("\n");
     let (mut text, mut summed) = (format!("cluster: \"{}\"\n{settings}\nnodes:\n", spec.cluster), settings);
     for (node, name, advertise) in nodes {
         let own = lines(node_settings(&node.own).into_iter().filter(|(key, value)| common.get(key) != Some(value)));

@@ -4,6 +4,7 @@ use raftctl_cluster::shared_settings::{Difference, Shared, differences};
 use raftctl_inspect::configs::ConfigChange;
 use raftctl_inspect::entry::EntryView;
 use raftctl_raft::WitnessId;
+use raftctl_transport::identity::Declarations;
 use serde::Serialize;
 
 /// An entry like `EntryView`, with its changes.
@@ -18,7 +19,7 @@ pub(super) struct EntryWithChanges<'a> {
 
 #[derive(Serialize)]
 struct Changes {
-    /// `raft:`, `limits:` and `witness:` of the cluster.
+    /// The cluster-wide settings, the witness and the declared clients.
     settings: Vec<Difference>,
     /// Nodes whose start is registered.
     started: Vec<String>,
@@ -39,8 +40,10 @@ impl<'a> EntryWithChanges<'a> {
 fn settings(change: &ConfigChange) -> Vec<Difference> {
     let (settings, settings_after) = change.settings.clone().unwrap_or_default();
     let (witness, witness_after) = change.witness.clone().unwrap_or_default();
-    let before = Shared { settings, witness };
-    let after = Shared { settings: settings_after, witness: witness_after };
+    let (declared, declared_after) = change.declarations.clone().unwrap_or_default();
+    let before = Shared { settings, witness, declarations: Declarations::from_text(&declared) };
+    let declarations = Declarations::from_text(&declared_after);
+    let after = Shared { settings: settings_after, witness: witness_after, declarations };
     differences(&before.facts(), &after.facts())
 }
 

@@ -170,8 +170,19 @@ fn bootstrap(context: &Context, arguments: &Args) -> Result<(), Failure> {
     let cluster = cluster_of(context, file.as_ref());
     let (directory, external_ca) = (arguments.data_dir.as_path(), arguments.external_ca);
     let shared = file.as_ref().map(|file| file.settings.clone()).unwrap_or_default();
+    let declarations = file.as_ref().and_then(|file| file.declarations.clone());
     let (settings, entry_version) = (&settings, arguments.speaks.unwrap_or(ENTRY_VERSION_NEWEST));
-    let first = SingleNode { cluster, name, settings, shared, directory, external_ca, backup: None, entry_version };
+    let first = SingleNode {
+        cluster,
+        name,
+        settings,
+        shared,
+        declarations,
+        directory,
+        external_ca,
+        backup: None,
+        entry_version,
+    };
     let made = make_single_node(context, &first)?;
     let printer = &context.printer;
     if let Some(other) = name_in_file.filter(|name| *name != cluster) {

@@ -129,8 +129,18 @@ impl DataSource for NewNode<'_> {
         let settings = &node_settings::of_node_in(self.context, self.flags, file.as_ref(), Some(name), None)?;
         let shared = file.as_ref().map(|file| file.settings.clone()).unwrap_or_default();
         let entry_version = self.speaks;
-        let first =
-            SingleNode { cluster, name, settings, shared, directory, external_ca: false, backup: None, entry_version };
+        let declarations = file.as_ref().and_then(|file| file.declarations.clone());
+        let first = SingleNode {
+            cluster,
+            name,
+            settings,
+            shared,
+            declarations,
+            directory,
+            external_ca: false,
+            backup: None,
+            entry_version,
+        };
         make_single_node(self.context, &first)?;
         self.context.printer.note(format_args!("no peer has a cluster, so {name} has created {cluster}"));
         Ok(())

@@ -108,6 +108,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         name,
         settings: &settings,
         shared,
+        declarations: None,
         directory,
         external_ca,
         backup: backup_ref,

@@ -43,6 +43,7 @@ impl Words<'_> {
             | Refusal::OutOfReach { .. }
             | Refusal::OtherFile { .. }
             | Refusal::NoVoterStays
+            | Refusal::ClientsNeedUpgrade(_)
             | Refusal::NotSettling => general_refusal(cluster, refusal),
             Refusal::Unreachable(routes) => self.unreachable(routes),
             Refusal::SameMachine(route) => conflict(format!("{route} is the same machine as another host")).fix("give each node its own machine"),

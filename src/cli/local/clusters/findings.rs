@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use raftctl_admin::settings::clients_need_upgrade;
 use raftctl_cluster::differences::{Cost, Difference};
 use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
 use raftctl_diagnostic::advice::raftctl;
@@ -84,6 +85,9 @@ pub fn general_refusal(cluster: &str, refusal: &Refusal) -> Failure {
                 .cause(format!("{count} would have to be removed, and {elsewhere} of them run elsewhere"))
                 .fix(raftctl("member remove").with("NODE"))
         }
+        Refusal::ClientsNeedUpgrade(version) => clients_need_upgrade(format!(
+            "the log of {cluster} has entry version {version}: a member runs an older raftctl, or an upgrade is still open"
+        )),
         Refusal::NotSettling => {
             Failure::new(Code::StateNotReached, format!("{cluster} keeps changing, so this command has given up"))
                 .cause("nodes end after their start, or another command undoes its work")

@@ -6,6 +6,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::text::printable;
 use raftctl_kv::api::KEY_SIZE_MAX;
+use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, Verdict};
 
 use super::data_file::{DataFile, same_command_with};
 use super::duplicates::{Duplicate, SeenKeys};
@@ -30,7 +31,7 @@ pub struct Checked {
 /// `prefixes` are those to which the identity is limited, if it is. `is_cancelled` ends the check early.
 pub fn check(
     data: &DataFile,
-    prefixes: &[String],
+    prefixes: Option<&Prefixes>,
     progress: &Progress,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Checked, Failure> {
@@ -44,11 +45,10 @@ pub fn check(
             let cause = format!("the key has {} bytes, and the limit is {KEY_SIZE_MAX}", row.key.len());
             return Err(ReadError::invalid(row.line, cause));
         }
-        let is_allowed = prefixes.is_empty() || prefixes.iter().any(|prefix| row.key.starts_with(prefix.as_bytes()));
-        failure = if is_allowed {
-            seen.add(&row.key, row.line).err().map(|error| cannot_sort(&error))
-        } else {
-            Some(outside_prefixes(data, &row, prefixes))
+        let need = || [Need::Keys(Access::Write, KeyRange::one(&row.key[..]))];
+        failure = match prefixes.filter(|prefixes| prefixes.decide(&need(), None) != Verdict::Allowed) {
+            Some(prefixes) => Some(outside_prefixes(data, &row, &prefixes.to_vec())),
+            None => seen.add(&row.key, row.line).err().map(|error| cannot_sort(&error)),
         };
         if failure.is_some() || is_cancelled() {
             return Err(ReadError::Cancelled);

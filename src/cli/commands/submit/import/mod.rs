@@ -9,8 +9,9 @@ use std::time::Instant;
 use raftctl_client::Client;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_kv::api::Right;
 use raftctl_kv::codec::text::values::as_text;
-use raftctl_transport::identity::{ClientRole, Identity, Subject};
+use raftctl_transport::identity::Holder;
 
 use self::check::Checked;
 pub(super) use self::data_file::DataFile;
@@ -18,10 +19,9 @@ use self::rows::{Columns, Reading, Row};
 use self::send::{Limits, Outcome};
 use super::{InputFormat, LinesArgs, WRITE_TIMEOUT};
 use crate::Context;
-use crate::connection::remote;
 use crate::connection::requests::write::settle::Ticket;
+use crate::connection::{members, own_rights, remote};
 use crate::processes::interrupt::Interrupt;
-use crate::targets::selection;
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::progress::Progress;
 use crate::text::words::{counted_in_groups, took};
@@ -84,7 +84,9 @@ pub(super) fn run(context: &Context, arguments: &LinesArgs, data: DataFile) -> R
     refuse_unused_options(arguments, &data)?;
     let began = Instant::now();
     let interrupt = Interrupt::listen()?;
-    let checked = check_rows(context, &data, &interrupt).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
+    let own = own_rights::in_certificate(context);
+    let checked =
+        check_rows(context, &data, own.as_ref(), &interrupt).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
     print_reading(context, &data, &checked.reading);
     if arguments.dry_run {
         return preview(context, &data, &checked, &interrupt);
@@ -96,9 +98,9 @@ pub(super) fn run(context: &Context, arguments: &LinesArgs, data: DataFile) -> R
         has_repeated_keys: checked.repeated_count > 0,
     };
     let (outcome, ticket) = remote::block_on(remote::with_client(context, None, async |client| {
-        let limit_bytes =
-            value_limit(context, client, &interrupt).await.map_err(|failure| failure.also(NOTHING_WRITTEN))?;
-        checked.check_value_sizes(&data, limit_bytes).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
+        let limits_known = cluster_limits(context, client, &interrupt).await;
+        let within_limits = limits_known.and_then(|known| known.check(context, &data, &checked, &interrupt));
+        within_limits.map_err(|failure| failure.also(NOTHING_WRITTEN))?;
         client.open_session();
         let progress = Progress::of_items(context, "importing", "rows", Some(checked.row_count));
         let outcome = send::send(client, &data, limits, interrupt.clone(), &progress).await?;
@@ -131,33 +133,63 @@ fn refuse_unused_options(arguments: &LinesArgs, data: &DataFile) -> Result<(), F
         .fix(format!("omit {option}; if the file has another format, name it with --input-format")))
 }
 
-fn check_rows(context: &Context, data: &DataFile, interrupt: &Interrupt) -> Result<Checked, Failure> {
-    let size_bytes = data.file.metadata().map_err(|error| data.failure(error.into()))?.len();
-    let progress = Progress::new(context, "checking the rows", size_bytes);
-    check::check(data, &writable_prefixes(context)?, &progress, &|| interrupt.is_over())
-}
-
-/// The prefixes to which the identity is limited; none if it may write all keys. An identity that cannot be read is
-/// reported by the first request.
-fn writable_prefixes(context: &Context) -> Result<Vec<String>, Failure> {
-    let identity = selection::target(context).ok().and_then(|target| Identity::load(&target.identity).ok());
-    let Some(identity) = identity else { return Ok(Vec::new()) };
-    if let Subject::Client { role: ClientRole::Reader, name } = identity.subject() {
+/// `own`: the identity, if its rights are known.
+fn check_rows(
+    context: &Context,
+    data: &DataFile,
+    own: Option<&Holder>,
+    interrupt: &Interrupt,
+) -> Result<Checked, Failure> {
+    if let Some(own) = own.filter(|own| !own.rights.role.may(Right::Write)) {
         return Err(Failure::new(Code::PermissionDenied, "the import is not allowed")
-            .cause(format!("{name} is a reader"))
+            .cause(format!("{} is a {}", own.name, own.rights.role))
             .fix("use an identity with the role client"));
     }
-    Ok(identity.facts().prefix_list())
+    let size_bytes = data.file.metadata().map_err(|error| data.failure(error.into()))?.len();
+    let progress = Progress::new(context, "checking the rows", size_bytes);
+    let prefixes = own.and_then(|own| own.rights.limit());
+    check::check(data, prefixes.as_ref(), &progress, &|| interrupt.is_over())
 }
 
-/// The cluster's `limits.max_value_size`.
-async fn value_limit(context: &Context, client: &mut Client, interrupt: &Interrupt) -> Result<u64, Failure> {
+/// What only the cluster knows about the rows that it accepts.
+struct ClusterLimits {
+    value_bytes: u64,
+    /// The identity with the rights that its declaration leaves it.
+    own: Option<Holder>,
+}
+
+impl ClusterLimits {
+    fn check(
+        &self,
+        context: &Context,
+        data: &DataFile,
+        checked: &Checked,
+        interrupt: &Interrupt,
+    ) -> Result<(), Failure> {
+        checked.check_value_sizes(data, self.value_bytes)?;
+        let is_restricted = |own: &&Holder| own.rights.limit().is_some() || !own.rights.role.may(Right::Write);
+        let declared = self.own.as_ref().filter(is_restricted);
+        if declared.is_some() && declared != own_rights::in_certificate(context).as_ref() {
+            check_rows(context, data, declared, interrupt)?;
+        }
+        Ok(())
+    }
+}
+
+async fn cluster_limits(
+    context: &Context,
+    client: &mut Client,
+    interrupt: &Interrupt,
+) -> Result<ClusterLimits, Failure> {
+    let ask = async {
+        let in_force = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
+        let in_force = in_force.map_err(|error| remote::failure("the request for the cluster's limits", &error))?;
+        let own = own_rights::in_cluster(context, &members::view(context, client).await?.config)?;
+        Ok(ClusterLimits { value_bytes: in_force.settings.max_value_size, own })
+    };
     let mut interrupt = interrupt.clone();
     tokio::select! {
-        in_force = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)) => match in_force {
-            Ok(in_force) => Ok(in_force.settings.max_value_size),
-            Err(error) => Err(remote::failure("the request for the cluster's limits", &error)),
-        },
+        limits = ask => limits,
         () = interrupt.wait() => Err(Failure::new(Code::Interrupted, "the import was interrupted")),
     }
 }
@@ -184,9 +216,9 @@ fn print_reading(context: &Context, data: &DataFile, reading: &Reading) {
 /// A dry run needs no cluster, so that a file can be checked anywhere.
 fn preview(context: &Context, data: &DataFile, checked: &Checked, interrupt: &Interrupt) -> Result<Exit, Failure> {
     let printer = &context.printer;
-    let ask = async |client: &mut Client| value_limit(context, client, interrupt).await;
+    let ask = async |client: &mut Client| cluster_limits(context, client, interrupt).await;
     match remote::block_on(remote::with_client(context, None, ask)) {
-        Ok(limit_bytes) => checked.check_value_sizes(data, limit_bytes)?,
+        Ok(limits) => limits.check(context, data, checked, interrupt)?,
         Err(failure) if failure.code == Code::Interrupted => return Err(failure),
         Err(failure) => {
             printer.alert(format_args!("the file was not checked against the cluster's limits: {}", failure.what))

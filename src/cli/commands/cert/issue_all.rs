@@ -1,0 +1,86 @@
+//! `raftctl cert issue --all`: an identity for each declared client.
+
+use std::path::{Path, PathBuf};
+
+use raftctl_admin::certificates::{AskedRights, unusable};
+use raftctl_client::Client;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_raft::Config;
+use raftctl_transport::identity::{ClientRules, Declarations, Identity, authority_hash};
+use serde_json::{Value, json};
+
+use super::issue::{self, Args, Order};
+use crate::Context;
+use crate::connection::{members, remote};
+use crate::targets::{identity_secret, selection};
+
+pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+    let work = async |client: &mut Client| issue_missing(context, client, arguments).await;
+    let (issued, kept) = remote::request_with_client(context, None, "the certificates", work)?;
+    if arguments.is_printed() {
+        context.printer.line(json!({"apiVersion": "v1", "kind": "List", "items": issued}))?;
+    } else if !context.printer.is_table() {
+        context.printer.document("raftctl.identities/v1", &json!({"issued": issued, "kept": kept}))?;
+    }
+    if !kept.is_empty() {
+        context.printer.note(format_args!("still valid, and replaced only with --force: {}", kept.join(" ")));
+    }
+    Ok(Exit::Done)
+}
+
+/// Returns the new identities as they are printed, and the names of the clients that keep theirs.
+async fn issue_missing(
+    context: &Context,
+    client: &mut Client,
+    arguments: &Args,
+) -> Result<(Vec<Value>, Vec<String>), Failure> {
+    let config = members::view(context, client).await?.config;
+    let declarations = Declarations::of(&config);
+    if declarations.clients.is_empty() {
+        return Err(Failure::new(Code::Usage, "the cluster has no declared clients").fix((
+            "list them under `clients:` in the cluster file, and apply it: ",
+            raftctl("cluster up").with("FILE"),
+        )));
+    }
+    let own =
+        Identity::load(&selection::target(context)?.identity).map_err(|error| unusable("the identity", &error))?;
+    let place_of = |name: &str| arguments.out.as_ref().map_or_else(|| PathBuf::from(name), |out| out.join(name));
+    let may_keep = !arguments.force && !arguments.is_printed();
+    let is_kept = |name: &String| may_keep && has_valid_identity(&place_of(name), name, &config, &own);
+    let (kept, missing): (Vec<String>, Vec<String>) = declarations.clients.keys().cloned().partition(is_kept);
+    if may_keep {
+        // These may be the identities of another cluster, such as the one of which this is a copy.
+        missing.iter().try_for_each(|name| issue::check_place(&place_of(name), false))?;
+    }
+    let mut issued = Vec::new();
+    for name in &missing {
+        let grant = AskedRights::default().grant(name, &declarations)?;
+        let (identity, _) = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
+        let valid = format!("valid until {}", identity.expires());
+        if arguments.is_printed() {
+            issue::remember(context, name, &identity);
+            issued.push(identity_secret::encode(name, &identity));
+            context.printer.note(format_args!("{}: {valid}", identity.subject()));
+        } else {
+            let place = place_of(name);
+            issue::save(context, name, &identity, &place)?;
+            issued.push(issue::described(name, &identity, &place));
+            context.printer.note(format_args!("{}: saved in {}, {valid}", identity.subject(), place.display()));
+        }
+    }
+    if missing.iter().any(|name| declarations.clients[name].rights.limit().is_some()) {
+        issue::warn_of_plain_port(context, &config);
+    }
+    Ok((issued, kept))
+}
+
+/// Whether the directory has an identity of this client that the cluster accepts, from the CA that signs now.
+fn has_valid_identity(place: &Path, name: &str, config: &Config, own: &Identity) -> bool {
+    let Ok(identity) = Identity::load(place) else { return false };
+    let facts = identity.facts();
+    let signing = config.trust.authorities.first().cloned().or_else(|| own.authorities().into_iter().next());
+    let has_issuer = signing.is_some_and(|der| authority_hash(&der).is_ok_and(|hash| hash.starts_with(&facts.issuer)));
+    let is_accepted = ClientRules::of(config).judge(facts).is_ok_and(|holder| holder.name == name);
+    (has_issuer || facts.external.is_some()) && is_accepted && identity.expires() > jiff::Timestamp::now()
+}
