@@ -897,7 +897,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cert__subcmd__issue)
-            opts="-o -q -v -h --role --name --out --days --renewable --prefix --backups --ca --force --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --role --name --all --out --days --renewable --prefix --backups --ca --force --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1084,7 +1084,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cert__subcmd__show)
-            opts="-o -q -v -h --within --pretend-date --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --within --pretend-date --pem --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -2535,7 +2535,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__config__subcmd__apply)
-            opts="-o -q -v -h --revision --dry-run --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --revision --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -2817,7 +2817,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__config__subcmd__set)
-            opts="-o -q -v -h --dry-run --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

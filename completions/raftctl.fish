@@ -981,17 +981,18 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -l pem -d 'Print only the cluster\'s CA, as ca.pem for clients with a password or a certificate of `client_ca`'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l role -d 'Role of the holder' -r -f -a "admin\t''
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l role -d 'Role of the holder [default: that of its declaration]' -r -f -a "admin\t''
 client\t''
 reader\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l name -d 'Name of the holder, as used by `cert revoke`' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l out -d 'Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l name -d 'Name of the holder, as used by `clients:` and `cert revoke`' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l out -d 'Directory to create for the identity; `-` prints a Kubernetes Secret called raftctl-NAME [default: NAME; with --all: .]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l days -d 'Validity period in days' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l prefix -d 'Allow only keys that begin with this, on every protocol; repeatable [default: all keys]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l ca -d 'Sign with the CA in this directory, without contacting a cluster' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l prefix -d 'Allow only keys that begin with this, on every protocol; repeatable [default: the declared keys, or all]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l ca -d 'Sign with the CA in this directory, instead of asking the cluster to sign' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
@@ -1002,6 +1003,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l all -d 'Issue an identity in DIR/NAME for each declared client that has no valid one there'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l renewable -d 'Let the holder renew the certificate until it is revoked; commands of raftctl do that automatically'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l backups -d 'Let a reader or client save backups and read the log, which contain all keys and etcd password hashes'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l force -d 'Overwrite an existing identity'
@@ -1859,6 +1861,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -l dry-run -d 'Show the changes without applying them'
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -l yes -d 'Lock out clients without asking'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from set" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -1874,6 +1877,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_
 always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l dry-run -d 'Show the changes without applying them'
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -l yes -d 'Lock out clients without asking'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from apply" -s h -l help -d 'Print help (see more with \'--help\')'

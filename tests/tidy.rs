@@ -508,7 +508,7 @@ fn only_the_simulator_breaks_rules() {
             if breaks(line) {
                 wrong.push(format!("{}:{number}: {}", source.path.display(), line.trim()));
             }
-            if source.module == "node" {
+            if source.module == "node" && !line.contains("client_rules") {
                 let here = line.matches("rules: Rules::sound()").count();
                 sound += here;
                 others += line.matches("rules: ").count() - here;

@@ -16,7 +16,9 @@ use raftctl_storage::bootstrap::{self, Bootstrap, BootstrapError};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 use raftctl_storage::restore::{self, Loaded};
 use raftctl_transport::free_port;
-use raftctl_transport::identity::{Authority, ClientRole, Declarations, IdentityError, LOCAL_ADMIN, host_of};
+use raftctl_transport::identity::{
+    Authority, ClientRole, Declarations, IdentityError, LOCAL_ADMIN, NODE_ADMIN, host_of,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -237,6 +239,9 @@ fn first_config(new_cluster: &NewCluster<'_>, members: &[Member]) -> Result<Conf
         return Err(MakeError::ClientsNeedVersion);
     }
     config.set_extension(Extension::Declarations, &declarations);
+    // Certificates of `client_ca` outlive the cluster's own CA.
+    config.trust.revoked = backup.map(|backup| backup.loaded.meta.config.trust.revoked.clone()).unwrap_or_default();
+    config.trust.revoked.retain(|revoked| ![LOCAL_ADMIN, NODE_ADMIN].contains(&revoked.name.as_str()));
     Ok(config)
 }
 

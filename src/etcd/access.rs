@@ -116,7 +116,9 @@ impl Access {
                 "it does not use TLS; its endpoint must begin with https://".to_owned()
             }
             // The verifier has logged the name and the reason. This text would have the time, so it would never repeat.
-            Some(rustls::Error::InvalidCertificate(_)) => "its certificate is not acceptable".to_owned(),
+            Some(rustls::Error::InvalidCertificate(_) | rustls::Error::General(_)) => {
+                "its certificate is not acceptable".to_owned()
+            }
             _ => format!("the TLS handshake failed: {error}"),
         };
         self.log_refusal("a client of the etcd API", address, &because);

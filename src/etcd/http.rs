@@ -29,6 +29,10 @@ const OPEN_PAGES: [&str; 5] = ["/version", "/health", "/livez", "/healthz", "/re
 /// Size of the parts in which a long answer is sent, so that `Progress` sees whether the client takes them.
 const PART_BYTES_MAX: usize = 256 * 1024;
 
+/// Limits for reading the body of a refused request.
+const REFUSED_BYTES_MAX: usize = 64 * 1024;
+const REFUSED_TIME_MAX: core::time::Duration = core::time::Duration::from_secs(1);
+
 /// The content of an answer: bytes, and the trailers of gRPC.
 pub struct Body {
     data: Bytes,
@@ -261,6 +265,21 @@ pub fn page(status: StatusCode, kind: &'static str, text: impl Into<Bytes>) -> R
 /// The whole body of a request; none when it is longer than `bytes_max`, or incomplete.
 pub async fn read(body: Incoming, bytes_max: usize) -> Option<Bytes> {
     Some(Limited::new(body, bytes_max).collect().await.ok()?.to_bytes())
+}
+
+/// Waits for `admission`, and returns its result with the body. The body of a refused request is read and dropped:
+/// otherwise HTTP/1.1 would close the connection, and the client could lose the answer or its next request.
+pub async fn admitted<T>(
+    admission: impl Future<Output = Result<T, Failure>>,
+    body: Incoming,
+) -> Result<(T, Incoming), Failure> {
+    match admission.await {
+        Ok(admitted) => Ok((admitted, body)),
+        Err(failure) => {
+            let _ = tokio::time::timeout(REFUSED_TIME_MAX, read(body, REFUSED_BYTES_MAX)).await;
+            Err(failure)
+        }
+    }
 }
 
 #[cfg(test)]

@@ -73,11 +73,11 @@ async fn answer(
 ) -> Result<Body, Failure> {
     let Connection { service, caller, progress, new_calls, .. } = connection;
     let open = service.open_call()?;
-    let caller_right = service.admit(method, caller)?;
-    let login = service.login(method, request.headers(), caller).await?;
+    let (head, body) = request.into_parts();
+    let admission = async { Ok((service.admit(method, caller)?, service.login(method, &head.headers, caller).await?)) };
+    let ((caller_right, login), body) = http::admitted(admission, body).await?;
     // etcd's gateway passes headers with this prefix on to gRPC.
-    let needs_leader = request.headers().get("grpc-metadata-hasleader").is_some_and(|value| value == "true");
-    let body = request.into_body();
+    let needs_leader = head.headers.get("grpc-metadata-hasleader").is_some_and(|value| value == "true");
     let described = raftctl_etcd_protocol::method(method)?;
     let (request_shape, answer_shape) = ((described.request)(), (described.answer)());
     if let Some(stream) = Stream::of(method) {

@@ -1,8 +1,9 @@
 //! Decides whose password is checked next, so that wrong ones starve neither the node nor the logins of others.
 //!
 //! A check takes some 50 ms on purpose. Each address has one check at a time, and the users at an address take turns.
-//! After a wrong password, that address waits a little, and that user at that address waits longer. The number of
-//! waiting logins is bounded far below that of all calls.
+//! After a wrong password, that address waits a little, and that user at that address waits longer. Repetitions of one
+//! password take one turn of their user, so an application with an old password does not hold up the new one. The
+//! number of waiting logins is bounded far below that of all calls.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -12,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use tokio::sync::{Mutex as Turn, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::time::sleep;
 
-/// Maximum number of logins that wait, in all and from one address.
+/// Maximum number of logins that wait, in all and from one address. The first of each address is always admitted.
 const WAITING_MAX: usize = 4_096;
 const WAITING_OF_ADDRESS_MAX: usize = 512;
 
@@ -32,12 +33,14 @@ struct Source {
     room: Arc<Semaphore>,
     turn: Arc<Turn<()>>,
     users: Mutex<BTreeMap<String, Weak<Turn<()>>>>,
+    /// By the user and the password.
+    attempts: Mutex<BTreeMap<(String, String), Weak<Turn<()>>>>,
 }
 
 /// The place of one login among those that wait.
 pub struct Place {
     source: Arc<Source>,
-    _room: [OwnedSemaphorePermit; 2],
+    _room: [Option<OwnedSemaphorePermit>; 2],
 }
 
 impl LoginQueue {
@@ -47,14 +50,16 @@ impl LoginQueue {
 
     /// None if too many logins wait.
     pub fn enter(&self, address: Option<IpAddr>) -> Option<Place> {
-        let of_all = Arc::clone(&self.room).try_acquire_owned().ok()?;
         let source = shared(&self.sources, address.map(network), || Source {
             room: Arc::new(Semaphore::new(WAITING_OF_ADDRESS_MAX)),
             turn: Arc::default(),
             users: Mutex::default(),
+            attempts: Mutex::default(),
         });
+        let is_first = source.room.available_permits() == WAITING_OF_ADDRESS_MAX;
         let of_address = Arc::clone(&source.room).try_acquire_owned().ok()?;
-        Some(Place { source, _room: [of_all, of_address] })
+        let of_all = if is_first { None } else { Some(Arc::clone(&self.room).try_acquire_owned().ok()?) };
+        Some(Place { source, _room: [of_all, Some(of_address)] })
     }
 }
 
@@ -63,8 +68,11 @@ impl Place {
     pub async fn check(
         &self,
         user: &str,
+        password: &str,
         is_right: impl Future<Output = Option<bool>> + Send + 'static,
     ) -> Option<bool> {
+        let attempt = (user.to_owned(), password.to_owned());
+        let of_attempt = shared(&self.source.attempts, attempt, Turn::default).lock_owned().await;
         let of_user = shared(&self.source.users, user.to_owned(), Turn::default).lock_owned().await;
         let of_address: OwnedMutexGuard<()> = Arc::clone(&self.source.turn).lock_owned().await;
         let source = Arc::clone(&self.source);
@@ -78,7 +86,7 @@ impl Place {
                 drop(of_address);
                 sleep(USER_PAUSE).await;
             }
-            drop((of_user, source));
+            drop((of_user, of_attempt, source));
         });
         result.await.ok()?
     }
@@ -125,17 +133,30 @@ mod tests {
                 *checks.lock().unwrap() += 1;
                 Some(false)
             };
-            tokio::spawn(async move { place.check("root", is_right).await });
+            tokio::spawn(async move { place.check("root", "old", is_right).await });
         }
         tokio::task::yield_now().await;
 
         let began = Instant::now();
         let other = queue.enter(Some(IpAddr::from([192, 0, 2, 2]))).unwrap();
-        assert_eq!(other.check("root", async { Some(true) }).await, Some(true));
+        assert_eq!(other.check("root", "new", async { Some(true) }).await, Some(true));
         assert_eq!(began.elapsed(), Duration::ZERO);
-        assert_eq!(neighbour.check("shop", async { Some(true) }).await, Some(true));
+        assert_eq!(neighbour.check("shop", "new", async { Some(true) }).await, Some(true));
         assert!(began.elapsed() <= ADDRESS_PAUSE);
         sleep(Duration::from_secs(10)).await;
         assert_eq!(*checks.lock().unwrap(), 11);
+
+        let began = Instant::now();
+        assert_eq!(neighbour.check("root", "new", async { Some(true) }).await, Some(true));
+        assert!(began.elapsed() <= ADDRESS_PAUSE + USER_PAUSE, "an old password does not hold up the new one");
+    }
+
+    #[test]
+    fn a_few_addresses_cannot_take_the_places_of_all_others() {
+        let queue = LoginQueue::new();
+        let of =
+            |last: u8| std::iter::from_fn(|| queue.enter(Some(IpAddr::from([192, 0, 2, last])))).collect::<Vec<_>>();
+        let places: Vec<Vec<Place>> = (0..20).map(of).collect();
+        assert_eq!(places[19].len(), 1);
     }
 }

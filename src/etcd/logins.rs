@@ -42,8 +42,10 @@ const PURPOSE: &[u8] = b"raftctl login of a program\0";
 /// Headers that carry a token: that of gRPC, and that of JSON.
 const HEADERS: [&str; 2] = ["token", "authorization"];
 
-/// The only method that a client without a certificate may call before it has logged in.
+/// The only methods that a client without a certificate may call before it has logged in. Patroni first asks for the
+/// members, and then logs in at one of them.
 const AUTHENTICATE: &str = "etcdserverpb.Auth/Authenticate";
+const MEMBER_LIST: &str = "etcdserverpb.Cluster/MemberList";
 
 /// Largest request for a login, in bytes. Anybody who reaches the port may send one.
 const LOGIN_BYTES_MAX: usize = 16 * 1024;
@@ -294,10 +296,17 @@ impl Service {
             login.place = Some(Arc::new(self.login_queue.enter(address).ok_or_else(is_full)?));
         } else if login.needs_password() {
             // Some calls need no user, because a certificate is enough for them.
-            let checked = timeout(CALL_TIME_MAX, self.check_user(NeededUser::Any, &login));
+            let checked = timeout(CALL_TIME_MAX, self.check_password_client(path, &login));
             Box::pin(checked).await.unwrap_or(Err(Failure::TIMED_OUT))?;
         }
         Ok(login)
+    }
+
+    async fn check_password_client(&self, path: &str, login: &Login) -> Result<(), Failure> {
+        if path == MEMBER_LIST && self.position(true).await?.users.is_some() {
+            return Ok(());
+        }
+        self.check_user(NeededUser::Any, login).await
     }
 
     async fn login_of(&self, token: &str) -> Option<Credential> {

@@ -93,9 +93,10 @@ impl Service {
         // A mistyped name may be a password, so the log has only the names of users.
         let whose = if hash.is_some() { format!("the user {name:?}") } else { "a user who has none".to_owned() };
         let passwords = self.passwords.clone();
-        let is_right = async move { passwords.is_right(password, hash).await.ok() };
+        let shown = password.clone();
+        let is_right = async move { passwords.is_right(shown, hash).await.ok() };
         let place = login.place.as_ref().ok_or(Failure::STOPPED)?;
-        if !place.check(&name, is_right).await.ok_or(Failure::STOPPED)? {
+        if !place.check(&name, &password, is_right).await.ok_or(Failure::STOPPED)? {
             return Err(login.refuse(Failure::WRONG_PASSWORD, format_args!("a wrong password for {whose}")));
         }
         let header = Some(self.header(view.etcd_revision, view.term));

@@ -105,10 +105,14 @@ impl EventLoop {
         // The rules of connections follow the configuration only at the end of a turn.
         let mut rules = ClientRules::of(self.replica.core().config());
         let now_s = i64::try_from(wall_ms() / 1_000).unwrap_or(i64::MAX);
+        let former_ca = rules.declarations.client_ca.clone();
         rules.declarations = rules.declarations.changed(&change, now_s);
         rules.declarations.validate().map_err(invalid)?;
         let stays_admin = |certificate: &CertificateFacts| {
-            let has_authority = certificate.external.is_none() || !rules.declarations.client_ca.is_empty();
+            let has_authority = certificate
+                .external
+                .as_ref()
+                .is_none_or(|external| rules.declarations.client_ca.may_keep(&external.issuer, &former_ca));
             has_authority && rules.judge(certificate).is_ok_and(|holder| holder.rights.role == ClientRole::Admin)
         };
         if !self.membership.access.certificate(client).is_some_and(stays_admin) {

@@ -6,6 +6,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use raftctl_kv::api::connections::COMPARE_CLOCKS;
 use raftctl_raft::ClusterId;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -13,6 +14,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 
+use crate::company_verifier::CompanyVerifier;
 use crate::endpoint::crypto_provider;
 use crate::identity::{CertificateFacts, ClientCa, Identity, Subject, name_in};
 use crate::validity::with_readable_times;
@@ -33,7 +35,7 @@ pub struct Callers {
 
 pub(crate) struct ClientVerifier {
     own: Arc<dyn ClientCertVerifier>,
-    external: Option<Arc<dyn ClientCertVerifier>>,
+    external: CompanyVerifier,
     /// The names of all these CAs, by which some clients choose their certificate.
     subjects: Vec<DistinguishedName>,
     cluster: ClusterId,
@@ -42,29 +44,27 @@ pub(crate) struct ClientVerifier {
 
 impl ClientVerifier {
     pub(crate) fn new(identity: &Identity, callers: Callers) -> Result<ClientVerifier, Error> {
-        let build = |roots: RootCertStore| {
-            let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), crypto_provider());
-            builder.build().map_err(|error| Error::General(error.to_string()))
-        };
-        let own = build(identity.roots()?)?;
-        let external = if callers.client_ca.is_empty() { None } else { Some(build(callers.client_ca.roots()?)?) };
-        let subjects =
-            external.iter().chain([&own]).flat_map(|verifier| verifier.root_hint_subjects()).cloned().collect();
+        let own = verifier_of(identity.trusted().iter().cloned())?;
+        let external = CompanyVerifier::new(&callers.client_ca)?;
+        let subjects = external.subjects().chain(own.root_hint_subjects()).cloned().collect();
         Ok(ClientVerifier { own, external, subjects, cluster: identity.cluster(), callers })
     }
 
     fn report(&self, leaf: &CertificateDer<'_>, error: &Error) {
         let Some(report) = &self.callers.report else { return };
         let Ok(facts) = CertificateFacts::of_client(leaf, self.cluster) else { return };
-        let is_unknown = matches!(
-            error,
-            Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)
-        );
         let because = match (&facts.external, &facts.name.subject) {
             // Nodes report the certificates of their peers themselves.
             (None, Subject::Node(_)) => return,
-            _ if !is_unknown => explain(error),
-            (Some(_), _) if self.external.is_none() => {
+            // The usual text has the present time, so each retry would be a new line in the log.
+            _ if matches!(error, Error::InvalidCertificate(CertificateError::ExpiredContext { .. })) => {
+                format!("it, or its intermediate CA, has expired; it was valid until {}", facts.not_after)
+            }
+            _ if matches!(error, Error::InvalidCertificate(CertificateError::NotValidYetContext { .. })) => {
+                format!("it is valid only from {}; {COMPARE_CLOCKS}", facts.not_before)
+            }
+            _ if !is_unknown_issuer(error) => explain(error),
+            (Some(_), _) if self.callers.client_ca.is_empty() => {
                 "raftctl has not issued it, and the cluster has no `client_ca`".to_owned()
             }
             (Some(_), _) => {
@@ -77,8 +77,25 @@ impl ClientVerifier {
     }
 }
 
+pub(crate) fn verifier_of(
+    authorities: impl IntoIterator<Item = CertificateDer<'static>>,
+) -> Result<Arc<dyn ClientCertVerifier>, Error> {
+    let mut roots = RootCertStore::empty();
+    authorities.into_iter().try_for_each(|der| roots.add(der))?;
+    let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), crypto_provider());
+    builder.build().map_err(|error| Error::General(error.to_string()))
+}
+
+/// Another CA with the same name gives a bad signature.
+pub(crate) fn is_unknown_issuer(error: &Error) -> bool {
+    matches!(error, Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature))
+}
+
 /// Why a certificate is refused, with the remedy for what other CAs commonly get wrong.
 pub(crate) fn explain(error: &Error) -> String {
+    if let Error::General(text) = error {
+        return text.clone();
+    }
     let text = error.to_string();
     // rustls has no variants for some of these errors.
     let debug = format!("{error:?}");
@@ -86,6 +103,10 @@ pub(crate) fn explain(error: &Error) -> String {
         (
             "UnsupportedCertVersion",
             "it is an X.509 version 1 certificate; sign it with an extension, such as extendedKeyUsage=clientAuth",
+        ),
+        (
+            "NameConstraintViolation",
+            "one of its names is outside the name constraints of its CA; constraints on URIs are not supported",
         ),
         ("InvalidPurpose", "its extended key usage lacks clientAuth"),
         ("CaUsedAsEndEntity", "it is the certificate of a CA; the client's own certificate must come first"),
@@ -121,10 +142,10 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let verified = match &self.external {
-            _ if name_in(leaf).is_ok() => self.own.verify_client_cert(leaf, intermediates, now),
-            Some(external) => external.verify_client_cert(leaf, intermediates, now),
-            None => Err(CertificateError::UnknownIssuer.into()),
+        let verified = if name_in(leaf).is_ok() {
+            self.own.verify_client_cert(leaf, intermediates, now)
+        } else {
+            self.external.verify(leaf, intermediates, now)
         };
         verified.inspect_err(|error| self.report(leaf, error))
     }

@@ -26,6 +26,7 @@ mod carrier;
 mod client_connection;
 mod client_verifier;
 mod close;
+mod company_verifier;
 mod congestion;
 pub mod connection_threads;
 mod connector;

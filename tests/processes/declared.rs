@@ -81,6 +81,9 @@ fn identities_are_issued_from_declarations_and_never_exceed_them() {
 
     shell.ok("raftctl cert issue --all --out all && raftctl snapshot save backup --identity all/nightly");
     shell.ok("cp all/shop/cert.pem before && raftctl cert issue --all --out all && cmp before all/shop/cert.pem");
+    shell.ok(
+        "raftctl cert revoke nightly && raftctl cert issue --all --out all && raftctl status --identity all/nightly",
+    );
     shell.ok("raftctl cert rotate --client --identity all/shop && ! cmp -s before all/shop/cert.pem");
     shell.ok("raftctl config set 'clients.shop={role: client, prefixes: [cart/]}'");
     shell.ok("raftctl put cart/a 1 --identity all/shop");

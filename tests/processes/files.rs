@@ -103,7 +103,7 @@ fn assert_in_force(home: &Home, plain: &str, key: &str, value: &Value) {
     let members = || home.json(&["member", "list"])["members"].as_array().expect("a list").clone();
     let member = |name: &str| members().into_iter().find(|one| one["name"] == name).unwrap_or_default();
     match key.split('.').collect::<Vec<_>>().as_slice() {
-        ["raft" | "limits", _] | ["witness"] => {
+        ["raft" | "limits", _] | ["witness" | "etcd_password_login"] => {
             assert_eq!(home.json(&["config", "export"])["settings"][key], text(value), "{key}")
         }
         ["storage" | "backup", _] | ["etcd_name"] => assert_eq!(remembered(home, plain, key), text(value), "{key}"),
@@ -157,6 +157,7 @@ fn every_key_of_the_schema_can_be_changed_on_a_cluster_that_runs() {
         ("limits.max_pending_bytes", json!("32MiB")),
         ("limits.history_changes", json!(1_000)),
         ("limits.history_bytes", json!("64MiB")),
+        ("etcd_password_login", json!(true)),
         ("witness", json!(home.0.path().join("witness"))),
         ("backup.to", json!(archive.path())),
         ("backup.key_file", json!(key_file)),
@@ -193,8 +194,8 @@ fn every_key_of_the_schema_can_be_changed_on_a_cluster_that_runs() {
         ("nodes", json!(["n1", "n2", "n3"])),
         ("nodes.n3.name", json!("n5")),
     ];
-    // `hosts::over_ssh` has the keys that a local cluster cannot have.
-    let mut changed = BTreeSet::from(["cluster", "nodes.host", "nodes.data_dir"].map(str::to_owned));
+    // `hosts::over_ssh` has the keys that a local cluster cannot have, and `declared` has those about clients.
+    let mut changed = BTreeSet::from(["cluster", "nodes.host", "nodes.data_dir", "client_ca"].map(str::to_owned));
     for changes in [&first[..], &second[..]] {
         changes.iter().for_each(|(key, value)| file.set(key, value));
         home.ok(&["cluster", "up", "-d", file.written(), "--yes"]);

@@ -96,6 +96,12 @@ pub fn declare_known(declarations: &mut Declarations, known: &[KnownClient]) -> 
     let mut added = Vec::new();
     let mut problems = Vec::new();
     for (name, rights) in merged {
+        let is_whole =
+            |client: &KnownClient| client.name == name && rights.beyond(&Rights::of_known(client)).is_empty();
+        if !known.iter().any(is_whole) {
+            problems
+                .push(format!("{name} has certificates with different rights, and is declared with more than each"));
+        }
         declarations.clients.insert(name.to_owned(), Declaration::new(rights, None));
         match declarations.validate() {
             Ok(()) => added.push(name.to_owned()),
@@ -174,7 +180,7 @@ mod tests {
             known("cli", "reader", "d/"),
         ];
         let (added, problems) = declare_known(&mut declarations, &all);
-        assert_eq!((added, problems.len()), (vec!["app".to_owned()], 1));
+        assert_eq!((added, problems.len()), (vec!["app".to_owned()], 2));
         assert_eq!(
             declarations.text(),
             r#"{"clients":{"app":{"role":"client","prefixes":["a/","b/"]},"shop":{"role":"reader"}}}"#

@@ -56,6 +56,15 @@ pub async fn past(context: &Context, live: &mut LiveRecords, may_wait: bool) -> 
     }
 }
 
+/// # Errors
+/// A node refuses the client, and no other one reports events, so waiting is of no use.
+pub fn refuse_if_denied(live: &LiveRecords) -> Result<(), Failure> {
+    let standing = live.standing();
+    let is_denied = standing.values().any(|one| matches!(one, Standing::Refused(_)));
+    let is_heard = standing.values().any(|one| matches!(one, Standing::Heard | Standing::Telling));
+    if is_denied && !is_heard { Err(no_events_failure(standing)) } else { Ok(()) }
+}
+
 /// The error if no node has reported events. If a node has refused, this is the reason, even if others are silent.
 fn no_events_failure(standing: &BTreeMap<String, Standing>) -> Failure {
     let refusal = standing.values().find_map(|one| match one {

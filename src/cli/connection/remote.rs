@@ -561,6 +561,8 @@ async fn identify_on_hosts(
     }
     identify_all(context, target, identity).await.map_err(|failure| match failure.code {
         Code::NoEffect => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
+        // A client that was removed on purpose is not told how to become an admin.
+        Code::CertificateRefused if failure.cause.as_ref().is_some_and(|cause| cause.contains("`clients:`")) => failure,
         Code::CertificateRefused if target.identity == saved.identity => failure.fix((
             "to get a new identity over SSH: ",
             raftctl("cluster status").with("FILE"),

@@ -353,8 +353,8 @@ impl Comparison<'_> {
         changed
     }
 
-    /// Compares who may use the cluster. Without an earlier file, a file that says so is compared as a whole, because a
-    /// client that it no longer lists must lose its access.
+    /// Compares who may use the cluster. If the file says so, a client that it does not list loses its access, whoever has
+    /// declared it. Without an earlier file, such a file is compared as a whole.
     fn clients(&self, found: &mut Found) {
         let in_force = Some(&self.present.settings).filter(|settings| !settings.is_empty());
         let is_whole = self.spec.declarations.is_some() && self.before.iter().any(|facts| facts.is_empty());
@@ -363,7 +363,9 @@ impl Comparison<'_> {
             let other_value = |facts| Some(declared::value_in(facts, key)).filter(|value| *value != now);
             let in_earlier_file = self.before.iter().copied().find_map(other_value);
             let Some(was) = in_force.map_or(in_earlier_file, other_value) else { continue };
-            let edited = is_whole || in_earlier_file.is_some();
+            let is_unlisted =
+                self.spec.declarations.is_some() && declared::client_in(key).is_some() && now == declared::OFF;
+            let edited = is_whole || is_unlisted || in_earlier_file.is_some();
             if edited {
                 found.settings.insert(key.to_owned(), now.to_owned());
                 found.locked_out.extend(declared::locked_out(key, was, now));

@@ -131,8 +131,11 @@ async fn answer(connection: &Connection, request: Request<Incoming>) -> Answer {
     service.meter.count_call("HTTP");
     caller.login.count(1, 0, 0);
     let needed = if is_read { Right::Read } else { Right::Write };
-    caller.require(needed)?;
-    let login = service.login(head.uri.path(), &head.headers, caller).await?;
+    let admission = async {
+        caller.require(needed)?;
+        service.login(head.uri.path(), &head.headers, caller).await
+    };
+    let (login, body) = http::admitted(admission, body).await?;
     let (path, options) = (head.uri.path(), Options::of(head.uri.query())?);
     let deadline = Instant::now() + CALL_TIME_MAX;
     let _timer = (!path.starts_with("/watch/")).then(|| service.principals.meter.time(Protocol::Http, !is_read));

@@ -5,10 +5,12 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde::{Deserialize, Serialize};
 use x509_parser::prelude::{FromDer, X509Certificate};
+use x509_parser::public_key::PublicKey;
 
 use super::facts::{authority_text, printable};
 use super::files::pem_certificates;
 use super::names::name_in;
+use crate::client_verifier::SUPPORTED_KEYS;
 
 /// Maximum number of certificates. A bundle of public CAs has more, and must not be trusted by mistake.
 const CERTIFICATES_MAX: usize = 16;
@@ -69,8 +71,18 @@ impl ClientCa {
             if !parsed.is_ca() && !is_old_root {
                 return Err(format!("{subject} is not a CA"));
             }
+            let is_supported = match parsed.public_key().parsed() {
+                Ok(PublicKey::EC(point)) => [256, 384].contains(&point.key_size()),
+                Ok(PublicKey::RSA(key)) => key.key_size() >= 2_048,
+                _ => true,
+            };
+            if !is_supported {
+                return Err(format!("the key of {subject} is not supported; {SUPPORTED_KEYS}"));
+            }
         }
-        self.roots().map(drop).map_err(|error| format!("it has a certificate that TLS cannot use: {error}"))
+        let mut roots = RootCertStore::empty();
+        let added = self.0.iter().try_for_each(|der| roots.add(der.clone()));
+        added.map_err(|error| format!("it has a certificate that TLS cannot use: {error}"))
     }
 
     pub fn facts(&self) -> Vec<ClientCaFacts> {
@@ -86,10 +98,17 @@ impl ClientCa {
         self.0.iter().filter_map(facts).collect()
     }
 
-    pub(crate) fn roots(&self) -> Result<RootCertStore, rustls::Error> {
-        let mut roots = RootCertStore::empty();
-        self.0.iter().try_for_each(|der| roots.add(der.clone()))?;
-        Ok(roots)
+    /// Whether a certificate of `issuer`, which `former` has accepted, may still be accepted. If `issuer` is an
+    /// intermediate CA, its root is not known, so any CA that stays may be it.
+    pub fn may_keep(&self, issuer: &str, former: &ClientCa) -> bool {
+        let (next, former) = (self.facts(), former.facts());
+        let is_direct = former.iter().any(|authority| authority.subject == issuer);
+        let mut candidates = former.iter().filter(|authority| !is_direct || authority.subject == issuer);
+        candidates.any(|authority| next.iter().any(|kept| kept.key == authority.key))
+    }
+
+    pub(crate) fn certificates(&self) -> &[CertificateDer<'static>] {
+        &self.0
     }
 }
 
@@ -110,5 +129,21 @@ impl TryFrom<String> for ClientCa {
 
     fn try_from(text: String) -> Result<ClientCa, String> {
         ClientCa::from_pem(&text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::company::Company;
+
+    #[test]
+    fn a_certificate_is_lost_with_its_ca_even_if_another_one_replaces_it() {
+        let (old, new) = (Company::new().root(), Company::new().root());
+        let both = ClientCa::from_pem(&(old.pem() + &new.pem())).unwrap();
+        for issuer in ["CN=Root", "CN=Issuing"] {
+            assert!(both.may_keep(issuer, &old));
+            assert!(!new.may_keep(issuer, &old) && !ClientCa::default().may_keep(issuer, &old));
+        }
     }
 }

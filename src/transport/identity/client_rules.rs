@@ -67,7 +67,10 @@ impl ClientRules {
     /// The certificate gives no access now.
     pub fn judge(&self, certificate: &CertificateFacts) -> Result<Holder, ClientRefusal> {
         let Subject::Client { name, .. } = &certificate.name.subject else { return Err(ClientRefusal::NotAClient) };
+        // A revocation must outlast a new name for the client.
+        let is_revoked = |name: &String| self.revocations.cover_name(name, certificate.issued_s(), None);
         let name = match &certificate.external {
+            Some(external) if external.names.iter().any(is_revoked) => return Err(ClientRefusal::Revoked),
             Some(external) => self.declared_name(&external.names)?,
             None => name,
         };
@@ -203,6 +206,9 @@ mod tests {
         }
         let revoked = ClientRules { revocations: Revocations(vec![("shop".to_owned(), i64::MAX)]), ..rules() };
         assert_eq!(judged(&revoked, &issued("", &["shop"])), "Revoked");
+        let renamed =
+            Declarations::from_text(r#"{"clients": {"new": {"role": "client", "certificate_name": "shop"}}}"#);
+        assert_eq!(judged(&ClientRules { declarations: renamed, ..revoked }, &issued("shop", &[])), "Revoked");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Client certificates that raftctl has not issued. They carry no rights, only names.
 
-use x509_parser::prelude::{GeneralName, X509Certificate};
+use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
 use super::facts::printable;
 
@@ -19,18 +19,31 @@ pub struct External {
 
 impl External {
     pub(super) fn of(certificate: &X509Certificate<'_>) -> External {
-        let common_names = certificate.subject().iter_common_name().filter_map(|name| name.as_str().ok());
-        let extension = certificate.subject_alternative_name().ok().flatten();
-        let alternatives =
-            extension.iter().flat_map(|found| &found.value.general_names).filter_map(|name| match name {
-                GeneralName::DNSName(text) | GeneralName::URI(text) | GeneralName::RFC822Name(text) => Some(*text),
-                _ => None,
-            });
-        let mut names: Vec<String> = common_names.chain(alternatives).map(str::to_owned).collect();
+        let mut names: Vec<String> =
+            common_names(certificate).chain(alternative_names(certificate)).map(str::to_owned).collect();
         names.retain(|name| !name.is_empty());
         names.dedup();
         External { names, issuer: printable(&certificate.issuer().to_string()) }
     }
+}
+
+/// Whether a certificate has a common name that is not among its subject alternative names.
+pub(crate) fn has_own_common_name(der: &[u8]) -> bool {
+    let Ok((_, certificate)) = X509Certificate::from_der(der) else { return false };
+    let alternatives: Vec<&str> = alternative_names(&certificate).collect();
+    common_names(&certificate).any(|name| !name.is_empty() && !alternatives.contains(&name))
+}
+
+fn common_names<'a>(certificate: &'a X509Certificate<'_>) -> impl Iterator<Item = &'a str> {
+    certificate.subject().iter_common_name().filter_map(|name| name.as_str().ok())
+}
+
+fn alternative_names<'a>(certificate: &'a X509Certificate<'_>) -> impl Iterator<Item = &'a str> {
+    let extension = certificate.subject_alternative_name().ok().flatten();
+    extension.into_iter().flat_map(|found| &found.value.general_names).filter_map(|name| match name {
+        GeneralName::DNSName(text) | GeneralName::URI(text) | GeneralName::RFC822Name(text) => Some(*text),
+        _ => None,
+    })
 }
 
 /// The first names of a certificate, for a message. Anybody may have chosen them.

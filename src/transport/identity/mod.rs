@@ -45,6 +45,7 @@ pub use client_ca::{ClientCa, ClientCaFacts};
 pub use client_rules::{ClientRefusal, ClientRules, Holder};
 pub use declarations::{DECLARED_CLIENTS_MAX, Declaration, DeclarationChange, Declarations};
 pub use external::External;
+pub(crate) use external::has_own_common_name;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};
 pub use files::{pem_of, read_certificates};
 pub use marks::{BACKUPS, DECLARED};

@@ -26,14 +26,20 @@ fn named(common_name: &str) -> CertificateParams {
 
 impl Company {
     pub fn new() -> Company {
-        let authority = |name: &str| {
+        Company::with(|_| {}, |_| {})
+    }
+
+    /// The functions change the certificates of the root and of the intermediate CA.
+    pub fn with(root: impl Fn(&mut CertificateParams), intermediate: impl Fn(&mut CertificateParams)) -> Company {
+        let authority = |name: &str, change: &dyn Fn(&mut CertificateParams)| {
             let mut params = named(name);
             params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+            change(&mut params);
             params
         };
-        let root = CertifiedIssuer::self_signed(authority("Root"), KeyPair::generate().unwrap()).unwrap();
-        let intermediate =
-            CertifiedIssuer::signed_by(authority("Issuing"), KeyPair::generate().unwrap(), &root).unwrap();
+        let root = CertifiedIssuer::self_signed(authority("Root", &root), KeyPair::generate().unwrap()).unwrap();
+        let intermediate = authority("Issuing", &intermediate);
+        let intermediate = CertifiedIssuer::signed_by(intermediate, KeyPair::generate().unwrap(), &root).unwrap();
         Company { root, intermediate }
     }
 

@@ -76,6 +76,12 @@ fn certificates_of_an_intermediate_ca_reach_only_their_prefixes_while_the_ca_is_
     shell.ok(&format!("apply '{clients}' --yes"));
     assert_prints(&mut shell, "wait $!; cat watched", "E0303");
     assert_reaches_only_shop(&mut shell, "next");
+
+    shell.ok("mv next shop && cp shop/cert.pem before && raftctl cert issue --all --force && cmp before shop/cert.pem");
+    shell.ok("raftctl cert revoke shop && raftctl snapshot save backup");
+    shell.ok("raftctl cluster up -d --name copy --nodes 1 --restore backup");
+    shell.ok("raftctl cert show --pem --cluster copy >shop/ca.pem");
+    assert_prints(&mut shell, "raftctl get shop/a --identity shop --cluster copy", "was revoked");
 }
 
 #[test]

@@ -34,13 +34,20 @@ fn a_password_is_enough_only_with_the_setting_and_with_authentication() {
     assert_prints(&mut shell, "grpc --user app:example get billing/a", "permission denied");
     assert_prints(&mut shell, "grpc --user app:wrong get app/a", "authentication failed");
     assert_prints(&mut shell, "grpc get app/a", "user name is empty");
+    assert_prints(&mut shell, "http v3/cluster/member/list -d {}", "clientURLs");
     assert_prints(&mut shell, "node_log", r#"a wrong password for the user "app""#);
 
     shell.ok("admin auth disable");
     for line in ["grpc get app/a", "grpc put app/a 2", "grpc --user app:example get app/a", "grpc auth enable"] {
         assert_prints(&mut shell, line, "permission denied");
     }
-    for line in ["http kv/app/a", "http 'kv/app/?list'", "http watch/app/a", "http v3/maintenance/snapshot -d {}"] {
+    for line in [
+        "http kv/app/a",
+        "http 'kv/app/?list'",
+        "http watch/app/a",
+        "http v3/cluster/member/list -d {}",
+        "http v3/maintenance/snapshot -d {}",
+    ] {
         assert_prints(&mut shell, line, "permission denied");
     }
     assert_eq!(shell.ok("raftctl get app/a"), "1");

@@ -16,7 +16,7 @@ use raftctl_transport::identity::{
 };
 use serde_json::{Value, json};
 
-use super::{issue_all, issued};
+use super::issued;
 use crate::Context;
 use crate::base::arguments::client_name;
 use crate::base::facts;
@@ -88,6 +88,15 @@ pub struct Args {
 }
 
 impl Args {
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        if self.is_printed() && self.renewable {
+            return Err(Failure::new(Code::TwoTargets, "--renewable cannot be used with --out -")
+                .cause("a mounted Secret is read-only, so its holder cannot renew it")
+                .fix("use --days 365, and issue it again before it expires"));
+        }
+        Ok(())
+    }
+
     /// Whether the identity is printed as a Secret.
     pub(super) fn is_printed(&self) -> bool {
         self.out.as_ref().is_some_and(|out| out.as_os_str() == "-")
@@ -111,13 +120,8 @@ impl From<Role> for ClientRole {
     }
 }
 
-pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
-    if arguments.is_printed() && arguments.renewable {
-        return Err(Failure::new(Code::TwoTargets, "--renewable cannot be used with --out -")
-            .cause("a mounted Secret is read-only, so its holder cannot renew it")
-            .fix("use --days 365, and issue it again before it expires"));
-    }
-    let Some(name) = &arguments.name else { return issue_all::run(context, arguments) };
+pub fn run(context: &Context, arguments: &Args, name: &str) -> Result<Exit, Failure> {
+    arguments.check()?;
     let place = arguments.out.clone().unwrap_or_else(|| PathBuf::from(name));
     if !arguments.is_printed() {
         check_place(&place, arguments.force)?;

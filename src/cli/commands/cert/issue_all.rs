@@ -1,13 +1,15 @@
 //! `raftctl cert issue --all`: an identity for each declared client.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use raftctl_admin::certificates::{AskedRights, unusable};
 use raftctl_client::Client;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::Config;
-use raftctl_transport::identity::{ClientRules, Declarations, Identity, authority_hash};
+use raftctl_transport::identity::{
+    CertificateFacts, ClientRules, Declarations, Identity, Rights, Subject, authority_hash,
+};
 use serde_json::{Value, json};
 
 use super::issue::{self, Args, Order};
@@ -16,6 +18,7 @@ use crate::connection::{members, remote};
 use crate::targets::{identity_secret, selection};
 
 pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+    arguments.check()?;
     let work = async |client: &mut Client| issue_missing(context, client, arguments).await;
     let (issued, kept) = remote::request_with_client(context, None, "the certificates", work)?;
     if arguments.is_printed() {
@@ -46,12 +49,31 @@ async fn issue_missing(
     let own =
         Identity::load(&selection::target(context)?.identity).map_err(|error| unusable("the identity", &error))?;
     let place_of = |name: &str| arguments.out.as_ref().map_or_else(|| PathBuf::from(name), |out| out.join(name));
-    let may_keep = !arguments.force && !arguments.is_printed();
-    let is_kept = |name: &String| may_keep && has_valid_identity(&place_of(name), name, &config, &own);
-    let (kept, missing): (Vec<String>, Vec<String>) = declarations.clients.keys().cloned().partition(is_kept);
-    if may_keep {
-        // These may be the identities of another cluster, such as the one of which this is a copy.
-        missing.iter().try_for_each(|name| issue::check_place(&place_of(name), false))?;
+    let mut kept = Vec::new();
+    let mut missing = Vec::new();
+    for (name, declaration) in &declarations.clients {
+        let place = place_of(name);
+        let present = Identity::load(&place).ok().filter(|_| !arguments.is_printed());
+        match present.as_ref().map(Identity::facts) {
+            Some(facts) if facts.external.is_some() => {
+                context.printer.note(format_args!("{name} keeps its certificate, because raftctl has not issued it"));
+                continue;
+            }
+            Some(facts) if !arguments.force && is_valid(facts, name, &config, &own) => {
+                let own_rights = Rights::in_certificate(facts).filter(|_| !facts.follows_declaration);
+                let lacks = own_rights.map(|own| declaration.rights.beyond(&own)).unwrap_or_default();
+                if !lacks.is_empty() {
+                    context.printer.warning(format_args!("the identity of {name} lacks {}", lacks.join(", ")));
+                }
+                kept.push(name.clone());
+                continue;
+            }
+            Some(facts) if facts.name.cluster == own.cluster() && is_of(facts, name) => {}
+            // This may be the identity for another cluster, such as the one of which this is a copy.
+            _ if !arguments.is_printed() => issue::check_place(&place, arguments.force)?,
+            _ => {}
+        }
+        missing.push(name.clone());
     }
     let mut issued = Vec::new();
     for name in &missing {
@@ -75,12 +97,14 @@ async fn issue_missing(
     Ok((issued, kept))
 }
 
-/// Whether the directory has an identity of this client that the cluster accepts, from the CA that signs now.
-fn has_valid_identity(place: &Path, name: &str, config: &Config, own: &Identity) -> bool {
-    let Ok(identity) = Identity::load(place) else { return false };
-    let facts = identity.facts();
+fn is_of(facts: &CertificateFacts, name: &str) -> bool {
+    matches!(&facts.name.subject, Subject::Client { name: holder, .. } if holder == name)
+}
+
+/// Whether this is a certificate of this client that the cluster accepts, from the CA that signs now.
+fn is_valid(facts: &CertificateFacts, name: &str, config: &Config, own: &Identity) -> bool {
     let signing = config.trust.authorities.first().cloned().or_else(|| own.authorities().into_iter().next());
     let has_issuer = signing.is_some_and(|der| authority_hash(&der).is_ok_and(|hash| hash.starts_with(&facts.issuer)));
     let is_accepted = ClientRules::of(config).judge(facts).is_ok_and(|holder| holder.name == name);
-    (has_issuer || facts.external.is_some()) && is_accepted && identity.expires() > jiff::Timestamp::now()
+    has_issuer && is_accepted && facts.not_after > jiff::Timestamp::now()
 }

@@ -49,7 +49,10 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
     }
     match command {
         Command::Show(arguments) => show::run(context, &arguments),
-        Command::Issue(arguments) => issue::run(context, &arguments),
+        Command::Issue(arguments) => match &arguments.name {
+            Some(name) => issue::run(context, &arguments, name),
+            None => issue_all::run(context, &arguments),
+        },
         Command::Revoke(arguments) => revoke::run(context, &arguments),
         Command::Rotate(arguments) => rotate::run(context, &arguments),
         Command::Sign(arguments) => sign::run(context, &arguments),

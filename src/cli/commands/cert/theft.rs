@@ -53,7 +53,7 @@ pub(super) fn run(
     confirm(
         context,
         yes,
-        &format!("replacing the CA of {cluster} ({}), which locks out all other clients", target.how),
+        &format!("replacing the CA of {cluster} ({}), which locks out its other clients", target.how),
     )?;
     let rotated = remote::block_on_request(BEGIN, lock_out(&access, external, &survey, &on_event))
         .map_err(|failure| failure.also("the stolen keys may still work, so run this command again afterwards"))?;
@@ -63,10 +63,16 @@ pub(super) fn run(
         raftctl("cert issue").with("OPTIONS --out DIR"),
     ));
     if !survey.declarations.clients.is_empty() {
-        let issue = raftctl("cert issue").with("--all --force --out DIR");
+        let issue = raftctl("cert issue").with("--all --out DIR");
         context.printer.next_step(("for all declared clients at once: ", issue));
     }
     clients::warn_of_copied_ca(context, &survey.declarations);
+    if !survey.declarations.client_ca.is_empty() {
+        context.printer.alert(
+            "certificates of `client_ca` still work; if the thief has one, revoke it at that CA, and with \
+             `raftctl cert revoke NAME`",
+        );
+    }
     for secret in &survey.stolen_secrets {
         context.printer.alert(warning(secret));
     }

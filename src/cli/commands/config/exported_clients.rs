@@ -24,9 +24,10 @@ pub(super) async fn find(context: &Context, client: &mut Client, config: &Config
     }
     let known = admin::of(context, client).clients_known_in(config).await;
     let (added, problems) = declare_known(&mut declarations, &known.clients);
-    for gap in known.gaps.iter().chain(&problems) {
+    for gap in &known.gaps {
         printer.alert(format_args!("clients that are not declared may be missing: {gap}"));
     }
+    problems.iter().for_each(|problem| printer.alert(problem));
     if !added.is_empty() {
         printer.note(format_args!(
             "not declared yet, and exported with the rights of their certificates: {}",

@@ -12,7 +12,7 @@ use crate::Context;
 use crate::base::arguments::{SpanEnd, node_name, span_end};
 use crate::base::facts;
 use crate::base::files::check_output_file;
-use crate::connection::events::{past, view};
+use crate::connection::events::{past, refuse_if_denied, view};
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::recording::{self, Recording};
 use crate::connection::remote;
@@ -170,6 +170,7 @@ impl<'a> Listing<'a> {
             if !records.is_empty() {
                 self.context.printer.flush()?;
             }
+            refuse_if_denied(live)?;
         }
     }
 

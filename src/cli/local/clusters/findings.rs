@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 
 use raftctl_admin::settings::clients_need_upgrade;
+use raftctl_cluster::declared;
 use raftctl_cluster::differences::{Cost, Difference};
 use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
 use raftctl_diagnostic::advice::raftctl;
@@ -105,8 +106,10 @@ pub fn difference(difference: &Difference) -> String {
     let (was, is, who) = (text(was), text(is), nodes.join(" "));
     if !edited {
         let of = if nodes.is_empty() || key.starts_with("nodes") { String::new() } else { format!(" for {who}") };
+        let remedy = if declared::is_key(key) { "; `raftctl config apply FILE` changes it" } else { "" };
         return format!(
-            "{key}: {was} in the cluster{of}, {is} in the file; left unchanged, because the file was not edited here"
+            "{key}: {was} in the cluster{of}, {is} in the file; left unchanged, because the file was not edited \
+             here{remedy}"
         );
     }
     let cost = match cost {
