@@ -2237,7 +2237,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cluster__subcmd__up)
-            opts="-d -o -q -v -h --nodes --name --set --etcd --program --witness --detach --all --dry-run --restart-nodes --background --adopt --restore --at --before --logs --key-file --history --binary --external-ca --purge --fresh --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-d -o -q -v -h --nodes --name --set --etcd --program --witness --detach --all --dry-run --restart-nodes --background --adopt --restore --at --before --logs --key-file --history --copy --binary --external-ca --purge --fresh --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6070,7 +6070,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__recover)
-            opts="-o -q -v -h --backup --binary --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help scan plan apply report"
+            opts="-o -q -v -h --backup --binary --copy --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help scan plan apply report"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6145,7 +6145,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__recover__subcmd__apply)
-            opts="-o -q -v -h --data-dir --new-cluster --new-data-dir --program --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --data-dir --new-cluster --new-data-dir --program --copy --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6853,7 +6853,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__snapshot__subcmd__restore)
-            opts="-o -q -v -h --at --before --logs --key-file --history --program --data-dir --name --listen --advertise --new-cluster --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --at --before --logs --key-file --history --program --data-dir --name --listen --advertise --new-cluster --copy --takeover-on-stdin --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -1118,6 +1118,8 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l copy -d 'Restore a copy, which refuses the clients of the old cluster; for a drill, or after a theft'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l takeover-on-stdin -d 'Read from stdin whether the new cluster is a successor; for the agent on a host'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -1190,6 +1192,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l copy -d 'Create a copy, which refuses the clients of the old cluster; for example after a theft'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l dry-run -d 'Show the plan without changing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l yes -d 'Skip the confirmation'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -s q -l quiet -d 'Print only errors to stderr'
@@ -1244,6 +1247,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l copy -d 'Create a copy, which refuses the clients of the old cluster; for a drill, or after a theft'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l dry-run -d 'Show the plan without changing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l yes -d 'Skip the confirmation'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -s q -l quiet -d 'Print only errors to stderr'
@@ -2150,9 +2154,10 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l restart-nodes -d 'Restart nodes automatically when they crash'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l background -d 'Run as the supervisor of a detached cluster'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l adopt -d 'Accept this path for the cluster\'s file, after the file was moved'
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l copy -d 'Restore a copy, which refuses the clients of the old cluster; for a drill, or after a theft'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l external-ca -d 'Keep the CA key off the nodes; sign certificates with `cert sign`'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l purge -d 'Delete the data of nodes that are removed because the file no longer lists them'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l fresh -d 'Delete existing data first (asks for confirmation)'
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l fresh -d 'Delete existing data first (asks for confirmation), and start empty even beside an archive'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l yes -d 'Skip the confirmation'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -s v -l verbose -d 'Print more details to stderr'

@@ -7,6 +7,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_kv::codec::token::{SECRET_BYTES, Token};
 use raftctl_raft::{Config, Goal, Invitation, InvitationId, NodeId, TrustChange};
+use raftctl_transport::identity::authority_hash;
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
@@ -37,6 +38,9 @@ impl<R: Requests> Admin<'_, R> {
     pub async fn invite(&mut self, authority: [u8; 32], wanted: &InvitationRequest<'_>) -> Result<Token, Failure> {
         let view = self.configuration().await?;
         let goal = goal(&view, wanted)?;
+        // The admin may have the identity of a predecessor, whose CA no node has.
+        let listed: Vec<_> = view.config.trust.authorities.iter().filter_map(|der| authority_hash(der).ok()).collect();
+        let authority = listed.first().filter(|_| !listed.contains(&authority)).map_or(authority, |signing| *signing);
         let token = self.open_invitation(&view, authority, wanted.name, goal, wanted.ttl).await?;
         if let (Some(name), Goal::InPlaceOf(id)) = (wanted.replaces, goal)
             && stays_learner(&view.config, id)

@@ -25,7 +25,8 @@ const MOUNTED: &str = "/etc/raftctl";
 
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
-const KEY_FIX: &str = "name the file with the key; for a new archive, create one with `openssl rand -hex 32`";
+const KEY_FIX: &str =
+    "get the key from whoever began the archive; only for a new one, create a key with `openssl rand -hex 32`";
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Access {

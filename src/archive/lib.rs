@@ -3,12 +3,14 @@
 //! `rules` decides what to upload, merge, verify, delete and restore, and is pure. `store` reaches a directory or a
 //! bucket, `seal` encrypts objects, and `folder` joins the two for one cluster. `access` finds the key and the
 //! credentials. `service` runs the rules in a node, and `download` turns an archive into the files of a log.
+//! `notes` has the objects that describe a cluster to its successor.
 
 #![forbid(unsafe_code)]
 
 pub mod access;
 pub mod download;
 pub mod folder;
+pub mod notes;
 pub mod rules;
 pub mod seal;
 pub mod service;

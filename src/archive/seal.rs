@@ -3,6 +3,8 @@
 //! Each object has a key of its own, derived from a random salt. So the number of objects has no limit, as it would
 //! have with random nonces. `docs/internals/archive.md` describes the bytes.
 
+use core::fmt::Display;
+
 use raftctl_raft::ClusterId;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce};
 use ring::rand::{SecureRandom as _, SystemRandom};
@@ -15,6 +17,8 @@ const MAGIC: &[u8] = b"RAFTARC\n";
 const VERSION: u8 = 1;
 const KEY_ID: core::ops::Range<usize> = 10..18;
 const HEADER_BYTES: usize = 50;
+
+const DAMAGED: &str = "it is truncated or changed, or has the content of another object";
 
 /// It has no `Debug`, so that no message can contain it.
 #[derive(Clone, PartialEq, Eq)]
@@ -40,7 +44,7 @@ impl Key {
     }
 }
 
-fn associated_data(object: &[u8], cluster: ClusterId, name: Name) -> Vec<u8> {
+fn associated_data(object: &[u8], cluster: ClusterId, name: impl Display) -> Vec<u8> {
     [&object[..HEADER_BYTES], format!("{cluster}/{name}").as_bytes()].concat()
 }
 
@@ -51,7 +55,7 @@ fn checksum(associated: &[u8], content: &[u8]) -> digest::Digest {
     context.finish()
 }
 
-pub fn seal(key: Option<&Key>, cluster: ClusterId, name: Name, content: &[u8]) -> Result<Vec<u8>> {
+pub fn seal(key: Option<&Key>, cluster: ClusterId, name: impl Display, content: &[u8]) -> Result<Vec<u8>> {
     let key_id = key.map(Key::id).unwrap_or_default();
     // A generator in this process would repeat its salts in each copy of a resumed virtual machine.
     let mut salt = [0; 32];
@@ -84,16 +88,35 @@ pub fn encrypted_bytes(content_bytes: u64) -> u64 {
 }
 
 /// With a key, an unencrypted object is refused, because anybody could have written it.
-pub fn open(key: Option<&Key>, cluster: ClusterId, name: Name, mut object: Vec<u8>) -> Result<Vec<u8>> {
-    let damaged = ArchiveError::Damaged(name, "it is truncated or changed, or has the content of another object");
+pub fn open(key: Option<&Key>, cluster: ClusterId, name: Name, object: Vec<u8>) -> Result<Vec<u8>> {
+    unseal(key, cluster, name, object).map_err(|flaw| match flaw {
+        Flaw::Damaged => ArchiveError::Damaged(name, DAMAGED),
+        Flaw::Newer => ArchiveError::Newer(name),
+        Flaw::WrongKey(how) => ArchiveError::WrongKey(name, how),
+    })
+}
+
+/// Why an object does not open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Flaw {
+    #[error("is damaged: {DAMAGED}")]
+    Damaged,
+    #[error("was written by a newer version of raftctl")]
+    Newer,
+    #[error("{0}")]
+    WrongKey(&'static str),
+}
+
+/// As `open`, also for the objects that have no `Name`.
+pub fn unseal(key: Option<&Key>, cluster: ClusterId, name: impl Display, mut object: Vec<u8>) -> Result<Vec<u8>, Flaw> {
     if object.len() < HEADER_BYTES || !object.starts_with(MAGIC) {
-        return Err(damaged);
+        return Err(Flaw::Damaged);
     }
     if object[8] > VERSION {
-        return Err(ArchiveError::Newer(name));
+        return Err(Flaw::Newer);
     }
-    let (associated, wrong_key) =
-        (associated_data(&object, cluster, name), |how| Err(ArchiveError::WrongKey(name, how)));
+    let associated = associated_data(&object, cluster, name);
+    let wrong_key = |how| Err(Flaw::WrongKey(how));
     let length = match (key, object[9]) {
         (Some(key), 1) if object[KEY_ID] == key.id() => {
             let (cipher, nonce) = key.cipher(&object);
@@ -113,7 +136,7 @@ pub fn open(key: Option<&Key>, cluster: ClusterId, name: Name, mut object: Vec<u
         (None, 1) => return wrong_key("is encrypted, but no key was given"),
         _ => None,
     };
-    object.truncate(HEADER_BYTES + length.ok_or(damaged)?);
+    object.truncate(HEADER_BYTES + length.ok_or(Flaw::Damaged)?);
     object.drain(..HEADER_BYTES);
     Ok(object)
 }

@@ -6,17 +6,18 @@ use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 use std::sync::mpsc::RecvTimeoutError;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
 use raftctl_kv::api::{Answer, Consistency, NodeStatus};
 use raftctl_node::{ArchiverReport, ArchiverSetup, StateQueryError, wall_ms};
 use raftctl_observe::Level;
-use raftctl_raft::{Index, Term};
+use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, Index, Term};
 use raftctl_storage::log_tail::LogTail;
 use raftctl_storage::snapshot_file::comparison::Comparison;
 use raftctl_storage::{layout, snapshot_file};
 use raftctl_system::threads::Threads;
+use raftctl_transport::identity::Handover;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
@@ -51,6 +52,9 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 /// Time that a verification may take in addition to twice its interval.
 const VERIFICATION_TIME: Duration = Duration::from_hours(1);
 
+/// Interval at which the leader writes the object `access` although nothing has changed, in case the store has lost it.
+const HANDOVER_INTERVAL: Duration = Duration::from_mins(10);
+
 const OBJECT_BYTES: u64 = 4 << 20;
 const MERGE_COUNT: usize = 32;
 
@@ -74,7 +78,12 @@ struct Session<'a> {
     folder: Folder,
     archiver: Archiver,
     node: LocalNode<'a>,
+    /// When the object `access` was written, and from which sources.
+    handed_over: Option<(Instant, HandoverSources)>,
 }
+
+/// The index of the configuration, and the time of the last change in the identity directory.
+type HandoverSources = (Index, Option<SystemTime>);
 
 struct Service<'a> {
     setup: &'a ArchiverSetup,
@@ -185,7 +194,7 @@ impl<'a> Service<'a> {
         }
         self.probe = None;
         self.follower = Follower::default();
-        let Session { folder, archiver, node, .. } = self.session(status.term, access)?;
+        let Session { folder, archiver, node, handed_over, .. } = self.session(status.term, access)?;
         let (began, read_ms) = (Instant::now(), wall_ms());
         let state = match runtime.block_on(turn.key_digest(Consistency::Linearizable)) {
             Ok(view) => Committed { last: view.at.0, digest: view.content, read_ms },
@@ -193,6 +202,9 @@ impl<'a> Service<'a> {
         };
         node.committed = state.last;
         let mut uploaded = archiver.upload(folder, node, state);
+        // After the head, which creates the folder, and before the first snapshot, with which the folder can be restored.
+        let config_index = status.content.config_index;
+        let handed = if uploaded.is_ok() { node.hand_over(folder, config_index, handed_over) } else { Ok(()) };
         while uploaded == Ok(true) && began.elapsed() < UPLOAD_TIME_MAX {
             uploaded = archiver.upload(folder, node, state);
         }
@@ -203,7 +215,7 @@ impl<'a> Service<'a> {
         while maintained == Ok(true) && Instant::now() < end {
             maintained = archiver.maintain(folder, node, wall_ms());
         }
-        uploaded.and(maintained).map(drop)
+        uploaded.and(maintained).and(handed)
     }
 
     /// A follower reads the head, so that a wrong key or a directory that the nodes do not share is noticed.
@@ -270,7 +282,7 @@ impl<'a> Service<'a> {
         let (data_dir, tail) = (layout::data_dir(&setup.dir), LogTail::default());
         let node =
             LocalNode { setup, runtime, data_dir, tail, committed: 0, request: None, snapshot: None, comparison: None };
-        Ok(self.session.insert(Session { term, access, archiver, folder, node }))
+        Ok(self.session.insert(Session { term, access, archiver, folder, node, handed_over: None }))
     }
 }
 
@@ -289,6 +301,30 @@ struct LocalNode<'a> {
 }
 
 impl LocalNode<'_> {
+    /// Writes the object `access`, unless it is current.
+    fn hand_over(
+        &self,
+        folder: &Folder,
+        config_index: Index,
+        last: &mut Option<(Instant, HandoverSources)>,
+    ) -> Result<()> {
+        let directory = layout::identity_dir(&self.setup.dir);
+        let sources = (config_index, fs::metadata(&directory).and_then(|facts| facts.modified()).ok());
+        if last.is_some_and(|(at, known)| known == sources && at.elapsed() < HANDOVER_INTERVAL) {
+            return Ok(());
+        }
+        let read = self.runtime.block_on(self.setup.turn.config(Consistency::Linearizable));
+        let config = read.map_err(|error| ArchiveError::unavailable(error, NO_LEADER_FIX))?.content;
+        let handover = Handover::of_node(&directory, self.setup.file.cluster_id, config_index, &config);
+        let mut handover =
+            handover.map_err(|error| ArchiveError::unavailable(error, "check the disk of the leader"))?;
+        // An older member would accept a peer that the spare CA has signed.
+        handover.spare.take_if(|_| config.entry_version < ENTRY_VERSION_OF_DECLARATIONS);
+        folder.put_handover(handover)?;
+        *last = Some((Instant::now(), sources));
+        Ok(())
+    }
+
     /// Waits only briefly, because entries must be uploaded while a large snapshot is taken.
     fn request_snapshot(&mut self, at_least: u64) -> Result<()> {
         let turn = self.setup.turn.clone();

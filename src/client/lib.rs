@@ -209,6 +209,12 @@ impl Client {
         self.cluster
     }
 
+    /// The id of the cluster that answers: that of `cluster`, or of its successor after a recovery or a restore. When it
+    /// changes, the history has a break: watchers get `ClientError::Compacted`, and recent writes may be gone.
+    pub fn serving_cluster(&self) -> ClusterId {
+        self.dialer.expected()
+    }
+
     fn now(&self) -> Time {
         self.time_of(Instant::now())
     }
@@ -315,6 +321,16 @@ impl Client {
     /// silent ones. Members in `down` are known to be silent at their old addresses: the client does not wait for them,
     /// unless the others report a new address. The result is in the order of the ids.
     pub async fn status_of_all(
+        &mut self,
+        down: &[NodeId],
+        wait: Duration,
+    ) -> Vec<(Endpoint, Result<NodeStatus, ClientError>)> {
+        let asked = self.serving_cluster();
+        let statuses = self.status_of_known(down, wait).await;
+        if self.serving_cluster() == asked { statuses } else { self.status_of_known(&[], wait).await }
+    }
+
+    async fn status_of_known(
         &mut self,
         down: &[NodeId],
         wait: Duration,

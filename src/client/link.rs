@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftctl_kv::codec::client::{WireRequest, WireResponse};
+use raftctl_raft::ClusterId;
 use raftctl_router::{Environment, LinkChange, LinkEvent};
 use raftctl_transport::{ClientConnection, LocalConnection, LocalNode};
 use rand::RngExt as _;
@@ -46,6 +47,14 @@ impl Environment for Connector {
                         _ = requests.recv() => return,
                     };
                     match dialled {
+                        Ok(connection) if connection.cluster() != routes.dialer().expected() => {
+                            let id = connection.node();
+                            let address = routes.answering().unwrap_or(address);
+                            report(LinkChange::Replaced(
+                                connection.cluster(),
+                                Endpoint { id, name: id.numbered(), address },
+                            ));
+                        }
                         Ok(connection) => {
                             if report(LinkChange::Up) {
                                 report(carry(Carrier::Remote(connection), requests, &report).await);
@@ -69,6 +78,10 @@ impl Environment for Connector {
     fn random(&mut self) -> u128 {
         // Two copies of a resumed virtual machine must not draw the same session, as a generator in the process would.
         UnwrapErr(SysRng).random()
+    }
+
+    fn follow(&mut self, cluster: ClusterId) {
+        self.routes.follow(cluster);
     }
 }
 

@@ -149,6 +149,21 @@ impl Routes {
         }
     }
 
+    pub(crate) fn dialer(&self) -> &Dialer {
+        &self.dialer
+    }
+
+    /// The address at which a node has answered last.
+    pub(crate) fn answering(&self) -> Option<String> {
+        self.known().answering.clone()
+    }
+
+    /// Dials the nodes of this successor from now on.
+    pub(crate) fn follow(&self, cluster: ClusterId) {
+        self.dialer.expect(cluster);
+        self.known().last_ways.clear();
+    }
+
     fn note(&self, node: NodeId, way: Way, address: &str) {
         let mut known = self.known();
         known.last_ways.insert(node, way);

@@ -115,6 +115,11 @@ pub fn unit_name(cluster: &str, node: &str) -> String {
 }
 
 impl Release {
+    /// Whether a new cluster with this release can be a successor. During an upgrade, the former binary creates it.
+    pub fn knows_successors(&self) -> bool {
+        self.former.as_ref().unwrap_or(&self.binary).understands() >= raftctl_raft::ENTRY_VERSION_OF_DECLARATIONS
+    }
+
     /// A release outside of an upgrade.
     pub fn of(binary: Binary) -> Release {
         Release { binary, former: None, hold: None }

@@ -124,7 +124,9 @@ impl LifeEvent {
     }
 }
 
-const NEW_AUTHORITY: Outcome = Fate::Replaced.because("A new cluster never trusts the old one");
+const NEW_AUTHORITY: Outcome = Fate::Replaced.because("A new cluster never admits a node of the old one");
+const OF_SUCCESSOR: Outcome = Fate::Kept.because("Only by a [successor](successors.md). A copy locks them out");
+const OF_ALL_SOURCES: Outcome = Fate::Kept.because("Also those that are newer than the data");
 const OF_OLD_AUTHORITY: Outcome = Fate::Dropped.because("They belong to the old CA");
 const NEW_CERTIFICATES: Outcome = Fate::LockedOut.because("Each needs a certificate of the new CA");
 const NEW_ADMIN: Outcome = Fate::Replaced.because("The command saves a new admin identity");
@@ -203,8 +205,9 @@ fn recover(part: Part, placement: Placement) -> Outcome {
             Placement::Local | Placement::Pods => Fate::Replaced.because("One new node begins, and the others join it"),
         },
         Part::Authority => NEW_AUTHORITY,
-        Part::Revocations | Part::JoinTokens => OF_OLD_AUTHORITY,
-        Part::Clients => NEW_CERTIFICATES,
+        Part::Revocations => OF_ALL_SOURCES,
+        Part::JoinTokens => OF_OLD_AUTHORITY,
+        Part::Clients => OF_SUCCESSOR,
         Part::Context => NEW_ADMIN,
         Part::SharedSecret => SAME_SECRET,
         Part::Witness => match placement {
@@ -244,8 +247,9 @@ fn restore(part: Part, placement: Placement) -> Outcome {
             Placement::Pods => Fate::Replaced.because("One new node begins, and the others join it"),
         },
         Part::Authority => NEW_AUTHORITY,
-        Part::Revocations | Part::JoinTokens => OF_OLD_AUTHORITY,
-        Part::Clients => NEW_CERTIFICATES,
+        Part::Revocations => OF_ALL_SOURCES,
+        Part::JoinTokens => OF_OLD_AUTHORITY,
+        Part::Clients => OF_SUCCESSOR,
         Part::Context => NEW_ADMIN,
         Part::SharedSecret => SAME_SECRET,
         Part::Witness => match placement {
@@ -306,9 +310,12 @@ fn delete(part: Part, placement: Placement) -> Outcome {
         Part::Clients => Fate::LeftToOperator.because("Their files stay where you have put them"),
         Part::SharedSecret => Fate::LeftToOperator.because("Delete its file or its Secret"),
         Part::Witness => Fate::LeftToOperator.because("It stays open in its store"),
-        Part::Archive | Part::ArchiveKey | Part::ArchiveCredentials => {
-            Fate::LeftToOperator.because("The archive and your own files stay, so you can still restore")
-        }
+        Part::Archive => match placement {
+            Placement::Local | Placement::Hosts => Fate::LeftToOperator
+                .because("You can still restore it. It gets a mark, so a new cluster may start empty"),
+            Placement::Pods => Fate::LeftToOperator.because("It stays, and new pods do not start empty beside it"),
+        },
+        Part::ArchiveKey | Part::ArchiveCredentials => Fate::LeftToOperator.because("Your own files stay"),
         Part::Program => Fate::LeftToOperator.because("It stays installed. Its state is deleted with the data"),
         Part::Binary => match placement {
             Placement::Hosts => Fate::Dropped.because("Unless another cluster on the host runs it"),

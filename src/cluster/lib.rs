@@ -64,6 +64,7 @@ pub mod spec;
 pub mod start;
 pub mod stop;
 pub mod supervisor;
+pub mod takeover;
 pub mod temporary;
 #[cfg(test)]
 mod testing;

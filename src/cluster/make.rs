@@ -8,6 +8,7 @@ use std::io;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::api::clients::KnownClients;
 use raftctl_raft::{
     ClusterId, Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, Extension, Index, Member, NodeId,
     SettingsRevision, StorageId,
@@ -16,16 +17,15 @@ use raftctl_storage::bootstrap::{self, Bootstrap, BootstrapError};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 use raftctl_storage::restore::{self, Loaded};
 use raftctl_transport::free_port;
-use raftctl_transport::identity::{
-    Authority, ClientRole, Declarations, IdentityError, LOCAL_ADMIN, NODE_ADMIN, host_of,
-};
+use raftctl_transport::identity::{Authority, ClientRole, Declarations, Handover, IdentityError, LOCAL_ADMIN, host_of};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::atomic_file::write_public;
+use super::atomic_file::{write_private, write_public};
 use super::place::{self, NODE_FILE, Place};
 use super::record::{CLUSTER_FILE, ClusterRecord, FlatSettings, RestoredFrom};
 use super::spec::{MemberRole, NodeConfig, NodeSpec, Spec, is_same_port, with_advertised_port};
+use super::takeover::{Beginning, CopyReason, Founding, Takeover};
 
 /// Directory in the cluster's directory with the certificate authority, if the admin keeps its key and no node has it.
 pub const AUTHORITY_DIRECTORY: &str = "ca";
@@ -104,9 +104,21 @@ pub struct Backup {
     /// The cluster whose backup this is, or `restore::ETCD_CLUSTER`.
     pub cluster_id: ClusterId,
     pub loaded: Loaded,
+    /// Whether the cluster that begins with it is a successor or a copy.
+    pub takeover: Takeover,
 }
 
 impl Backup {
+    /// The backup for a copy.
+    pub fn new(cluster_id: ClusterId, loaded: Loaded) -> Backup {
+        Backup { cluster_id, loaded, takeover: Takeover::default() }
+    }
+
+    /// What its configuration says about clients.
+    pub fn handover(&self) -> Handover {
+        Handover::of_config(self.cluster_id, self.loaded.meta.config_index, &self.loaded.meta.config)
+    }
+
     pub fn is_of_etcd(&self) -> bool {
         self.cluster_id == restore::ETCD_CLUSTER
     }
@@ -118,7 +130,7 @@ impl Backup {
 }
 
 /// Creates the directory of a cluster with everything in it. The cluster has a new id and a new authority, even if it
-/// begins with a backup. So it does not accept nodes or clients of the cluster that was backed up.
+/// begins with a backup. So it accepts no nodes of the cluster that was backed up, and its clients only as a successor.
 ///
 /// # Errors
 /// See `MakeError`.
@@ -154,16 +166,20 @@ fn write_files(
     node_dir: Option<&Path>,
     addresses: &[SocketAddr],
 ) -> Result<(), MakeError> {
-    let NewCluster { spec, file, wall_ms, backup, external_ca, .. } = *new_cluster;
+    let NewCluster { spec, wall_ms, backup, external_ca, .. } = *new_cluster;
     let cluster_id = ClusterId(rand::random());
-    let authority = Authority::create(&spec.cluster, cluster_id)?;
+    let inherited = backup.map(|backup| inherit(new_cluster, backup, cluster_id)).transpose()?;
+    let authority = match &inherited {
+        Some(inherited) => &inherited.authority,
+        None => &Authority::create(&spec.cluster, cluster_id)?,
+    };
     if external_ca {
         authority.save(&directory.join(AUTHORITY_DIRECTORY))?;
     }
     authority.issue_client(ClientRole::Admin, LOCAL_ADMIN)?.save(&directory.join(CLIENT_DIRECTORY))?;
     let members: Vec<Member> =
         spec.nodes.iter().zip(addresses).zip(1..).map(|((node, address), id)| member(node, *address, id)).collect();
-    let config = first_config(new_cluster, &members)?;
+    let config = first_config(new_cluster, &members, inherited.as_ref())?;
     let nodes = directory.join("nodes");
     fs::create_dir_all(&nodes).map_err(|source| MakeError::Io { path: nodes.clone(), source })?;
     for ((node, member), address) in spec.nodes.iter().zip(&members).zip(addresses) {
@@ -189,6 +205,7 @@ fn write_files(
             // Voters issue certificates to nodes that join.
             authority.save(&identity_dir)?;
         }
+        inherited.iter().try_for_each(|inherited| write_known_clients(&layout::identity_dir(&dir), inherited))?;
         let node_file = NodeFile {
             cluster: spec.cluster.clone(),
             cluster_id,
@@ -204,7 +221,12 @@ fn write_files(
         node_file.write_new(&dir, config.entry_version)?;
         node.own.write_beside_node_file(&dir)?;
     }
-    let remembered = ClusterRecord {
+    write_record(directory, &record_of(new_cluster, cluster_id))
+}
+
+fn record_of(new_cluster: &NewCluster<'_>, cluster_id: ClusterId) -> ClusterRecord {
+    let NewCluster { spec, file, backup, .. } = *new_cluster;
+    ClusterRecord {
         cluster: spec.cluster.clone(),
         cluster_id: cluster_id.to_string(),
         file: file.map(Path::to_path_buf),
@@ -214,8 +236,35 @@ fn write_files(
             last: backup.loaded.meta.last.index.0,
             digest: format!("{:016x}", backup.loaded.meta.digest),
         }),
-    };
-    write_record(directory, &remembered)
+    }
+}
+
+fn inherit(new_cluster: &NewCluster<'_>, backup: &Backup, cluster_id: ClusterId) -> Result<Founding, MakeError> {
+    let NewCluster { spec, wall_ms, external_ca, entry_version, .. } = *new_cluster;
+    let mut takeover = backup.takeover.clone();
+    if external_ca {
+        takeover = takeover.into_copy(CopyReason::ExternalCa);
+    }
+    if entry_version < ENTRY_VERSION_OF_DECLARATIONS {
+        takeover = takeover.into_copy(CopyReason::OldBinary).without_undeclared();
+    }
+    if spec.declarations.is_some() {
+        takeover = takeover.without_undeclared();
+    }
+    let (last, digest) = (backup.loaded.meta.last, backup.loaded.image.map().sum());
+    let beginning = Beginning { source: backup.cluster_id, last, digest, wall_ms };
+    Ok(takeover.found(&spec.cluster, cluster_id, &backup.handover(), beginning)?)
+}
+
+fn write_known_clients(identity_dir: &Path, inherited: &Founding) -> Result<(), MakeError> {
+    if inherited.known.is_empty() {
+        return Ok(());
+    }
+    let mut known = KnownClients::default();
+    known.certificates.clone_from(&inherited.known);
+    let path = layout::files::CLIENTS.path_in(identity_dir);
+    let json = serde_json::to_vec(&known).expect("the list is plain data");
+    write_private(&path, &json).map_err(|source| MakeError::Io { path, source })
 }
 
 /// The settings that the created cluster has. Only a leader can give it a witness, so that is still to do.
@@ -226,7 +275,11 @@ fn created_facts(spec: &Spec) -> FlatSettings {
 }
 
 /// The first configuration of the cluster. Its history of settings begins with the settings of the cluster file.
-fn first_config(new_cluster: &NewCluster<'_>, members: &[Member]) -> Result<Config, MakeError> {
+fn first_config(
+    new_cluster: &NewCluster<'_>,
+    members: &[Member],
+    inherited: Option<&Founding>,
+) -> Result<Config, MakeError> {
     let NewCluster { spec, wall_ms, backup, entry_version, .. } = *new_cluster;
     let learners = members.iter().zip(&spec.nodes).filter(|(_, node)| node.role == MemberRole::Learner);
     let learners = learners.map(|(member, _)| member.id).collect();
@@ -234,21 +287,19 @@ fn first_config(new_cluster: &NewCluster<'_>, members: &[Member]) -> Result<Conf
     let made_with = SettingsRevision { index, by: String::new(), wall_ms, settings: spec.first_settings().clone() };
     let mut config =
         Config { settings_history: vec![made_with], entry_version, ..Config::of(members.to_vec(), learners) };
-    let declarations = first_declarations(new_cluster);
+    let declarations = first_declarations(new_cluster, inherited.map_or("", |inherited| &inherited.declarations));
     if !declarations.is_empty() && entry_version < ENTRY_VERSION_OF_DECLARATIONS {
         return Err(MakeError::ClientsNeedVersion);
     }
     config.set_extension(Extension::Declarations, &declarations);
-    // Certificates of `client_ca` outlive the cluster's own CA.
-    config.trust.revoked = backup.map(|backup| backup.loaded.meta.config.trust.revoked.clone()).unwrap_or_default();
-    config.trust.revoked.retain(|revoked| ![LOCAL_ADMIN, NODE_ADMIN].contains(&revoked.name.as_str()));
+    if let Some(inherited) = inherited {
+        inherited.add_to(&mut config);
+    }
     Ok(config)
 }
 
 /// The stored form of the clients in the file. If the file does not say who they are, those of the backup stay.
-fn first_declarations(new_cluster: &NewCluster<'_>) -> String {
-    let of_backup = new_cluster.backup.and_then(|backup| backup.loaded.meta.config.extension(Extension::Declarations));
-    let of_backup = of_backup.unwrap_or_default();
+fn first_declarations(new_cluster: &NewCluster<'_>, of_backup: &str) -> String {
     let Some(wanted) = &new_cluster.spec.declarations else { return of_backup.to_owned() };
     let before = Declarations::from_text(of_backup);
     let now_s = i64::try_from(new_cluster.wall_ms / 1_000).unwrap_or(i64::MAX);

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::process::start_of;
+use raftctl_transport::identity::Handover;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +37,9 @@ pub struct Waiting {
     pub asked_ms: u64,
     /// Whether it has data, but cannot start with it.
     pub is_damaged: bool,
+    /// What the peers with data have handed over, so that a backup of their cluster becomes its successor.
+    #[serde(default)]
+    pub handovers: Vec<Handover>,
 }
 
 /// A member that runs while peers are in another cluster.

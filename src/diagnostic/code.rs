@@ -129,6 +129,8 @@ codes! {
     WrongArchiveKey = "E0444", Usage;
     NotInArchive = "E0445", Corrupt;
     SeveralArchives = "E0446", Usage;
+    ArchiveExists = "E0447", Usage;
+    OldClusterRuns = "E0448", Usage;
     EtcdHistories = "E0460", Usage;
     NoTimestamps = "E0461", Usage;
 

@@ -207,15 +207,15 @@ impl Rules {
         report: Option<ReportRefusal>,
         former: &Trust,
     ) -> io::Result<Rules> {
-        let client_ca = &clients.declarations.client_ca;
+        let other_cas = &clients.other_cas();
         let may_be_anonymous = clients.declarations.etcd_password_login;
-        let callers = |report| Callers { client_ca: client_ca.clone(), may_be_anonymous, report: Some(report) };
+        let callers = |report| Callers { other_cas: other_cas.clone(), may_be_anonymous, report: Some(report) };
         let tls = report.map(|report| tls_of_server(own, &PROTOCOLS, callers(report))).transpose();
         Ok(Rules {
             own: own.clone(),
             tls: tls.map_err(io::Error::other)?.map(|config| TlsAcceptor::from(Arc::new(config))),
             authorities: own.authorities().iter().filter_map(|der| authority_hash(der).ok()).collect(),
-            trust: former.next(own, client_ca).map_err(io::Error::other)?,
+            trust: former.next(own, other_cas).map_err(io::Error::other)?,
             clients,
         })
     }
@@ -235,7 +235,9 @@ impl Rules {
         }
         let facts = self.certificate_in(chain).ok_or("its certificate cannot be read")?;
         let has_authority = facts.external.is_some() || self.authorities.iter().any(|hash| facts.is_issued_by(hash));
-        if facts.name.cluster != self.own.cluster() || !has_authority || !self.trust.still_accepts(chain) {
+        let is_own = facts.name.cluster == self.own.cluster() && has_authority;
+        let is_of_predecessor = self.clients.predecessor(facts.name.cluster).is_some();
+        if !(is_own || is_of_predecessor) || !self.trust.still_accepts(chain) {
             return Err("the CA of its certificate is not trusted".to_owned());
         }
         self.clients.judge(&facts).map(Admission::Certificate).map_err(|refusal| refusal.to_string())

@@ -8,6 +8,7 @@ use raftctl_cluster::host_record::{Binary, HostRecord, Release};
 use raftctl_cluster::plan::action::{self, SiteAction, Start};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::private_file;
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::Failure;
 use raftctl_storage::layout::BackupConfig;
 use serde::de::DeserializeOwned;
@@ -24,6 +25,8 @@ use crate::site::no_node;
 pub struct Supplies<'a> {
     /// The backup with which a new cluster begins, or the file for the state of a survivor.
     pub backup: Option<&'a Path>,
+    /// Whether that cluster is a successor.
+    pub takeover: Option<&'a Takeover>,
     /// The token with which a new node joins.
     pub token: &'a str,
     /// The `backup:` section of the cluster file, which names the secrets to deliver.
@@ -77,6 +80,10 @@ pub fn act(fleet: &mut Fleet, action: &SiteAction, supplies: Supplies<'_>, notif
             // Its warnings say that other logs were not given, which the plan has told the user.
             receive::<Vec<String>>(fleet.at(route)?, &Request::SaveState { data_dir: directory.clone() }, path)
                 .map(drop)
+        }
+        SiteAction::MarkArchive(routes) => {
+            crate::backup::mark_deleted(fleet, routes).unwrap_or_else(|failure| notify(Notice::Skipped(&failure)));
+            Ok(())
         }
         SiteAction::DeliverSecrets(routes) => {
             supplies.archive.map_or(Ok(()), |archive| crate::backup::deliver(fleet, archive, routes))
@@ -147,7 +154,9 @@ fn create(fleet: &mut Fleet, new: &action::NewNode, supplies: Supplies<'_>) -> R
         }
     };
     let record = HostRecord { files, ..HostRecord::new(&fleet.hosts.cluster, &route.node, data_dir, release) };
-    let record = send(fleet.at(&route)?, &Request::Prepare(Box::new(NewNode { record, config, origin })), backup)?;
+    let takeover = supplies.takeover.cloned().unwrap_or_default();
+    let record =
+        send(fleet.at(&route)?, &Request::Prepare(Box::new(NewNode { record, config, origin, takeover })), backup)?;
     if let Some(machine) = machine_mut(fleet, &route) {
         machine.site.record = Some(record);
     }

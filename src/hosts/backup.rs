@@ -1,8 +1,10 @@
-//! Tries the store of the continuous backup from hosts, and gives their nodes its key and its credentials.
+//! Uses the store of the continuous backup from hosts, and gives their nodes its key and its credentials.
 
 use raftctl_archive::access::{Secrets, Trial};
 use raftctl_archive::folder::FolderName;
+use raftctl_archive::notes::NOT_MARKED;
 use raftctl_archive::rules::ArchiveError;
+use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::plan::site::Route;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::BackupConfig;
@@ -47,4 +49,36 @@ pub fn deliver(fleet: &Fleet, config: &BackupConfig, routes: &[Route]) -> Result
         session.ask::<()>(&Request::SaveSecrets { data_dir, secrets: secrets.clone() })
     };
     on_all(routes, save).map(drop)
+}
+
+/// The folders in the store, as the first host of the file sees them. This machine may not reach the store.
+///
+/// # Errors
+/// A secret cannot be read, or that host cannot use the store.
+pub fn folders(fleet: &Fleet, config: &BackupConfig) -> Result<Vec<FolderFacts>, Failure> {
+    let secrets = Secrets::read(config).map_err(archive_failure)?;
+    let first = fleet.hosts.listed().next().expect("a cluster file has a node");
+    let store = Box::new(StoreTrial { config: config.clone(), secrets, trial: Trial::default() });
+    fleet.at(&first.route)?.session.ask(&Request::ListArchives(store))
+}
+
+/// Why this machine cannot read the key or the credentials; none if it can.
+pub fn missing_secret(config: &BackupConfig) -> Option<String> {
+    Secrets::read(config).err().map(|error| error.to_string())
+}
+
+/// Asks one node after the other, until one has marked the archive.
+pub(crate) fn mark_deleted(fleet: &Fleet, routes: &[Route]) -> Result<(), Failure> {
+    let mark = |route: &Route| {
+        let Machine { site, session, .. } = fleet.at(route)?;
+        session.ask::<()>(&Request::MarkArchive { data_dir: site.directory() })
+    };
+    let mut result = Ok(());
+    for route in routes {
+        result = mark(route);
+        if result.is_ok() {
+            break;
+        }
+    }
+    result.map_err(|failure| Failure { what: NOT_MARKED.to_owned(), ..failure })
 }

@@ -18,6 +18,7 @@ use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::NamedWitness;
 use raftctl_cluster::spec::NodeConfig;
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, LogId, NodeId};
@@ -94,6 +95,12 @@ pub enum Request {
     TryProgram(ProgramCommand),
     /// Fails unless the user of the node in `data_dir`, or that of a new node, can use the store.
     TryStore { data_dir: Option<PathBuf>, store: Box<StoreTrial> },
+    /// Lists the store as the user of a new node. `Vec<FolderFacts>`.
+    ListArchives(Box<StoreTrial>),
+    /// Notes in the archive of a node that its cluster is deleted on purpose.
+    MarkArchive { data_dir: PathBuf },
+    /// What a successor needs of a node. It has the key of a spare CA. `Option<Handover>`.
+    ReadHandover { data_dir: PathBuf },
     /// Saves the key and the credentials of the continuous backup in the directory of a node.
     SaveSecrets { data_dir: PathBuf, secrets: Secrets },
     /// Creates the directory of a node, and saves its record. `HostRecord`.
@@ -270,6 +277,9 @@ pub struct NewNode {
     /// It has a listen address.
     pub config: NodeConfig,
     pub origin: Origin,
+    /// For `Origin::Backup`.
+    #[serde(default)]
+    pub takeover: Takeover,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -49,7 +49,8 @@ const FORBIDDEN_FIX: &str = "let root create and run programs in /usr/local/lib/
 pub enum Agent {
     /// The one on the host, if there is one. That of version 0.2 lacks the trust rule, so it is the last resort.
     Installed,
-    /// As `Installed`, but that of version 0.3 is a last resort too, because it cannot close a witness or compare logs.
+    /// As `Installed`, but that of version 0.3 is a last resort too, because it cannot close a witness, compare logs
+    /// or create a successor.
     ForReplacement,
     /// One from this machine, which replaces the installed one at the first change.
     New,

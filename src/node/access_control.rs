@@ -14,8 +14,8 @@ use raftctl_kv::api::{
 use raftctl_kv::codec::join::{Admitted, JoinAnswer, JoinRequest};
 use raftctl_kv::codec::snapshot::version_to_read;
 use raftctl_raft::{
-    AUTHORITIES_MAX, Change, ChangeRefusal, Config, ENTRY_VERSION_NEWEST, Goal, Invitation, LogId, Member, NodeId,
-    Taken, TrustChange,
+    AUTHORITIES_MAX, Change, ChangeRefusal, Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, Goal,
+    Invitation, LogId, Member, NodeId, Taken, TrustChange,
 };
 use raftctl_replica::{ChangeOutcome, ChangeTicket, Replica};
 use raftctl_storage::layout;
@@ -207,7 +207,13 @@ impl AccessControl {
             return Err(Refused::Busy);
         }
         let unavailable = |error: IdentityError| Refused::Unavailable { because: error.to_string() };
-        let successor = Authority::succeed(self.signing()?).map_err(unavailable)?;
+        // An older voter cannot read a key that comes with a spare CA.
+        let succeed = if config.entry_version >= ENTRY_VERSION_OF_DECLARATIONS {
+            Authority::succeed_with_spare
+        } else {
+            Authority::succeed
+        };
+        let successor = succeed(self.signing()?).map_err(unavailable)?;
         successor.save(&self.directory.join(SUCCESSOR_DIRECTORY)).map_err(unavailable)?;
         let mut trusted = successor.certificates();
         trusted.truncate(AUTHORITIES_MAX);

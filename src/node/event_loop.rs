@@ -120,6 +120,7 @@ pub struct EventLoop {
     pub removed_by: BTreeSet<NodeId>,
     /// Copies of data directories: those that this node has refused, and whether its own directory is an outdated one.
     pub copies: Copies,
+    pub(crate) retirement: crate::retirement::Retirement,
     pub(crate) old_nodes: OldNodeSearch,
     /// Recent events at this node, for clients that ask.
     pub story: StoryRecorder,
@@ -141,6 +142,8 @@ pub enum Ended {
     Removed,
     /// Another copy of the data directory has replaced this one. The text says how this node knows.
     Outdated(String),
+    /// Another cluster has replaced this one. The text says which, and what it lacks.
+    Superseded(String),
     Fault(Fault),
 }
 
@@ -189,6 +192,10 @@ impl EventLoop {
             self.note_history();
             self.note_round_trips();
 
+            // Before anything is sent, because this turn must acknowledge no more writes.
+            if let Some(because) = self.retirement.own.take() {
+                return Ended::Superseded(because);
+            }
             if let Some(fault) = self.note_recovery().or_else(|| self.carry_out(&mut outputs)) {
                 return Ended::Fault(fault);
             }
@@ -427,6 +434,8 @@ impl EventLoop {
             TransportEvent::RefusedAsCopy { by, is_outdated, because } => {
                 self.note_own_copy(now, by, is_outdated, &because)
             }
+            TransportEvent::Superseded { by, address, replaced } => self.retire(by, address, replaced),
+            TransportEvent::OldNodeRetired { address, reason } => self.note_retired(address, reason),
             TransportEvent::RefusedAsRemoved { by } => {
                 let name = self.name_of(by);
                 self.log.line(Level::Warn, &format!("{name} says that this node was removed from the cluster"));

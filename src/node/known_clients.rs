@@ -19,7 +19,7 @@ use raftctl_storage::layout::files;
 use raftctl_system::threads::Threads;
 use raftctl_transport::LocalNode;
 use raftctl_transport::identity::{
-    CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Rights, Subject, authority_hash, authority_text,
+    CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Subject, authority_hash, authority_text,
 };
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -183,18 +183,12 @@ impl EventLoop {
         // Each request for the status comes here, and mostly finds none.
         if !clients.is_empty() {
             let authorities = self.membership.access.identity().authorities();
-            let hashes = authorities.iter().filter_map(|der| authority_hash(der).ok());
-            let trusted: Vec<String> = hashes.map(|hash| authority_text(&hash)).collect();
             let rules = self.membership.client_rules();
-            clients.retain_mut(|client| {
-                let own = Some(Rights::of_known(client)).filter(|_| !client.declared);
-                let issued_s = client.issued_s.min(client.renewable_since_s.unwrap_or(i64::MAX));
-                let Ok(rights) = rules.rights_of(&client.name, own, issued_s) else { return false };
-                client.role = rights.role.to_string();
-                client.prefixes = rights.prefixes;
-                client.backups = rights.backups;
-                trusted.contains(&client.issuer)
-            });
+            let own = authorities.iter().filter_map(|der| authority_hash(der).ok());
+            let trusted: Vec<String> =
+                own.chain(rules.other_cas().hashes()).map(|hash| authority_text(&hash)).collect();
+            clients.retain(|client| trusted.contains(&client.issuer));
+            clients = clients.iter().filter_map(|client| rules.known(client)).collect();
         }
         clients
     }

@@ -43,6 +43,7 @@ mod queries;
 mod recorder;
 mod report;
 mod resources;
+mod retirement;
 mod round_trips;
 /// Programs of users in Rust: `raftctl::program`.
 pub mod rust_program;

@@ -414,6 +414,7 @@ async fn run_until_stopped(
     transport.set_client_rules(rules).map_err(NodeError::Bind)?;
     // The transport has not run yet, so no peer has heard of this start before it is recorded.
     starts::note(&RealDisk, &layout::data_dir(&options.dir), &lineage).map_err(NodeError::NoteStart)?;
+    transport.look_for_successor();
     super::contacts::add_peer_addresses(&transport, &options.dir, &file, &known, &log);
     let run_file = register_process(&options.dir).map_err(NodeError::RunFile)?;
     let mut facts = facts(&options, &file, &run_file, found.settings.election_timeout);
@@ -455,6 +456,7 @@ async fn run_until_stopped(
         is_recovering,
         removed_by: BTreeSet::new(),
         copies: Copies::of(lineage),
+        retirement: Default::default(),
         noted_version,
         witness: WitnessLink::new(file.cluster_id),
         new_witness: NewWitness::default(),
@@ -564,12 +566,16 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
         Ended::Interrupted => "stopped immediately, on a second signal".to_owned(),
         Ended::Removed => "removed from the cluster".to_owned(),
         Ended::Outdated(_) => "another copy of its directory has replaced this one".to_owned(),
+        Ended::Superseded(because) => because.clone(),
         Ended::Fault(fault) => format!("stopped itself: {fault}"),
     };
     if matches!(ended, Ended::Removed) {
         // This file is written while the data is still locked, so that a command that waits for the node's end finds
         // it. If writing fails, the node learns of its removal again after the next start.
         let _ = layout::note_removed(dir);
+    }
+    if let Ended::Superseded(because) = &ended {
+        layout::note_superseded(dir, because).map_err(NodeError::RunFile)?;
     }
     if let Ended::Outdated(because) = &ended {
         layout::note_outdated(dir, because).map_err(NodeError::RunFile)?;
@@ -595,6 +601,7 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
     let _ = std::fs::remove_file(layout::run_file(dir));
     match ended {
         Ended::Fault(fault) => Err(NodeError::Fault(fault)),
+        Ended::Superseded(because) => Err(NodeError::Superseded(because)),
         Ended::Outdated(because) => Err(NodeError::Outdated(because)),
         Ended::Stopped => closed.map(|()| Finished::Stopped).map_err(NodeError::Close),
         Ended::Interrupted => closed.map(|()| Finished::Interrupted).map_err(NodeError::Close),

@@ -1,5 +1,6 @@
 //! Answers the questions of a pod's peers, and invites those that have no data.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use raftctl_client::{Aim, Endpoint};
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::process;
 use raftctl_cluster::spec::MemberRole;
+use raftctl_cluster::takeover::handover_in;
 use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_formation::{Admission, Presence, admission};
@@ -19,6 +21,7 @@ use raftctl_storage::layout::{self, NodeFile};
 use raftctl_system::threads::Threads;
 
 use crate::admin::{ANSWER_TIMEOUT, Session, as_admin, has_leader, runtime, status};
+use crate::directory::former;
 use crate::group::{Question, Reply, Request};
 use crate::{Pod, channel, describe, schedule};
 
@@ -101,6 +104,7 @@ fn reply(pod: &Pod, idle: &IdlePresence, request: &[u8]) -> Reply {
     match request.question {
         Question::Presence => {}
         Question::Token(role) => return token_for(pod, &request.from, role),
+        Question::Handover => return handover(&group.directory),
         Question::IsAlive => {
             let is_damaged = pod.home.as_ref().is_ok_and(|home| Waiting::refuse_damaged(home, &group.cluster).is_err());
             return Reply::IsAlive(!is_damaged && is_alive(pod));
@@ -118,6 +122,16 @@ fn reply(pod: &Pod, idle: &IdlePresence, request: &[u8]) -> Reply {
     match NodeFile::read(&group.directory) {
         Ok(_) if layout::is_removed(&group.directory) => Reply::Presence(Presence::Former),
         Ok(file) => Reply::Presence(Presence::Member { cluster: file.cluster_id.to_string() }),
+        Err(error) => Reply::Refused(error.to_string()),
+    }
+}
+
+/// A peer with the shared secret could also join as a voter, and get the CA key.
+fn handover(directory: &Path) -> Reply {
+    let directory = if has_joined(directory) { directory.to_path_buf() } else { former(directory) };
+    match handover_in(&directory) {
+        Ok(Some(handover)) => Reply::Handover(Box::new(handover)),
+        Ok(None) => Reply::Refused("it has no data".to_owned()),
         Err(error) => Reply::Refused(error.to_string()),
     }
 }

@@ -32,6 +32,9 @@ const SECRET_BYTES_MIN: usize = 32;
 /// Longest secret, request or answer, in bytes.
 const BYTES_MAX: u64 = 16 * 1024;
 
+/// Longest question or answer. A handover lists all known clients.
+const MESSAGE_BYTES_MAX: u64 = 2 << 20;
+
 /// Maximum number of connections at a time, including those of clients before their first bytes.
 const CONNECTIONS_MAX: usize = 512;
 
@@ -203,7 +206,7 @@ async fn write(stream: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Resu
 
 async fn read(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    stream.take(BYTES_MAX).read_to_end(&mut bytes).await.map(|_| bytes)
+    stream.take(MESSAGE_BYTES_MAX).read_to_end(&mut bytes).await.map(|_| bytes)
 }
 
 #[cfg(test)]

@@ -41,6 +41,9 @@ pub(crate) fn is_member(directory: &Path) -> bool {
 
 /// Why a pod must not run the node in this directory. It waits instead: `kubectl exec` needs a pod that runs.
 pub(crate) fn why_unusable(group: &Group, directory: &Path) -> Option<String> {
+    if layout::superseded_file(directory).exists() {
+        return Some("belongs to a cluster that has been replaced (E0610)".to_owned());
+    }
     let (set, file) = (group.set.as_ref()?, NodeFile::read(directory).ok()?);
     if let Some(namespace) = set.other_namespace(&file.advertise) {
         return Some(format!("comes from the namespace {namespace}, and would lead clients to the cluster there"));

@@ -12,6 +12,7 @@ use raftctl_formation::{Decision, Formation, Presence};
 use raftctl_kv::codec::token::Token;
 use raftctl_node::wall_ms;
 use raftctl_storage::layout;
+use raftctl_transport::identity::Handover;
 
 use crate::answers::IdlePresence;
 use crate::directory::{clear_former, forget_cluster, former, is_member, set_aside, why_unusable};
@@ -26,7 +27,13 @@ pub const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The ways to fill the directory of a node.
 pub trait DataSource {
-    /// Creates a cluster whose only member is this node.
+    /// Looks for an archive of the cluster, and reads it if it is to be restored.
+    ///
+    /// # Errors
+    /// No cluster may be created now.
+    fn prepare(&self) -> Result<(), Failure>;
+
+    /// Creates a cluster whose only member is this node, with the data that `prepare` has read.
     fn create(&self) -> Result<(), Failure>;
 
     fn join(&self, token: &Token) -> Result<(), Failure>;
@@ -70,8 +77,12 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
         let reason = match next_step(group, &mut formation, is_founder)? {
             Step::Again => continue,
             Step::Create => {
-                drop(note);
-                return source.create();
+                let Err(reason) = source.prepare() else {
+                    drop(note);
+                    return source.create();
+                };
+                has_other_cluster = false;
+                reason
             }
             Step::Join(token) => {
                 idle.set(Presence::Joining);
@@ -83,6 +94,7 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
             }
             Step::Wait(reason) => {
                 has_other_cluster = false;
+                note.handovers = handovers(group)?;
                 reason
             }
             Step::WaitBesideCluster(reason) => reason,
@@ -113,18 +125,19 @@ pub struct WaitingNote<'a> {
     file: Option<Temporary>,
     has_warned: bool,
     is_damaged: bool,
+    handovers: Vec<Handover>,
 }
 
 impl<'a> WaitingNote<'a> {
     fn new(pod: &'a Pod) -> WaitingNote<'a> {
-        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: false };
+        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: false, handovers: Vec::new() };
         note.write("It is asking its peers", false, 0);
         note
     }
 
     /// The note of a node that cannot start with its data.
     pub fn of_damage(pod: &'a Pod, failure: &Failure) -> WaitingNote<'a> {
-        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: true };
+        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: true, handovers: Vec::new() };
         note.write(failure.cause.as_deref().unwrap_or(&failure.what), false, 0);
         note
     }
@@ -139,6 +152,7 @@ impl<'a> WaitingNote<'a> {
             has_other_cluster,
             asked_ms,
             is_damaged: self.is_damaged,
+            handovers: self.handovers.clone(),
         };
         let written = self.pod.home.clone().and_then(|home| waiting.note(&home, &mut self.file));
         if let Err(failure) = written
@@ -205,6 +219,14 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
             explained(waiting("No peer has a cluster", cause))
         }
     })
+}
+
+fn handovers(group: &Group) -> Result<Vec<Handover>, Failure> {
+    let replies = ask(group, &group.others().unwrap_or_default(), &Question::Handover)?;
+    Ok(replies
+        .into_iter()
+        .filter_map(|reply| if let Reply::Handover(handover) = reply { Some(*handover) } else { None })
+        .collect())
 }
 
 /// Asks one member after the other for a token.

@@ -10,6 +10,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Presence, ordinal};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::Authority;
+use raftctl_transport::identity::Handover;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
@@ -49,6 +50,8 @@ pub(crate) enum Question {
         cluster: String,
         id: u64,
     },
+    /// What the successor of the peer's cluster needs, if a backup is restored in the sender.
+    Handover,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -59,6 +62,7 @@ pub(crate) enum Reply {
     IsAlive(bool),
     /// False if that is unknown.
     WasRemoved(bool),
+    Handover(Box<Handover>),
     /// The member cannot reach a leader.
     NoLeader,
     Refused(String),

@@ -114,6 +114,8 @@ pub enum Extension {
     WitnessId,
     /// The clients that may use the cluster. Consensus only keeps this text.
     Declarations,
+    /// The cluster from which this one was restored or recovered. Consensus only keeps this text.
+    Origin,
 }
 
 impl Extension {
@@ -122,6 +124,7 @@ impl Extension {
             Extension::Witness => WITNESS,
             Extension::WitnessId => NodeId(u64::MAX),
             Extension::Declarations => NodeId(u64::MAX - 1),
+            Extension::Origin => NodeId(u64::MAX - 2),
         }
     }
 

@@ -1,15 +1,17 @@
 //! Finds the archive of a continuous backup at an address, downloads a part of it, and words its errors.
 
+use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
 use raftctl_archive::access::{Access, Trial, mounted_key, read_key};
 use raftctl_archive::download::Download;
 use raftctl_archive::folder::{Folder, FolderName};
+use raftctl_archive::rules::ArchiveError;
 use raftctl_archive::rules::catalog::Span;
 use raftctl_archive::rules::histories::{Fork, History};
+use raftctl_archive::rules::lineage::{self, Choice, FolderFacts};
 use raftctl_archive::rules::names::Name;
 use raftctl_archive::rules::restore::{Reader, Wanted};
-use raftctl_archive::rules::{ArchiveError, Head};
 use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, raftctl};
@@ -20,6 +22,7 @@ use raftctl_inspect::moment::{Numbering, Target};
 use raftctl_kv::api::OldestState;
 use raftctl_raft::{ClusterId, Index};
 use raftctl_storage::layout::BackupConfig;
+use raftctl_transport::identity::Handover;
 
 use crate::Frontend;
 
@@ -29,14 +32,21 @@ pub struct ArchiveKey<'a> {
     pub key_file: Option<&'a Path>,
     /// The history to read, if copies of a cluster have written to the archive.
     pub history: Option<u32>,
+    /// If the address has several folders: the name of the wanted cluster, and the time of the wanted state.
+    pub cluster: Option<&'a str>,
+    pub at_ms: Option<u64>,
 }
 
 /// The archive of one cluster.
 pub struct Archive {
+    access: Access,
     folder: Folder,
     /// Its address without options.
     shown: String,
     history: Option<u32>,
+    /// The cluster that the address has led to. For an earlier time, `folder` may be that of an older one.
+    newest: ClusterId,
+    folders: OnceCell<Vec<FolderFacts>>,
 }
 
 /// A snapshot and the entries after it, in temporary files.
@@ -68,8 +78,7 @@ pub fn check_store(config: &BackupConfig, folder: Option<String>) -> Result<(), 
 
 /// The address of a cluster's archive, and the last entry that it can restore.
 fn last_entry(section: &BackupConfig, cluster: &str, id: ClusterId) -> Result<(String, u64), Failure> {
-    let (root, _) = split_options(section.to.as_deref().unwrap_or_default());
-    let archive = Archive::open(&format!("{root}/{cluster}-{id}"), ArchiveKey::default(), Some(section))?;
+    let archive = Archive::of_cluster(section, cluster, id)?;
     let last = archive.reader()?.spans().last().map_or(0, |span| span.last);
     Ok((archive.shown, last))
 }
@@ -112,6 +121,12 @@ impl Archive {
         }
     }
 
+    /// The archive of this cluster in the store of `section`.
+    pub(crate) fn of_cluster(section: &BackupConfig, cluster: &str, id: ClusterId) -> Result<Archive, Failure> {
+        let (root, _) = split_options(section.to.as_deref().unwrap_or_default());
+        Archive::open(&format!("{root}/{cluster}-{id}"), ArchiveKey::default(), Some(section))
+    }
+
     fn open(address: &str, key: ArchiveKey<'_>, section: Option<&BackupConfig>) -> Result<Archive, Failure> {
         let (place, options) = split_options(address);
         let (above, last) = place.rsplit_once('/').unwrap_or((".", place));
@@ -127,15 +142,73 @@ impl Archive {
         let config = BackupConfig { to: Some(format!("{root}/{options}")), encrypt: false, ..BackupConfig::default() };
         let mut access = Access::of(&config, None).map_err(unusable)?;
         access.key = key_file.as_deref().map(read_key).transpose().map_err(unusable)?;
-        let name = named.map_or_else(|| only_cluster(&access, root, options), Ok)?;
+        let (name, newest) = match named {
+            Some(name) => (name.clone(), name.id),
+            None => {
+                let found = access.folders().map_err(unusable)?;
+                let newest = choose_folder(&found, root, options, key.cluster)?;
+                (name_of(key.at_ms.map_or(newest, |at_ms| lineage::at_time(&found, newest, at_ms))), newest.id)
+            }
+        };
         let shown = format!("{root}/{name}");
         let folder = access.open(name).map_err(unusable)?;
         folder.store.be_patient();
-        Ok(Archive { folder, shown, history: key.history })
+        Ok(Archive { access, folder, shown, history: key.history, newest, folders: OnceCell::new() })
     }
 
     pub fn cluster(&self) -> &str {
         &self.folder.name.cluster
+    }
+
+    /// All folders at the address. The credentials may allow only this one.
+    fn folders(&self, frontend: &dyn Frontend) -> &[FolderFacts] {
+        self.folders.get_or_init(|| {
+            let (folders, mut problems) = match self.access.folders() {
+                Ok(folders) => (folders, Vec::new()),
+                Err(error) => (Vec::new(), vec![error.to_string()]),
+            };
+            let namesakes = folders.iter().filter(|one| one.cluster == self.cluster() && one.id != self.folder.name.id);
+            problems.extend(namesakes.filter_map(|one| Some(format!("{}: {}", name_of(one), one.problem.as_ref()?))));
+            for problem in problems {
+                frontend.alert(&format_args!(
+                    "a later cluster may have revoked clients, or may still run; that is unknown, because of {problem}"
+                ));
+            }
+            folders
+        })
+    }
+
+    /// The folder of the cluster that was in use last. It says who the clients are, also for an earlier state.
+    fn present<'a>(&self, folders: &'a [FolderFacts]) -> Option<&'a FolderFacts> {
+        folders.iter().find(|folder| folder.id == self.newest).map(|newest| lineage::last_successor(folders, newest))
+    }
+
+    /// This folder, and those of the later clusters. `is_wanted` filters those.
+    pub(crate) fn with_later_folders(
+        &self,
+        frontend: &dyn Frontend,
+        is_wanted: impl Fn(&FolderFacts) -> bool,
+    ) -> Result<Vec<Folder>, Failure> {
+        let folders = self.folders(frontend);
+        let mut later = lineage::later(folders, self.folder.name.id);
+        later.extend(self.present(folders).filter(|one| one.id != self.folder.name.id && !later.contains(one)));
+        let names =
+            [self.folder.name.clone()].into_iter().chain(later.into_iter().filter(|one| is_wanted(one)).map(name_of));
+        names.map(|name| self.access.open(name).map_err(unusable)).collect()
+    }
+
+    /// What a successor needs, with the revocations of all later clusters. None in an archive of version 0.3.0.
+    pub fn handover(&self, frontend: &dyn Frontend) -> Result<Option<Handover>, Failure> {
+        let present = self.present(self.folders(frontend)).map_or(self.folder.name.id, |folder| folder.id);
+        let mut all = Vec::new();
+        for folder in self.with_later_folders(frontend, |_| true)? {
+            all.extend(folder.handover().map_err(|error| self.failure(error, &[]))?);
+        }
+        let mut handover = all.iter().find(|handover| handover.cluster_id == present).cloned();
+        if let Some(handover) = &mut handover {
+            all.iter().for_each(|other| handover.add_revocations(other));
+        }
+        Ok(handover)
     }
 
     pub fn reader(&self) -> Result<Reader<'_, Folder>, Failure> {
@@ -244,29 +317,66 @@ fn advice_for_fork(fork: &Fork) -> Advice {
     ("choose one with --history ID; to see its keys, run `", show, format!("`{}", shared.unwrap_or_default())).into()
 }
 
-fn only_cluster(access: &Access, root: &str, options: &str) -> Result<FolderName, Failure> {
-    let mut names = access.address.open().and_then(|store| store.names()).map_err(unusable)?;
-    names.sort();
-    let folders: Vec<FolderName> = names.iter().filter_map(|name| FolderName::parse(name)).collect();
-    let address = |name: &FolderName| quoted(&format!("{root}/{name}{options}"));
-    let describe = |name: &FolderName| match access.open(name.clone()).and_then(|folder| Head::read(&folder)) {
-        Ok(Head { until_ms, .. }) => {
-            (until_ms, format!("{} reaches at least {}", address(name), time_text(until_ms).unwrap_or_default()))
+fn name_of(folder: &FolderFacts) -> FolderName {
+    FolderName { cluster: folder.cluster.clone(), id: folder.id }
+}
+
+fn choose_folder<'a>(
+    folders: &'a [FolderFacts],
+    root: &str,
+    options: &str,
+    cluster: Option<&str>,
+) -> Result<&'a FolderFacts, Failure> {
+    let candidates = match (lineage::newest(folders, cluster), folders) {
+        (_, [only]) | (Choice::One(only), _) => return Ok(only),
+        (_, []) => {
+            return Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))
+                .fix("use the address in `backup.to`"));
         }
-        Err(error) => (0, format!("{}: {error}", address(name))),
+        (Choice::Several(candidates), _) => candidates,
+        (Choice::None, _) => folders.iter().collect(),
     };
-    match &folders[..] {
-        [only] => Ok(only.clone()),
-        [] => Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))
-            .fix("use the address in `backup.to`")),
-        _ => {
-            let mut lines: Vec<(u64, String)> = folders.iter().map(describe).collect();
-            lines.sort();
-            Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", folders.len()))
-                .cause(lines.into_iter().rev().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
-                .fix("use one of these addresses; the newest comes first"))
-        }
+    let lines: Vec<String> = candidates.iter().map(|folder| describe_folder(folder, root, options)).collect();
+    Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", candidates.len()))
+        .cause(lines.join("\n"))
+        .fix((
+            "use one of these addresses; the newest comes first, and ",
+            raftctl("snapshot show").with("ADDRESS"),
+            " counts its keys",
+        )))
+}
+
+fn describe_folder(folder: &FolderFacts, root: &str, options: &str) -> String {
+    let address = quoted(&format!("{root}/{}{options}", name_of(folder)));
+    if let Some(problem) = &folder.problem {
+        return format!("{address}: {problem}");
     }
+    let time = |wall_ms| time_text(wall_ms).unwrap_or_default();
+    let origin = match &folder.origin {
+        Some(origin) if origin.predecessors.is_empty() => {
+            format!(", a copy of {} since {}", origin.source, time(origin.began_ms))
+        }
+        Some(origin) => format!(", the successor of {} since {}", origin.source, time(origin.began_ms)),
+        None => String::new(),
+    };
+    format!("{address} reaches at least {}{origin}", time(folder.until_ms))
+}
+
+/// All folders in the store of this section, read from this machine. `delivered`: as in `Access::of`.
+pub fn folders_in(section: &BackupConfig, delivered: Option<&Path>) -> Result<Vec<FolderFacts>, Failure> {
+    Access::of(section, delivered).and_then(|access| access.folders()).map_err(unusable)
+}
+
+/// Refuses an empty cluster beside the archive of a lost one. The caller adds the advice.
+pub fn refuse_history(folders: &[FolderFacts], section: &BackupConfig, cluster: &str) -> Result<(), Failure> {
+    let (root, options) = split_options(section.to.as_deref().unwrap_or_default());
+    let history = lineage::history(folders, cluster);
+    if history.is_empty() {
+        return Ok(());
+    }
+    let lines: Vec<String> = history.iter().map(|folder| describe_folder(folder, root, options)).collect();
+    Err(Failure::new(Code::ArchiveExists, format!("{cluster} has an archive, so it does not start empty"))
+        .cause(lines.join("\n")))
 }
 
 /// How the continuous backup of an old cluster compares with the data of the new one.

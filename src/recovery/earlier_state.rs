@@ -9,6 +9,7 @@ use raftctl_archive::rules::restore::Reader;
 use raftctl_cluster::file_failures::check_readable;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::quoting::{quoted, quoted_path};
+use raftctl_cluster::takeover::{combine, handover_in};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::bundle;
@@ -20,9 +21,10 @@ use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
 use raftctl_kv::state_machine::KeyRange;
 use raftctl_node::wall_ms;
-use raftctl_raft::Index;
+use raftctl_raft::{ClusterId, Index};
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_storage::snapshot_file::label::BackupLabel;
+use raftctl_transport::identity::Handover;
 
 use crate::Frontend;
 use crate::archives::Archive;
@@ -133,7 +135,7 @@ pub struct ChosenState {
 impl ChosenState {
     /// The state in a backup, or in what was rescued of etcd.
     pub fn of_backup(backup: Backup, label: Option<BackupLabel>, places: &[PathBuf]) -> ChosenState {
-        let Backup { cluster_id, loaded } = backup;
+        let Backup { cluster_id, loaded, .. } = backup;
         ChosenState {
             state: EarlierState { cluster_id, loaded, wall_ms: None, lacks_calls: false },
             from: places.iter().map(|place| quoted_path(place)).collect::<Vec<_>>().join(" "),
@@ -155,7 +157,7 @@ impl ChosenState {
     }
 
     pub fn into_backup(self) -> Backup {
-        Backup { cluster_id: self.state.cluster_id, loaded: self.state.loaded }
+        Backup::new(self.state.cluster_id, self.state.loaded)
     }
 }
 
@@ -282,6 +284,22 @@ pub fn replay_archive(
         doubts: lost_calls.into_iter().collect(),
         cluster_name: Some(archive.cluster().to_owned()),
     })
+}
+
+/// What a successor needs, from those of these places that have a node of this cluster; none without such a node.
+pub fn handover_of(places: &[PathBuf], cluster_id: ClusterId) -> Result<Option<Handover>, Failure> {
+    let sources = places.iter().filter(|place| place.is_dir()).flat_map(|place| logs_at(place));
+    let directories = sources.filter_map(|source| Some(source.data_dir()?.parent()?.to_path_buf()));
+    let mut handovers = Vec::new();
+    for directory in directories {
+        let handover = handover_in(&directory).map_err(|error| {
+            Failure::new(Code::NodeIdentity, format!("cannot use the identity in {}", directory.display()))
+                .because(&error)
+                .fix("fix that, or move `identity` out of that directory for a copy, which locks out the clients")
+        })?;
+        handovers.extend(handover.filter(|handover| handover.cluster_id == cluster_id));
+    }
+    Ok(combine(handovers))
 }
 
 /// The logs in a directory or a bundle; there is at least one.

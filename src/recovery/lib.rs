@@ -13,10 +13,13 @@ pub mod archives;
 pub mod earlier_state;
 pub mod keys;
 pub mod log_failures;
+pub mod lookout;
 pub mod manual;
 mod recent_keys;
 pub mod remote_log;
 pub mod running_nodes;
+#[cfg(test)]
+mod successors_model;
 #[cfg(test)]
 mod testing;
 pub mod waiting_node;

@@ -94,6 +94,7 @@ mod tests {
                 has_other_cluster,
                 asked_ms,
                 is_damaged: false,
+                handovers: Vec::new(),
             };
             let mut note = None;
             waiting.note(home.path(), &mut note).unwrap();

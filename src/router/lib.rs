@@ -25,6 +25,7 @@ mod pending;
 mod session;
 mod spare_links;
 mod statuses;
+mod succession;
 
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
@@ -36,7 +37,7 @@ use raftctl_kv::api::{
 };
 use raftctl_kv::codec::client::{WireAsk, WireRequest, WireResponse};
 use raftctl_kv::state_machine::SessionId;
-use raftctl_raft::{Index, NodeId, Term, Time};
+use raftctl_raft::{ClusterId, Index, NodeId, Term, Time};
 
 use members::{Member, Members, NumberedLink};
 use pending::{Pending, Slab, is_long_poll};
@@ -108,6 +109,9 @@ pub trait Environment {
     fn send(&mut self, link: &Self::Link, requests: Vec<WireRequest>);
 
     fn random(&mut self) -> u128;
+
+    /// The ids of all further endpoints are those of this successor.
+    fn follow(&mut self, _cluster: ClusterId) {}
 }
 
 /// A report of a link. `generation` is the number of the attempt to connect; the client ignores reports of older
@@ -127,6 +131,8 @@ pub enum LinkChange {
     Lost(String),
     /// The member has closed the link because it was not used, and has read none of the open requests.
     Unused,
+    /// This node of a successor has answered in place of the member.
+    Replaced(ClusterId, Endpoint),
 }
 
 pub struct Router<E: Environment> {
@@ -319,6 +325,7 @@ impl<E: Environment> Router<E> {
                 let name = self.members.name(node);
                 self.give_up_link(node, now, &Cause::ConnectionLost { node: name, because });
             }
+            LinkChange::Replaced(cluster, endpoint) => self.follow_successor(cluster, endpoint, now),
             LinkChange::Unused => {
                 member.note_disconnected(now);
                 member.redial_at = None;
@@ -694,10 +701,7 @@ impl<E: Environment> Router<E> {
         if pending.may_be_applied || pending.sessions_ended > SESSIONS_ENDED_MAX {
             return self.finish(id, Err(ClientError::SessionExpired));
         }
-        if let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut pending.ask {
-            bytes.truncate(numbered.command_bytes);
-        }
-        pending.numbered = None;
+        pending.forget_number();
         self.retry(id, Cause::SessionExpired);
     }
 
@@ -1533,5 +1537,24 @@ mod tests {
         world.pass(10_005);
         let done = world.done();
         assert!(matches!(&done[..], [(_, Err(ClientError::Unknown(_)))]), "{done:?}");
+    }
+
+    #[test]
+    fn a_successor_gets_the_reads_but_no_write_that_the_old_cluster_may_have_applied() {
+        let mut world = World::with_session();
+        let write = world.write();
+        let (_, _, old_session) = world.sent_write();
+        world.read();
+        world.sent.clear();
+        let successor = Endpoint { id: NodeId(1), name: "n1".to_owned(), address: "127.0.0.1:7101".to_owned() };
+        world.notify(1, world.generation(1), LinkChange::Replaced(ClusterId(2), successor));
+        world.pass(500);
+        assert!(matches!(world.done()[..], [(token, Err(ClientError::Unknown(_)))] if token == write));
+
+        world.report_leader(1, 1);
+        let (_, read) = world.sent.remove(0);
+        assert!(matches!(read.ask, WireAsk::Plain(RequestBody::Read { .. })) && world.sent.is_empty());
+        world.write();
+        assert_ne!(world.sent_write().2.session, old_session.session);
     }
 }

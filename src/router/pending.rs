@@ -77,6 +77,15 @@ impl<T> Pending<T> {
         }
     }
 
+    /// Takes a write out of its session, so that it can get a number in another one.
+    pub fn forget_number(&mut self) {
+        if let Some(numbered) = self.numbered.take()
+            && let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut self.ask
+        {
+            bytes.truncate(numbered.command_bytes);
+        }
+    }
+
     /// Whether the answer may take long in normal operation.
     pub fn is_long_poll(&self) -> bool {
         matches!(self.ask, WireAsk::Plain(RequestBody::Watch { .. }))

@@ -366,6 +366,14 @@ pub fn superseded_file(dir: &Path) -> PathBuf {
     files::SUPERSEDED.path_in(dir)
 }
 
+/// Writes `superseded`, with this reason.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn note_superseded(dir: &Path, because: &str) -> Result<(), FileError> {
+    replace_small(superseded_file(dir), format!("{because}\n").as_bytes())
+}
+
 /// What `superseded` says; none when this node may run.
 ///
 /// # Errors

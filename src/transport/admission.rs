@@ -210,7 +210,7 @@ impl Refusal {
     }
 }
 
-/// The certificate at the other end, which must exist and be from this cluster.
+/// The certificate at the other end, which must exist. It must be from this cluster, or be that of a predecessor's client.
 pub(crate) fn certificate_of(
     shared: &Shared,
     shown: Result<Option<CertificateFacts>, CertificateError>,
@@ -219,8 +219,11 @@ pub(crate) fn certificate_of(
     let Some(facts) = facts else {
         return Err(Refusal::new("a certificate is required"));
     };
-    match facts.name.cluster == shared.cluster {
-        true => Ok(facts),
-        false => Err(Refusal::new(format!("the certificate belongs to cluster {}", facts.name.cluster))),
+    let is_client = matches!(facts.name.subject, Subject::Client { .. });
+    if facts.name.cluster == shared.cluster
+        || is_client && shared.client_rules().predecessor(facts.name.cluster).is_some()
+    {
+        return Ok(facts);
     }
+    Err(Refusal::new(format!("the certificate belongs to cluster {}", facts.name.cluster)))
 }

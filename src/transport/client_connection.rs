@@ -57,6 +57,7 @@ pub(crate) async fn greet(
     let writer = tokio::spawn(async move { writer.write_to(send, None).await }).abort_handle();
     Ok(ClientConnection {
         node,
+        cluster,
         connection: connection.clone(),
         outbox,
         messages: hello.messages,
@@ -71,6 +72,7 @@ pub(crate) async fn greet(
 /// One connection to one node. Dropping it closes it.
 pub struct ClientConnection {
     node: NodeId,
+    cluster: ClusterId,
     connection: Carrier,
     outbox: Arc<Outbox>,
     /// Which requests the node understands, as its hello says.
@@ -114,6 +116,11 @@ impl ClientConnection {
     /// The node at the other end.
     pub fn node(&self) -> NodeId {
         self.node
+    }
+
+    /// The cluster of that node: the one that was dialled, or a successor.
+    pub fn cluster(&self) -> ClusterId {
+        self.cluster
     }
 
     /// Queues requests and never waits. Requests that are sent while an earlier batch is being written join the next

@@ -1,4 +1,4 @@
-//! Verifies the certificate of a caller, against the cluster's CAs or against those of the company.
+//! Verifies the certificate of a caller, against the CAs of the cluster, of a predecessor, or of the company.
 //!
 //! The name in a certificate chooses the CAs. One with a raftctl name must come from the cluster's CA, so the company's
 //! CA can make neither a node nor a client with rights of its own.
@@ -16,7 +16,7 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 
 use crate::company_verifier::CompanyVerifier;
 use crate::endpoint::crypto_provider;
-use crate::identity::{CertificateFacts, ClientCa, Identity, Subject, name_in};
+use crate::identity::{CertificateFacts, Identity, OtherCas, Subject, name_in};
 use crate::validity::with_readable_times;
 
 pub(crate) const SUPPORTED_KEYS: &str = "use RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519";
@@ -27,7 +27,7 @@ pub type ReportRefusal = Arc<dyn Fn(String, String) + Send + Sync>;
 /// Whom a server accepts besides the holders of the cluster's own certificates.
 #[derive(Clone, Default)]
 pub struct Callers {
-    pub client_ca: ClientCa,
+    pub other_cas: OtherCas,
     /// Whether the handshake succeeds without a certificate.
     pub may_be_anonymous: bool,
     pub report: Option<ReportRefusal>,
@@ -35,6 +35,7 @@ pub struct Callers {
 
 pub(crate) struct ClientVerifier {
     own: Arc<dyn ClientCertVerifier>,
+    predecessors: Vec<(ClusterId, Arc<dyn ClientCertVerifier>)>,
     external: CompanyVerifier,
     /// The names of all these CAs, by which some clients choose their certificate.
     subjects: Vec<DistinguishedName>,
@@ -45,9 +46,15 @@ pub(crate) struct ClientVerifier {
 impl ClientVerifier {
     pub(crate) fn new(identity: &Identity, callers: Callers) -> Result<ClientVerifier, Error> {
         let own = verifier_of(identity.trusted().iter().cloned())?;
-        let external = CompanyVerifier::new(&callers.client_ca)?;
-        let subjects = external.subjects().chain(own.root_hint_subjects()).cloned().collect();
-        Ok(ClientVerifier { own, external, subjects, cluster: identity.cluster(), callers })
+        let external = CompanyVerifier::new(&callers.other_cas.client_ca)?;
+        let mut subjects: Vec<_> = external.subjects().chain(own.root_hint_subjects()).cloned().collect();
+        let mut predecessors = Vec::new();
+        for predecessor in &callers.other_cas.predecessors {
+            let verifier = verifier_of(predecessor.authorities.iter().cloned().map(CertificateDer::from))?;
+            subjects.extend_from_slice(verifier.root_hint_subjects());
+            predecessors.push((predecessor.cluster_id, verifier));
+        }
+        Ok(ClientVerifier { own, predecessors, external, subjects, cluster: identity.cluster(), callers })
     }
 
     fn report(&self, leaf: &CertificateDer<'_>, error: &Error) {
@@ -64,7 +71,7 @@ impl ClientVerifier {
                 format!("it is valid only from {}; {COMPARE_CLOCKS}", facts.not_before)
             }
             _ if !is_unknown_issuer(error) => explain(error),
-            (Some(_), _) if self.callers.client_ca.is_empty() => {
+            (Some(_), _) if self.callers.other_cas.client_ca.is_empty() => {
                 "raftctl has not issued it, and the cluster has no `client_ca`".to_owned()
             }
             (Some(_), _) => {
@@ -142,10 +149,12 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let verified = if name_in(leaf).is_ok() {
-            self.own.verify_client_cert(leaf, intermediates, now)
-        } else {
-            self.external.verify(leaf, intermediates, now)
+        let verified = match name_in(leaf) {
+            Ok(name) => {
+                let predecessor = self.predecessors.iter().find(|(cluster, _)| *cluster == name.cluster);
+                predecessor.map_or(&self.own, |(_, verifier)| verifier).verify_client_cert(leaf, intermediates, now)
+            }
+            Err(_) => self.external.verify(leaf, intermediates, now),
         };
         verified.inspect_err(|error| self.report(leaf, error))
     }
@@ -192,7 +201,8 @@ mod tests {
         let lines = Arc::clone(&reported);
         let report: ReportRefusal =
             Arc::new(move |holder, because| lines.lock().unwrap().push(format!("{holder}: {because}")));
-        let callers = Callers { client_ca: company.root(), may_be_anonymous: false, report: Some(report) };
+        let other_cas = OtherCas { client_ca: company.root(), ..OtherCas::default() };
+        let callers = Callers { other_cas, may_be_anonymous: false, report: Some(report) };
         let verifier = ClientVerifier::new(&own, callers).unwrap();
         let accepts =
             |chain: &[CertificateDer<'_>]| verifier.verify_client_cert(&chain[0], &chain[1..], UnixTime::now()).is_ok();

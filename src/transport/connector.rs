@@ -37,7 +37,8 @@ use crate::peer::{Link, PeerSlot};
 use crate::probe;
 use crate::shared::Shared;
 use crate::stream::{StreamReader, send_hello};
-use crate::{Distrust, PeerAddress, TransportEvent};
+use crate::succession::meet_successor;
+use crate::{Distrust, PeerAddress, Transport, TransportEvent};
 
 /// Time for which the higher id waits for the lower one to dial.
 pub(crate) const DIAL_AFTER: Duration = Duration::from_secs(1);
@@ -366,6 +367,17 @@ async fn dial(shared: &Shared, peer: &PeerAddress, kind: ConnectionKind, attempt
     }
 }
 
+impl Transport {
+    /// Calls at once the peers for whose call this node would first wait. If a successor has their addresses, this node
+    /// stops before it can help to elect a leader.
+    pub fn look_for_successor(&mut self) {
+        for peer in self.members.peers.iter().filter(|peer| peer.id < self.shared.local).cloned() {
+            let shared = Arc::clone(&self.shared);
+            self.tasks.spawn(async move { _ = answers_at(&shared, peer.id, &peer.address, 0).await });
+        }
+    }
+}
+
 /// Whether `peer` answers at an address and proves its identity.
 pub(crate) async fn answers_at(shared: &Shared, peer: NodeId, address: &str, attempt: usize) -> bool {
     match connect(shared, peer, address, ConnectionKind::Consensus, attempt).await {
@@ -399,7 +411,7 @@ async fn connect(
     let config = shared.peer_config(kind, address);
     let connecting =
         shared.endpoint.connect_with(config, address, &name).map_err(|error| refused(error.to_string()))?;
-    tokio::select! {
+    let connection = tokio::select! {
         result = timeout(DIAL_TIME_MAX, connecting) => match result {
             Err(_) => Err(DialFailure::Silent { address }),
             // This reason counts as removal only after the handshake: before it, any machine could have sent it.
@@ -408,7 +420,11 @@ async fn connect(
             Ok(Ok(connection)) => Ok(connection),
         },
         () = probe::until_refused_by_node(address) => Err(DialFailure::Nobody { address }),
+    }?;
+    if meet_successor(shared, &connection).await {
+        return Err(DialFailure::Another { address });
     }
+    Ok(connection)
 }
 
 /// Why a connection that this node dialled ended before it could be used.

@@ -7,8 +7,8 @@ use core::pin::pin;
 use core::time::Duration;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::FutureExt as _;
 use quinn::ConnectionError;
@@ -23,7 +23,7 @@ use crate::client_connection::{self, ClientConnection, lost};
 use crate::close::{CloseCode, EndReason, alert, distrust, is_code, names_another, says_busy, says_removed};
 use crate::endpoint::{CLIENT_ALPN, IDLE_MIN, RELAY_OFFER, dialling, dialling_endpoint, native_client_tls, offering};
 use crate::host_names::addresses_of;
-use crate::identity::{Identity, PeerName, Subject, any_server_name};
+use crate::identity::{CertificateFacts, Identity, NODE_ADMIN, PeerName, SUCCESSOR_FILE, Subject, any_server_name};
 use crate::tls::{self, Pipe};
 use crate::{BindError, probe, relay, tunnel};
 
@@ -52,18 +52,37 @@ const HELLO_REFUSED: &str = "the TLS handshake failed; either a load balancer ad
 /// another node for each.
 #[derive(Clone)]
 pub struct Dialer {
-    tls: Arc<rustls::ClientConfig>,
-    identity: Arc<Identity>,
+    own: Credentials,
+    /// The cluster to which the ids of the wanted nodes belong.
+    expected: Arc<Mutex<ClusterId>>,
     is_quic_only: bool,
     has_used_quic: Arc<AtomicBool>,
+}
+
+#[derive(Clone)]
+struct Credentials {
+    tls: Arc<rustls::ClientConfig>,
+    identity: Arc<Identity>,
+}
+
+impl Credentials {
+    fn new(identity: Identity) -> Result<Credentials, rustls::Error> {
+        // A node must not send its requests to another cluster.
+        let follows = matches!(identity.subject(), Subject::Client { name, .. } if name != NODE_ADMIN);
+        Ok(Credentials { tls: Arc::new(native_client_tls(&identity, follows)?), identity: Arc::new(identity) })
+    }
 }
 
 /// What all ways of one attempt to connect have in common.
 #[derive(Clone, Copy)]
 struct Attempt<'a> {
-    tls: &'a rustls::ClientConfig,
+    own: &'a Credentials,
     alpn: &'a [&'a [u8]],
+    /// The cluster as the caller names it.
     cluster: ClusterId,
+    /// The cluster in the server name. It differs once a successor has renewed the certificate.
+    named: ClusterId,
+    expected: ClusterId,
     address: SocketAddr,
     deadline: Instant,
     /// The time limit, for errors.
@@ -72,8 +91,17 @@ struct Attempt<'a> {
 
 impl Dialer {
     pub fn new(identity: Identity) -> Result<Dialer, BindError> {
-        let tls = Arc::new(native_client_tls(&identity)?);
-        Ok(Dialer { tls, identity: Arc::new(identity), is_quic_only: false, has_used_quic: Arc::default() })
+        let expected = Arc::new(Mutex::new(identity.serving_cluster()));
+        Ok(Dialer { own: Credentials::new(identity)?, expected, is_quic_only: false, has_used_quic: Arc::default() })
+    }
+
+    /// The cluster whose node ids `dial` takes. At a node of any other successor, it returns that node's connection.
+    pub fn expected(&self) -> ClusterId {
+        *self.expected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn expect(&self, cluster: ClusterId) {
+        *self.expected.lock().unwrap_or_else(PoisonError::into_inner) = cluster;
     }
 
     /// A dialer for the requests of a node, which take the same way as its other messages.
@@ -115,17 +143,23 @@ impl Dialer {
         cluster: ClusterId,
         timeout: Duration,
     ) -> Result<Option<ClientConnection>, DialError> {
-        let (deadline, tls) = (Instant::now() + timeout, self.current_tls());
+        let (deadline, own) = (Instant::now() + timeout, self.current());
         let found = resolve(address, deadline).await?;
-        let first = Attempt { tls: &tls, alpn: RELAY_OFFER, cluster, address: found[0], deadline, timeout };
+        let first = Attempt { alpn: RELAY_OFFER, ..self.attempt(&own, cluster, found[0], (deadline, timeout)) };
         let (outer, attempt) = self.secure_any(&found, first).boxed().await?;
-        self.identity.note_node(|| outer.certificate().ok().flatten());
+        let facts = outer.certificate().ok().flatten();
+        self.own.identity.note_node(|| facts.clone());
+        let node = match facts.map(|facts| facts.name) {
+            // A successor has other ids, so the relay ends at its own node.
+            Some(PeerName { cluster, subject: Subject::Node(own) }) if cluster != attempt.expected => own,
+            _ => node,
+        };
         // The rest takes more round trips than a whole direct connection, so it gets its own time.
         let attempt = Attempt { deadline: Instant::now() + 2 * timeout, ..attempt };
         let inner = async {
             let Some(pipe) = relay::request(outer, node).await else { return Ok(None) };
             let inner = Attempt { alpn: &[CLIENT_ALPN], ..attempt }.secure_pipe(pipe).await?;
-            self.identity.note_node(|| inner.certificate().ok().flatten());
+            self.own.identity.note_node(|| inner.certificate().ok().flatten());
             attempt.greet(inner, Some(node)).await.map(Some)
         };
         attempt.in_time(inner.boxed()).await
@@ -139,13 +173,13 @@ impl Dialer {
         cluster: ClusterId,
         (deadline, timeout): (Instant, Duration),
     ) -> Result<ClientConnection, DialError> {
-        let tls = self.current_tls();
-        let first = Attempt { tls: &tls, alpn: &[CLIENT_ALPN], cluster, address: found[0], deadline, timeout };
+        let own = self.current();
+        let first = self.attempt(&own, cluster, found[0], (deadline, timeout));
         let mut failure = None;
         while !found.is_empty() {
             let (secured, attempt) =
                 self.secure_any(found, first).await.map_err(|error| failure.take().unwrap_or(error))?;
-            self.identity.note_node(|| secured.certificate().ok().flatten());
+            self.own.identity.note_node(|| secured.certificate().ok().flatten());
             match attempt.in_time(attempt.greet(secured, node)).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => failure = failure.filter(DialError::is_denied).or(Some(error)),
@@ -163,9 +197,20 @@ impl Dialer {
         }
     }
 
-    fn current_tls(&self) -> Arc<rustls::ClientConfig> {
-        let renewed = self.identity.successor(jiff::Timestamp::now()).and_then(|next| native_client_tls(&next).ok());
-        renewed.map_or_else(|| self.tls.clone(), Arc::new)
+    fn current(&self) -> Credentials {
+        let renewed = self.own.identity.successor(jiff::Timestamp::now()).and_then(|next| Credentials::new(next).ok());
+        renewed.unwrap_or_else(|| self.own.clone())
+    }
+
+    fn attempt<'a>(
+        &self,
+        own: &'a Credentials,
+        cluster: ClusterId,
+        address: SocketAddr,
+        (deadline, timeout): (Instant, Duration),
+    ) -> Attempt<'a> {
+        let named = if cluster == self.own.identity.cluster() { own.identity.cluster() } else { cluster };
+        Attempt { own, alpn: &[CLIENT_ALPN], cluster, named, expected: self.expected(), address, deadline, timeout }
     }
 
     /// Tries the addresses of a name in turn: a node may listen on only one of them.
@@ -277,7 +322,7 @@ impl Attempt<'_> {
     }
 
     async fn secure_pipe(self, pipe: Pipe) -> Result<Secured, DialError> {
-        let stream = tls::connect(offering(self.tls, self.alpn), any_server_name(self.cluster), pipe).await;
+        let stream = tls::connect(offering(&self.own.tls, self.alpn), any_server_name(self.named), pipe).await;
         stream.map(Secured::Tls).map_err(|error| handshake_error(self.address, error))
     }
 
@@ -291,9 +336,9 @@ impl Attempt<'_> {
                 BindError::Bind { source, .. } => self.unusable(source),
                 error => self.unusable(error),
             })?;
-            let configs = dialling(self.tls, self.alpn, IDLE_MIN);
+            let configs = dialling(&self.own.tls, self.alpn, IDLE_MIN);
             let config = if tunnel::is_set(cluster) { configs.for_network() } else { configs.to(address) };
-            let connecting = endpoint.connect_with(config, address, &any_server_name(cluster));
+            let connecting = endpoint.connect_with(config, address, &any_server_name(self.named));
             connecting.map_err(|error| self.unusable(error))?.await.map_err(|error| handshake_error(address, error))
         };
         tokio::select! {
@@ -302,14 +347,28 @@ impl Attempt<'_> {
         }
     }
 
+    /// Whether a verified certificate is from the dialled cluster, or from a successor.
+    fn is_own(self, facts: &CertificateFacts) -> bool {
+        facts.name.cluster == self.named || facts.statement.about(self.named).is_some()
+    }
+
     /// Checks which node has answered, and exchanges hellos. The handshake accepts any node of the cluster: otherwise
     /// a node behind a load balancer would log that its certificate was refused.
     async fn greet(self, secured: Secured, wanted: Option<NodeId>) -> Result<ClientConnection, DialError> {
-        let name = secured.certificate().ok().flatten().map(|facts| facts.name);
+        let facts = secured.certificate().ok().flatten();
         let connection = secured.into_carrier();
-        let greeted = match name {
+        if facts.as_ref().is_some_and(|facts| self.is_own(facts) && !self.own.identity.follow(facts)) {
+            connection.close(CloseCode::Done, "");
+            let because = format!(
+                "its cluster has been replaced by {}, as the file `{SUCCESSOR_FILE}` of this identity records",
+                self.own.identity.serving_cluster()
+            );
+            return Err(DialError::Untrusted { address: self.address, because });
+        }
+        let is_own = facts.as_ref().is_some_and(|facts| self.is_own(facts));
+        let greeted = match facts.map(|facts| facts.name) {
             Some(PeerName { cluster, subject: Subject::Node(id) })
-                if cluster == self.cluster && wanted.is_none_or(|wanted| wanted == id) =>
+                if is_own && wanted.is_none_or(|wanted| wanted == id || cluster != self.expected) =>
             {
                 client_connection::greet(&connection, id, cluster).await
             }

@@ -27,6 +27,7 @@ use crate::client_verifier::{Callers, ClientVerifier};
 use crate::congestion::LossTolerance;
 use crate::identity::{CertificateError, CertificateFacts, Identity, PeerName, authority_hash};
 use crate::node_verifier::NodeVerifier;
+use crate::shown_chain::{Audience, ShownChain};
 use crate::socket::Socket;
 use crate::{BindError, free_port};
 
@@ -189,13 +190,13 @@ pub(crate) fn node_configs(
         server.transport_config(Arc::new(transport));
         Arc::new(server)
     });
-    let tls = tls_of_client(identity)?;
+    let tls = native_client_tls(identity, true)?;
     Ok(NodeConfigs {
         accepting,
         consensus: dialling(&tls, &[PEER_ALPN], idle),
         bulk: dialling(&tls, &[PEER_ALPN], idle_bulk),
-        relay: dialling(&tls, RELAY_OFFER, idle),
-        tls: Arc::new(self::accepting(identity, RELAY_OFFER, &[&TLS13], callers.clone())?),
+        relay: dialling(&native_client_tls(identity, false)?, RELAY_OFFER, idle),
+        tls: Arc::new(self::accepting(identity, Audience::Raftctl, RELAY_OFFER, callers.clone())?),
         #[cfg(test)]
         idle,
     })
@@ -205,9 +206,12 @@ pub(crate) fn dialling_endpoint(bind: SocketAddr) -> Result<Endpoint, BindError>
     open(EndpointConfig::default(), None, bind)
 }
 
-/// TLS of a native client, for both carriers.
-pub(crate) fn native_client_tls(identity: &Identity) -> Result<rustls::ClientConfig, rustls::Error> {
-    let verifier = Arc::new(NodeVerifier::new(identity.roots()?, crypto_provider())?);
+/// TLS for calls to nodes, over both carriers.
+pub(crate) fn native_client_tls(
+    identity: &Identity,
+    accepts_successor: bool,
+) -> Result<rustls::ClientConfig, rustls::Error> {
+    let verifier = Arc::new(NodeVerifier::new(identity, accepts_successor)?);
     let builder = client_builder()?.dangerous().with_custom_certificate_verifier(verifier);
     let mut tls = builder.with_client_auth_cert(identity.chain().to_vec(), identity.key())?;
     // Frees the cache of sessions, which each of many clients would keep.
@@ -332,7 +336,7 @@ pub(crate) fn dialling(tls: &rustls::ClientConfig, alpn: &[&[u8]], idle: Duratio
 fn server_tls(identity: &Identity, callers: &Callers) -> Result<QuicServerConfig, rustls::Error> {
     // Joiners have no certificate. The listener turns away all others without one before it answers anything.
     let alpn = [PEER_ALPN, RELAY_ALPN, CLIENT_ALPN, JOIN_ALPN];
-    let tls = accepting(identity, &alpn, &[&TLS13], Callers { may_be_anonymous: true, ..callers.clone() })?;
+    let tls = accepting(identity, Audience::Raftctl, &alpn, Callers { may_be_anonymous: true, ..callers.clone() })?;
     Ok(QuicServerConfig::try_from(tls).expect("the ring provider has the suite that QUIC begins with"))
 }
 
@@ -346,7 +350,7 @@ pub fn tls_of_server(
     alpn: &[&[u8]],
     callers: Callers,
 ) -> Result<rustls::ServerConfig, rustls::Error> {
-    accepting(identity, alpn, &[&TLS13, &TLS12], callers)
+    accepting(identity, Audience::Others, alpn, callers)
 }
 
 /// The client side of `tls_of_server`.
@@ -359,20 +363,20 @@ pub fn tls_of_client(identity: &Identity) -> Result<rustls::ClientConfig, rustls
         .with_client_auth_cert(identity.chain().to_vec(), identity.key())
 }
 
-fn accepting(
+pub(crate) fn accepting(
     identity: &Identity,
+    audience: Audience,
     alpn: &[&[u8]],
-    versions: &[&'static SupportedProtocolVersion],
     callers: Callers,
 ) -> Result<rustls::ServerConfig, rustls::Error> {
     let provider = crypto_provider();
     let verifier = Arc::new(ClientVerifier::new(identity, callers)?);
-    // The chain ends with the authorities, so that a joiner can find the one that its token names.
-    let chain = identity.chain().iter().chain(identity.trusted()).cloned().collect();
+    let versions: &[&SupportedProtocolVersion] =
+        if audience == Audience::Others { &[&TLS13, &TLS12] } else { &[&TLS13] };
     let mut tls = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(versions)?
         .with_client_cert_verifier(verifier)
-        .with_single_cert(chain, identity.key())?;
+        .with_cert_resolver(Arc::new(ShownChain::new(identity, audience)?));
     tls.alpn_protocols = alpn.iter().map(|name| name.to_vec()).collect();
     tls.send_tls13_tickets = 0;
     tls.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});

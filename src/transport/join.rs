@@ -27,6 +27,7 @@ use crate::close::{CLOSE_REASON_WAIT, CloseCode, EndReason, close, distrust, is_
 use crate::dialer::resolve;
 use crate::endpoint::{joiner_endpoint, node_of};
 use crate::identity::{Subject, any_server_name, authority_hash, name_in};
+use crate::node_verifier::for_nodes;
 use crate::shared::Shared;
 use crate::stream::StreamReader;
 use crate::{BindError, JoinerId, TransportEvent, probe};
@@ -273,7 +274,7 @@ impl ServerCertVerifier for AuthorityVerifier {
         WebPkiServerVerifier::builder_with_provider(Arc::new(roots), self.provider.clone())
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?
-            .verify_server_cert(end_entity, intermediates, &server_name, ocsp_response, now)
+            .verify_server_cert(end_entity, &for_nodes(intermediates), &server_name, ocsp_response, now)
     }
 
     fn verify_tls12_signature(

@@ -55,9 +55,11 @@ mod relay;
 mod roster;
 mod session;
 mod shared;
+mod shown_chain;
 mod silence;
 mod socket;
 mod stream;
+mod succession;
 pub mod tcp_port;
 #[doc(hidden)]
 pub mod testing;
@@ -89,7 +91,7 @@ use tokio::time::timeout;
 use carrier::Carrier;
 use close::CloseCode;
 use connection_threads::ConnectionThreads;
-use identity::{CertificateFacts, ClientCa, ClientRules, Subject};
+use identity::{CertificateFacts, ClientRules, OtherCas, Replaced, Subject};
 use local::LocalClients;
 pub use session::ClientFlow;
 use session::ClientSlot;
@@ -274,6 +276,17 @@ pub enum TransportEvent {
         is_outdated: bool,
         because: String,
     },
+    /// A node of the cluster `by` has proved that its cluster has replaced this one.
+    Superseded {
+        by: ClusterId,
+        address: SocketAddr,
+        replaced: Replaced,
+    },
+    /// A node of a predecessor has met this one, and has stopped with these last words.
+    OldNodeRetired {
+        address: SocketAddr,
+        reason: String,
+    },
     /// This peer says that this node was removed from the cluster. Once for each connection or series of attempts.
     RefusedAsRemoved {
         by: NodeId,
@@ -371,7 +384,7 @@ impl Transport {
         tcp: &TcpPort,
         events: mpsc::Sender<TransportEvent>,
     ) -> Result<Transport, BindError> {
-        let callers = callers(&events, &ClientCa::default());
+        let callers = callers(&events, &OtherCas::default());
         let configs = endpoint::node_configs(&setup.identity, setup.election_timeout, &callers)?;
         let unusable = |source| BindError::Bind { address: setup.listen, source };
         let timers = Arc::new(Timers::start().map_err(unusable)?);
@@ -403,7 +416,7 @@ impl Transport {
             client_added: Notify::new(),
             joiner_room: Semaphore::new(join::JOINERS_MAX),
             silent_joiner_room: Semaphore::new(join::SILENT_JOINERS_MAX),
-            trusted: watch::channel(trust::Trust::default().next(&setup.identity, &callers.client_ca)?).0,
+            trusted: watch::channel(trust::Trust::default().next(&setup.identity, &callers.other_cas)?).0,
             entry_version: watch::channel(setup.members.entry_version).0,
             limits: setup.limits,
             roster: Mutex::default(),
@@ -474,14 +487,14 @@ impl Transport {
     /// # Errors
     /// The identity cannot be used for TLS. Nothing has changed.
     pub fn set_identity(&mut self, identity: &Identity) -> Result<(), BindError> {
-        self.trust(identity, &self.shared.client_rules().declarations.client_ca)?;
+        self.trust(identity, &self.shared.client_rules().other_cas())?;
         self.identity = identity.clone();
         Ok(())
     }
 
-    fn trust(&self, identity: &Identity, client_ca: &ClientCa) -> Result<(), BindError> {
-        let next = self.shared.trusted.borrow().next(identity, client_ca)?;
-        self.configure(identity, self.shared.election_timeout(), client_ca)?;
+    fn trust(&self, identity: &Identity, other_cas: &OtherCas) -> Result<(), BindError> {
+        let next = self.shared.trusted.borrow().next(identity, other_cas)?;
+        self.configure(identity, self.shared.election_timeout(), other_cas)?;
         let former = self.shared.trusted.send_replace(next);
         let trust = self.shared.trusted.borrow();
         if trust.retires_any_of(&former) {
@@ -499,7 +512,7 @@ impl Transport {
     pub fn set_election_timeout(&mut self, election_timeout: Duration) {
         if election_timeout != self.shared.election_timeout() {
             let rules = self.shared.client_rules();
-            self.configure(&self.identity, election_timeout, &rules.declarations.client_ca).expect("both are in use");
+            self.configure(&self.identity, election_timeout, &rules.other_cas()).expect("both are in use");
             *self.shared.election_timeout.lock().expect("no holder of this lock panics") = election_timeout;
         }
     }
@@ -508,9 +521,9 @@ impl Transport {
         &self,
         identity: &Identity,
         election_timeout: Duration,
-        client_ca: &ClientCa,
+        other_cas: &OtherCas,
     ) -> Result<(), BindError> {
-        let configs = endpoint::node_configs(identity, election_timeout, &callers(&self.shared.events, client_ca))?;
+        let configs = endpoint::node_configs(identity, election_timeout, &callers(&self.shared.events, other_cas))?;
         self.shared.endpoint.set_server_config(Some(configs.of_endpoint()));
         *self.shared.configs.lock().expect("no holder of this lock panics") = configs;
         Ok(())
@@ -527,12 +540,12 @@ impl Transport {
     /// The company's CA cannot be used for TLS. The rules then apply without it.
     pub fn set_client_rules(&mut self, mut rules: Arc<ClientRules>) -> Result<(), BindError> {
         let mut result = Ok(());
-        if rules.declarations.client_ca != self.shared.client_rules().declarations.client_ca {
-            result = self.trust(&self.identity, &rules.declarations.client_ca);
+        if rules.other_cas() != self.shared.client_rules().other_cas() {
+            result = self.trust(&self.identity, &rules.other_cas());
         }
         if result.is_err() {
-            Arc::make_mut(&mut rules).declarations.client_ca = ClientCa::default();
-            self.trust(&self.identity, &ClientCa::default())?;
+            Arc::make_mut(&mut rules).declarations.client_ca = identity::ClientCa::default();
+            self.trust(&self.identity, &rules.other_cas())?;
         }
         *self.shared.client_rules.lock().expect("no holder of this lock panics") = Arc::clone(&rules);
         self.close_clients(|facts| match facts.name.subject {
@@ -733,13 +746,13 @@ impl Transport {
 }
 
 /// The clients of the native protocol. A refusal is not reported while the node is behind.
-fn callers(events: &mpsc::Sender<TransportEvent>, client_ca: &ClientCa) -> Callers {
+fn callers(events: &mpsc::Sender<TransportEvent>, other_cas: &OtherCas) -> Callers {
     let events = events.downgrade();
     let report = move |client, because| {
         let refused = TransportEvent::ClientRefused { client, address: None, because };
         let _ = events.upgrade().map(|events| events.try_send(refused));
     };
-    Callers { client_ca: client_ca.clone(), may_be_anonymous: false, report: Some(Arc::new(report)) }
+    Callers { other_cas: other_cas.clone(), may_be_anonymous: false, report: Some(Arc::new(report)) }
 }
 
 impl Drop for Transport {

@@ -111,6 +111,7 @@ async fn greet(shared: &Arc<Shared>, incoming: Incoming) -> Option<AcceptedConne
     let accepting = super::foreign_nodes::handshake(shared, incoming);
     let connection = admission::handshake(shared, address, accepting).await?;
     match &alpn_of(&connection)[..] {
+        PEER_ALPN if super::succession::meet_old_node(shared, &connection).await => None,
         PEER_ALPN => {
             let greeted = timeout(limit, greet_peer(shared, &connection)).await;
             let refusal = greeted.unwrap_or_else(|_| Err(Refusal::silent())).err()?;

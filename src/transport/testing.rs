@@ -2,12 +2,16 @@
 
 use core::time::Duration;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 
 use raftctl_raft::{ClusterId, Lineage, NodeId, StorageId};
+use rustls::Connection;
 use tokio::sync::mpsc;
 
-use crate::identity::{Authority, ClientRole, Identity};
-use crate::{Limits, Membership, PeerAddress, TcpPort, Transport, TransportSetup};
+use crate::endpoint::{accepting, native_client_tls, tls_of_client};
+use crate::identity::{Authority, CertificateFacts, ClientRole, ClientRules, Identity, any_server_name};
+use crate::shown_chain::Audience;
+use crate::{Callers, Limits, Membership, PeerAddress, TcpPort, Transport, TransportSetup};
 
 pub(crate) const CLUSTER: ClusterId = ClusterId(0xc1);
 
@@ -67,4 +71,53 @@ pub fn unconnected_nodes_and_client() -> ([Transport; 2], Identity) {
     let authority = authority();
     let start = |id| Transport::start(setup(&authority, id, loopback(0), Vec::new()), mpsc::channel(1).0);
     ([1, 2].map(|id| start(id).expect("a loopback port is free")), client(&authority, "test"))
+}
+
+/// Who calls a node in `handshake`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Caller {
+    Node,
+    Client,
+    /// Any program on the etcd port, which only has `ca.pem`.
+    Program,
+}
+
+/// A TLS handshake in memory with a node on loopback. Returns the certificate that the node has shown.
+///
+/// # Errors
+/// One side refuses the other.
+pub fn handshake(
+    (kind, caller): (Caller, &Identity),
+    node: &Identity,
+    rules: &ClientRules,
+) -> Result<CertificateFacts, Box<dyn core::error::Error>> {
+    let (calling, name, audience) = match kind {
+        Caller::Program => (tls_of_client(caller)?, Ipv4Addr::LOCALHOST.to_string(), Audience::Others),
+        _ => (native_client_tls(caller, true)?, any_server_name(caller.cluster()), Audience::Raftctl),
+    };
+    let answering = accepting(node, audience, &[], Callers { other_cas: rules.other_cas(), ..Callers::default() })?;
+    let mut client = Connection::from(rustls::ClientConnection::new(Arc::new(calling), name.try_into()?)?);
+    let mut server = Connection::from(rustls::ServerConnection::new(Arc::new(answering))?);
+    while client.is_handshaking() || server.is_handshaking() {
+        transfer(&mut client, &mut server)?;
+        transfer(&mut server, &mut client)?;
+    }
+    let shown = CertificateFacts::of(&client.peer_certificates().unwrap_or_default()[0])?;
+    if kind == Caller::Client && !caller.follow(&shown) {
+        return Err("its cluster has been replaced".into());
+    }
+    Ok(shown)
+}
+
+fn transfer(from: &mut Connection, to: &mut Connection) -> Result<(), Box<dyn core::error::Error>> {
+    let mut bytes = Vec::new();
+    while from.wants_write() {
+        from.write_tls(&mut bytes)?;
+    }
+    let mut rest = &bytes[..];
+    while !rest.is_empty() {
+        to.read_tls(&mut rest)?;
+        to.process_new_packets()?;
+    }
+    Ok(())
 }

@@ -12,7 +12,7 @@ use rustls::server::danger::ClientCertVerifier;
 
 use crate::client_verifier::{Callers, ClientVerifier};
 use crate::endpoint::trusted_hashes;
-use crate::identity::{CertificateFacts, ClientCa, Identity};
+use crate::identity::{CertificateFacts, Identity, OtherCas};
 
 /// The certificates that the other side has shown, its own first.
 pub type Chain = Vec<CertificateDer<'static>>;
@@ -25,12 +25,12 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// The trust once the node uses `identity`, and accepts the clients of `client_ca`.
-    pub fn next(&self, identity: &Identity, client_ca: &ClientCa) -> Result<Trust, rustls::Error> {
+    /// The trust once the node uses `identity`, and accepts the clients of `other_cas`.
+    pub fn next(&self, identity: &Identity, other_cas: &OtherCas) -> Result<Trust, rustls::Error> {
         let mut next = Trust { authorities: trusted_hashes(identity), verifier: None };
-        next.authorities.extend(client_ca.facts().iter().map(|authority| authority.key));
+        next.authorities.extend(other_cas.hashes());
         if self.verifier.is_some() || next.retires_any_of(self) {
-            let callers = Callers { client_ca: client_ca.clone(), ..Callers::default() };
+            let callers = Callers { other_cas: other_cas.clone(), ..Callers::default() };
             next.verifier = Some(Arc::new(ClientVerifier::new(identity, callers)?));
         }
         Ok(next)

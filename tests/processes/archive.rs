@@ -62,7 +62,7 @@ impl Site {
             let backup = self.home.json(&["status"])["backup"].take();
             let is_done = backup["complete_until"].is_string() && time(&backup["complete_until"]) >= now;
             if !is_done {
-                // An idle cluster confirms its archive only once a minute.
+                // An idle cluster confirms its archive less often.
                 self.ok("raftctl submit put tick 1");
             }
             is_done.then_some(backup)
@@ -115,7 +115,7 @@ fn a_lost_cluster_returns_with_its_keys_leases_users_settings_and_program() {
     assert_eq!(etcdctl("user list"), "ann\n");
     assert!(site.ok("raftctl cluster up -d demo.yaml; raftctl config export").contains("77KiB"));
     site.write("second 2");
-    site.fails("raftctl snapshot show store --key-file key", &["E0446", "2 clusters", "reaches at least"]);
+    site.ok("raftctl snapshot show store --key-file key --items | grep second");
 }
 
 #[test]

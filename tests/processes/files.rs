@@ -195,7 +195,9 @@ fn every_key_of_the_schema_can_be_changed_on_a_cluster_that_runs() {
         ("nodes.n3.name", json!("n5")),
     ];
     // `hosts::over_ssh` has the keys that a local cluster cannot have, and `declared` has those about clients.
-    let mut changed = BTreeSet::from(["cluster", "nodes.host", "nodes.data_dir", "client_ca"].map(str::to_owned));
+    // `backup.restore` concerns only a new cluster.
+    let elsewhere = ["cluster", "nodes.host", "nodes.data_dir", "client_ca", "backup.restore"];
+    let mut changed = BTreeSet::from(elsewhere.map(str::to_owned));
     for changes in [&first[..], &second[..]] {
         changes.iter().for_each(|(key, value)| file.set(key, value));
         home.ok(&["cluster", "up", "-d", file.written(), "--yes"]);

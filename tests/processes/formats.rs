@@ -13,7 +13,7 @@ use raftctl::inspect::export::{Importer, Line};
 use raftctl::inspect::log::Source;
 use raftctl::raft::{Config, Extension, LogId, Rules, SettingsRevision};
 use raftctl::storage::{Journal, JournalOptions, SyncMode, layout};
-use raftctl::transport::identity::Declarations;
+use raftctl::transport::identity::{Declarations, Origin};
 use serde_json::{Value, json};
 
 use crate::common::{Ran, copy, raftctl};
@@ -106,6 +106,7 @@ fn what_is_found(dir: &Path) -> Value {
         "settings": settings,
         "witness": witness,
         "declarations": declarations,
+        "origin": Origin::of(&snapshot.meta.config),
         "state": before["state"],
         "export": before["export"],
         "segments": before["segments"],

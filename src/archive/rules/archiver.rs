@@ -13,13 +13,10 @@ use super::catalog::{Catalog, Span};
 use super::chain::{Chain, Point, records};
 use super::names::{Log, Name, Snapshot, Split};
 use super::verification::Verification;
-use super::{ArchiveError, Head, Objects, Result};
+use super::{ArchiveError, HEAD_INTERVAL_MS, Head, Objects, Result};
 
-/// Interval at which an idle cluster confirms that its archive is complete.
-const HEARTBEAT_MS: u64 = 60_000;
-
-/// Interval at which a busy cluster replaces the head. Some stores keep each version of it.
-const HEAD_INTERVAL_MS: u64 = 10_000;
+/// Time without new entries after which a cluster counts as idle.
+const IDLE_AFTER_MS: u64 = 600_000;
 
 /// Number of full objects after which it does so earlier, because the next leader uploads them again.
 const HEAD_OBJECTS: u64 = 4;
@@ -113,6 +110,8 @@ pub struct Archiver {
     requested: Option<u64>,
     committed: u64,
     last_upload_ms: u64,
+    /// When this leader has first tried to upload.
+    began_ms: Option<u64>,
     /// Something seems to be missing, so a verification is due.
     is_suspect: bool,
     /// The last read that failed. Another uploader may have merged the object, so only a repeated failure is damage.
@@ -159,6 +158,7 @@ impl Archiver {
             requested: None,
             committed: 0,
             last_upload_ms: 0,
+            began_ms: None,
             is_suspect: false,
             failure: None,
             faults: 0,
@@ -218,7 +218,9 @@ impl Archiver {
         if self.append(objects, node, Some(read_ms))? {
             self.last_upload_ms = read_ms;
         }
-        let interval_ms = if self.published.as_ref() == Some(&self.head) { HEARTBEAT_MS } else { HEAD_INTERVAL_MS };
+        let active_ms = self.last_upload_ms.max(*self.began_ms.get_or_insert(read_ms));
+        let is_changed = self.published.as_ref() != Some(&self.head);
+        let interval_ms = if is_changed { HEAD_INTERVAL_MS } else { self.head.interval_ms() };
         if self.has_news()
             || read_ms.abs_diff(self.published_ms) >= interval_ms
             || self.unpublished_bytes >= HEAD_OBJECTS * self.policy.object_bytes
@@ -229,6 +231,7 @@ impl Archiver {
             if self.head.last == last {
                 (self.head.until_ms, self.head.state) = (read_ms, Some((last, digest)));
             }
+            self.head.is_busy = read_ms.abs_diff(active_ms) < IDLE_AFTER_MS;
             self.publish(objects)?;
             self.published_ms = read_ms;
         }

@@ -6,6 +6,7 @@ pub mod catalog;
 pub mod chain;
 pub mod follower;
 pub mod histories;
+pub mod lineage;
 pub mod names;
 pub mod restore;
 #[cfg(test)]
@@ -72,7 +73,13 @@ pub trait Objects {
     fn list_from(&self, place: Place) -> Result<Page<Name>>;
 }
 
-/// The only object that is replaced. It reveals the loss of the newest objects. An older version promises less.
+/// Interval at which an idle cluster confirms that its archive is complete.
+const HEARTBEAT_MS: u64 = 60_000;
+
+/// Interval at which a busy cluster replaces the head. Some stores keep each version of it.
+const HEAD_INTERVAL_MS: u64 = 10_000;
+
+/// The only object of these rules that is replaced. It reveals the loss of the newest objects. An older version promises less.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
     /// The archive has every state from the first to the last entry of each pair. They are in order.
@@ -97,9 +104,17 @@ pub struct Head {
     pub damage_ms: u64,
     /// The names of objects that are known to be damaged.
     pub damaged: Vec<String>,
+    /// Whether the cluster has had new entries in the last minutes.
+    #[serde(default)]
+    pub is_busy: bool,
 }
 
 impl Head {
+    /// Time within which a running leader replaces this head.
+    pub fn interval_ms(&self) -> u64 {
+        if self.is_busy { HEAD_INTERVAL_MS } else { HEARTBEAT_MS }
+    }
+
     /// Adds states to `spans`.
     fn promise(&mut self, first: u64, last: u64) {
         self.spans.push((first, last));

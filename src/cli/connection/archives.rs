@@ -24,7 +24,11 @@ impl KeyArgs {
         places: &[PathBuf],
         section: Option<&BackupConfig>,
     ) -> Result<Option<Archive>, Failure> {
-        Archive::among(places, ArchiveKey { key_file: self.key_file.as_deref(), history: self.history }, section)
+        Archive::among(places, self.archive_key(), section)
+    }
+
+    pub fn archive_key(&self) -> ArchiveKey<'_> {
+        ArchiveKey { key_file: self.key_file.as_deref(), history: self.history, ..ArchiveKey::default() }
     }
 }
 

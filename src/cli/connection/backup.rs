@@ -220,7 +220,7 @@ fn read_snapshot(context: &Context, file: &Path) -> Result<Backup, Failure> {
     let progress = Progress::of_file(context, "reading the backup", file);
     let read = snapshot_file::inspect_with_progress(&RealDisk, file, &|bytes| progress.advance(bytes));
     let (cluster_id, loaded) = read.map_err(|error| refused(&error))?;
-    Ok(Backup { cluster_id, loaded })
+    Ok(Backup::new(cluster_id, loaded))
 }
 
 /// Opens a backup of etcd. Returns none for other files.
@@ -297,7 +297,7 @@ fn read_etcd(context: &Context, path: &Path, file: &EtcdFile, settings: &Setting
             path.display()
         ));
     }
-    Ok(Backup { cluster_id: ETCD_CLUSTER, loaded: content.loaded })
+    Ok(Backup::new(ETCD_CLUSTER, content.loaded))
 }
 
 pub fn refused(error: &SnapshotError) -> Failure {

@@ -4,10 +4,13 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::spec::Spec;
+use raftctl_cluster::takeover::{Takeover, Wishes};
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::moment::{Numbering, Target};
-use raftctl_recovery::earlier_state::{ChosenState, Origin, ProgramUse, in_archive, in_directories};
+use raftctl_recovery::archives::{Archive, ArchiveKey};
+use raftctl_recovery::earlier_state::{ChosenState, Origin, ProgramUse, handover_of, in_directories, replay_archive};
+use raftctl_recovery::lookout::Lookout;
 use raftctl_recovery::running_nodes;
 
 use crate::Context;
@@ -71,33 +74,70 @@ impl LogsArgs {
     }
 }
 
-/// Reads what a new cluster begins with: a backup, perhaps with the logs after it, or the directory of a node.
+/// The cluster that a restore creates.
+#[derive(Clone, Copy)]
+pub struct Wanted<'a> {
+    pub name: &'a str,
+    pub file: Option<&'a Spec>,
+    pub program: Option<&'a str>,
+    pub is_copy: bool,
+    pub has_external_ca: bool,
+}
+
+/// Reads what a new cluster begins with: an archive, a backup, perhaps with the logs after it, or the directory of a
+/// node. The lookout is for the old cluster, if the new one is its successor.
 pub fn backup_for_new(
     context: &Context,
     place: &Path,
     earlier: &LogsArgs,
-    file: Option<&Spec>,
-    program: Option<&str>,
-) -> Result<Backup, Failure> {
+    wanted: Wanted<'_>,
+) -> Result<(Backup, Lookout), Failure> {
+    let Wanted { name, file, program, .. } = wanted;
     let settings = &file.map(|file| file.settings.clone()).unwrap_or_default();
     let places: Vec<PathBuf> = [place.to_path_buf()].into_iter().chain(earlier.logs.iter().cloned()).collect();
     let moment = earlier.moment.moment();
-    if let Some(archive) = earlier.key.archive_among(&places, file.map(Spec::backup).as_ref())? {
-        let program = program.or_else(|| Some(&file?.common.program.as_ref()?.command));
-        return Ok(announced(context, in_archive(context, &archive, moment, ProgramUse::RunsCalls(program))?));
-    }
-    match Origin::of_new_cluster(&places, moment)? {
-        Origin::Backup => {
-            let backup = read_for_cluster(context, place, settings)?;
-            let label = if backup.is_of_etcd() { None } else { read_label(place)? };
-            note_completeness(context, label.and_then(|label| label.complete_until_ms));
-            Ok(backup)
-        }
-        Origin::EtcdMembers => read_as_backup(context, &places, moment.unwrap_or(Target::End), settings),
-        Origin::Logs => {
-            Ok(announced(context, in_directories(context, &places, moment, ProgramUse::RunsCalls(program))?))
-        }
-    }
+    let decide = |handover, old_name: Option<&str>| {
+        let other_name = old_name.is_some_and(|old_name| old_name != name);
+        Takeover::decide(handover, Wishes { copy: wanted.is_copy, other_name, external_ca: wanted.has_external_ca })
+    };
+    let at_ms = if let Some(Target::Time { wall_ms }) = moment { Some(wall_ms) } else { None };
+    let key = ArchiveKey { cluster: Some(name), at_ms, ..earlier.key.archive_key() };
+    let mut lookout = Lookout::default();
+    let (backup, takeover) =
+        if let Some(archive) = Archive::among(&places, key, file.map(Spec::backup_for_reading).as_ref())? {
+            // A wrong key is reported for the archive as a whole.
+            let mut reader = archive.reader()?;
+            let takeover = match archive.handover(context)? {
+                Some(handover) => decide(Some(handover), Some(archive.cluster())),
+                None => decide(None, Some(archive.cluster())).lacking_spare(),
+            };
+            if takeover.is_successor() {
+                lookout = Lookout::at_archive(context, &archive)?;
+            }
+            let program = ProgramUse::RunsCalls(program.or_else(|| Some(&file?.common.program.as_ref()?.command)));
+            let found = replay_archive(context, &archive, &mut reader, moment.unwrap_or(Target::End), program)?;
+            (announced(context, found), takeover)
+        } else {
+            match Origin::of_new_cluster(&places, moment)? {
+                Origin::Backup => {
+                    let backup = read_for_cluster(context, place, settings)?;
+                    let label = if backup.is_of_etcd() { None } else { read_label(place)? };
+                    note_completeness(context, label.and_then(|label| label.complete_until_ms));
+                    (backup, decide(None, None))
+                }
+                Origin::EtcdMembers => {
+                    (read_as_backup(context, &places, moment.unwrap_or(Target::End), settings)?, decide(None, None))
+                }
+                Origin::Logs => {
+                    let found = in_directories(context, &places, moment, ProgramUse::RunsCalls(program))?;
+                    let takeover = decide(handover_of(&places, found.state.cluster_id)?, found.cluster_name.as_deref());
+                    (announced(context, found), takeover)
+                }
+            }
+        };
+    let backup = Backup { takeover, ..backup };
+    let lookout = lookout.with_voters_of(&backup);
+    Ok((backup, lookout))
 }
 
 fn announced(context: &Context, found: ChosenState) -> Backup {

@@ -515,7 +515,8 @@ async fn endpoints(context: &Context, target: &Target, identity: &Identity) -> R
     };
 
     // An identity of another cluster may have been given for this command.
-    let saved = saved.filter(|saved| saved.cluster_id == identity.cluster().to_string());
+    let saved =
+        saved.filter(|saved| saved.cluster_id == identity.cluster().to_string() || saved.identity == target.identity);
     let addresses: Vec<String> = members.iter().map(|member| member.address.clone()).collect();
     if let Some(Err(failure)) = saved.map(|saved| saved.learn(&addresses)) {
         context.printer.detail(format_args!("the addresses of the members were not saved: {}", failure.what));

@@ -34,7 +34,7 @@ pub async fn keep_valid(context: &Context, options: &mut ClientOptions, target: 
     }
     let directory = target.identity.as_path();
     match renew_if_due(options, directory).await {
-        Ok(renewed) => options.identity = renewed,
+        Ok(renewed) => adopt(options, renewed),
         Err(because) if thirds_passed(&options.identity) < 2 && !options.identity.has_met_new_authority() => {
             context.printer.detail(because)
         }
@@ -45,6 +45,14 @@ pub async fn keep_valid(context: &Context, options: &mut ClientOptions, target: 
     BACKGROUND.call_once(|| drop(threads::start(move || renew_forever(options, directory))));
 }
 
+/// A successor renews a certificate as one of its own cluster. This process knows its tunnels and addresses by the old id,
+/// so only its connections use that certificate.
+fn adopt(options: &mut ClientOptions, renewed: Identity) {
+    if renewed.cluster() == options.cluster {
+        options.identity = renewed;
+    }
+}
+
 /// Clients of this process read the new certificate from the directory when theirs is about to expire.
 fn renew_forever(mut options: ClientOptions, directory: PathBuf) {
     loop {
@@ -53,7 +61,7 @@ fn renew_forever(mut options: ClientOptions, directory: PathBuf) {
         runtime.block_on(look_for_new_authority(&options));
         // After a failure there are many more attempts before the certificate expires.
         if let Ok(renewed) = runtime.block_on(renew_if_due(&options, &directory)) {
-            options.identity = renewed;
+            adopt(&mut options, renewed);
         }
     }
 }
@@ -102,7 +110,12 @@ async fn renew(options: &ClientOptions, directory: &Path) -> Result<Identity, Bo
     }
     let key = SigningRequest::create()?;
     let request = RequestBody::Administer(Administration::Certify(own.facts().renewal(key.der()?)));
-    let mut client = Client::start(ClientOptions { pinned: None, identity: own.clone(), ..options.clone() })?;
+    let mut client = Client::start(ClientOptions {
+        pinned: None,
+        cluster: own.cluster(),
+        identity: own.clone(),
+        ..options.clone()
+    })?;
     let reply = client.call(request, Aim::Leader, TIMEOUT).await;
     client.close().await;
     let Answer::Administered(AdministrationAnswer::Certified(certified)) = reply?.answer else {

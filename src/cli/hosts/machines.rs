@@ -7,31 +7,37 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use raftctl_admin::invitations::InvitationRequest;
+use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish_new};
 use raftctl_cluster::drive::{Backend, Driver, Event, Halt, Round, quorum};
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::inventory::Placement;
 use raftctl_cluster::local::LocalCluster;
+use raftctl_cluster::make::Backup;
 use raftctl_cluster::operator::Operator;
-use raftctl_cluster::plan::action::{Action, Check, NewNode, Origin, SiteAction, WorkstationAction};
+use raftctl_cluster::plan::action::{Action, Check, NewNode, Origin, SiteAction, TakeoverCheck, WorkstationAction};
 use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::plan::{Goal, Needs, Observed};
 use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::spec::{MemberRole, Spec};
+use raftctl_cluster::takeover::{CopyReason, Takeover, Wishes, combine};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::act::{Supplies, act};
 use raftctl_hosts::binaries::Binaries;
 use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT, Locking};
+use raftctl_hosts::protocol::Request;
 use raftctl_hosts::session::Agent;
 use raftctl_hosts::{readiness, scratch_directory};
 use raftctl_kv::api::problems::Severity;
 use raftctl_raft::ClusterId;
-use raftctl_recovery::archives::ArchiveEnd;
+use raftctl_recovery::archives::{ArchiveEnd, folders_in};
+use raftctl_recovery::lookout::Lookout;
 use raftctl_storage::layout::BackupConfig;
+use raftctl_transport::identity::Handover;
 
 use super::access::{Access, saved_context};
 use super::visit::{self, LEADER_TIMEOUT};
@@ -40,6 +46,7 @@ use crate::Context;
 use crate::base::files::check_output_file;
 use crate::connection::invitations::invite;
 use crate::connection::{backup, leadership, remote};
+use crate::local::clusters::archive::refuse_empty;
 use crate::local::clusters::findings::{Findings, difference};
 use crate::local::clusters::{ClusterOperator, TOKEN_TTL, refuse_source_inside};
 use crate::processes::interrupt::Interrupt;
@@ -60,6 +67,10 @@ pub struct Options<'a> {
     pub backup: Option<&'a Path>,
     /// What the backup to restore contains, in words.
     pub backup_contents: Option<String>,
+    /// That backup, and the lookout for its cluster.
+    pub restored: Option<(&'a Backup, &'a Lookout)>,
+    /// Whether a recovery is to create a copy.
+    pub wants_copy: bool,
 }
 
 pub struct HostMachines<'a> {
@@ -81,6 +92,8 @@ pub struct HostMachines<'a> {
     leader_failure: RefCell<Option<Failure>>,
     start_failure: RefCell<Option<Failure>>,
     pub backup: RefCell<Option<PathBuf>>,
+    /// What the check of the plan has decided.
+    takeover: RefCell<Takeover>,
     /// The leader at the last wait for health.
     pub leader: RefCell<Option<String>>,
     pub findings: Findings,
@@ -92,7 +105,7 @@ impl<'a> HostMachines<'a> {
             matches!(goal, Goal::Recovered(_)) || matches!(&goal, Goal::File(goal) if goal.description.is_fresh);
         let agent = match goal {
             Goal::Upgraded => Agent::New,
-            _ if is_succeeded => Agent::ForReplacement,
+            _ if is_succeeded || options.restored.is_some() => Agent::ForReplacement,
             _ => Agent::Installed,
         };
         let locking = Locking { timeout: context.timeout_or(LOCK_TIMEOUT), holder: wording::lock_holder(&goal) };
@@ -117,6 +130,7 @@ impl<'a> HostMachines<'a> {
             leader_failure: RefCell::default(),
             start_failure: RefCell::default(),
             backup: RefCell::new(options.backup.map(Path::to_path_buf)),
+            takeover: RefCell::default(),
             leader: RefCell::default(),
             findings: Findings::default(),
             options,
@@ -233,7 +247,11 @@ impl<'a> HostMachines<'a> {
 
     fn create(&self, action: &SiteAction, new: &NewNode) -> Result<(), Failure> {
         let Origin::Join { node, replaces } = &new.origin else {
-            self.on_hosts(action, Supplies { backup: self.backup.borrow().as_deref(), ..Supplies::default() })?;
+            let (backup, takeover) = (self.backup.borrow(), self.takeover.borrow());
+            self.on_hosts(
+                action,
+                Supplies { backup: backup.as_deref(), takeover: Some(&takeover), ..Supplies::default() },
+            )?;
             self.context.printer.note(format_args!("{}: created on {}", self.cluster.name, new.route));
             self.keeps_context.set(true);
             return visit::survey(self.context, &mut self.fleet.borrow_mut(), self.file.as_deref());
@@ -310,6 +328,54 @@ impl<'a> HostMachines<'a> {
         }
     }
 
+    /// The folders in the store of the file.
+    pub fn folders(&self) -> Result<Vec<FolderFacts>, Failure> {
+        let section = self.backup_section();
+        // The agent of another cluster on that host may be too old to list them.
+        raftctl_hosts::backup::folders(&self.fleet(), &section)
+            .or_else(|failure| folders_in(&section, None).map_err(|_| failure))
+    }
+
+    fn check_takeover(&self, wanted: &TakeoverCheck) -> Result<(), Failure> {
+        let mut takeover = match self.options.restored {
+            Some((backup, _)) => backup.takeover.clone(),
+            None => {
+                let wishes = Wishes { copy: self.options.wants_copy, ..Wishes::default() };
+                match combine(self.read_handovers(&wanted.survivors)) {
+                    Some(handover) => Takeover::decide(Some(handover), wishes),
+                    None => Takeover::decide(None, wishes).lacking_spare(),
+                }
+            }
+        };
+        if wanted.has_old_binary {
+            takeover = takeover.into_copy(CopyReason::OldBinary);
+        }
+        if let Some((_, lookout)) = self.options.restored.filter(|_| takeover.is_successor()) {
+            lookout.refuse_living(self.context, &wanted.ended)?;
+        }
+        let backup = self.options.restored.map(|(backup, _)| backup);
+        self.findings.add_takeover(self.context, &self.cluster.name, &takeover, backup);
+        let declares = self.options.file.is_some_and(|file| file.declarations.is_some());
+        self.takeover.replace(if declares { takeover.without_undeclared() } else { takeover });
+        Ok(())
+    }
+
+    /// A damaged identity must not prevent a recovery, and another survivor may have an intact one.
+    fn read_handovers(&self, survivors: &[(Route, PathBuf)]) -> Vec<Handover> {
+        let mut handovers = Vec::new();
+        for (route, directory) in survivors {
+            let request = Request::ReadHandover { data_dir: directory.clone() };
+            match self.fleet().at(route).and_then(|machine| machine.session.ask::<Option<Handover>>(&request)) {
+                Ok(handover) => handovers.extend(handover),
+                Err(failure) => {
+                    let message = format!("{route}: cannot read its CA and its clients: {failure}");
+                    self.findings.add(self.context, Finding::warning("not-checked", message));
+                }
+            }
+        }
+        handovers
+    }
+
     fn backup_section(&self) -> BackupConfig {
         self.options.file.expect("only a cluster file has such a section").backup()
     }
@@ -353,7 +419,9 @@ impl Backend for HostMachines<'_> {
         } else if needs.old_logs {
             with_spinner(self.context, "reading the logs", || fleet.add_old_logs())?;
         }
-        Ok(fleet.hosts.clone())
+        let missing_backup_secret =
+            self.options.file.and_then(|file| raftctl_hosts::backup::missing_secret(&file.backup()));
+        Ok(Observed { missing_backup_secret, ..fleet.hosts.clone() })
     }
 
     fn check(&self, check: &Check, _: &Round) -> Result<(), Failure> {
@@ -365,6 +433,10 @@ impl Backend for HostMachines<'_> {
                 Ok(raftctl_hosts::backup::check(&self.fleet(), &self.backup_section(), routes, *continues)?)
             }
             Check::ArchiveNotNewer { cluster_id, last, refuses } => self.compare_archive(*cluster_id, *last, *refuses),
+            Check::NoArchive => {
+                refuse_empty(&self.folders()?, self.options.file.expect("only a file creates a cluster"))
+            }
+            Check::Takeover(wanted) => self.check_takeover(wanted),
             Check::BackupSurvives => {
                 // This command may run on one of the hosts.
                 let (fleet, context) = (self.fleet(), self.context_directory()?);
@@ -390,7 +462,10 @@ impl Backend for HostMachines<'_> {
             _ => {
                 let backup = self.backup.borrow();
                 let archive = self.options.file.map(Spec::backup);
-                self.on_hosts(action, Supplies { backup: backup.as_deref(), token: "", archive: archive.as_ref() })?;
+                self.on_hosts(
+                    action,
+                    Supplies { backup: backup.as_deref(), archive: archive.as_ref(), ..Supplies::default() },
+                )?;
             }
         }
         Ok(())

@@ -159,7 +159,7 @@ impl Driver {
             // Probes take time, and nothing that a plan does makes them fail.
             let is_lasting = match check {
                 Check::Sites(readiness) => !readiness.demands.is_empty(),
-                Check::Store { .. } | Check::ArchiveNotNewer { .. } => true,
+                Check::Store { .. } | Check::ArchiveNotNewer { .. } | Check::NoArchive | Check::Takeover(_) => true,
                 Check::BackupSurvives | Check::BackupFile { .. } => false,
             };
             if !(is_lasting && self.passed.contains(check)) {

@@ -82,6 +82,9 @@ pub enum SiteAction {
     Create(Box<NewNode>),
     /// Copies the key and the credentials of the continuous backup into the directories of nodes.
     DeliverSecrets(Vec<Route>),
+    /// Notes in the archive of these stopped nodes that their cluster is deleted on purpose. One of them is enough. A
+    /// failure does not end the plan.
+    MarkArchive(Vec<Route>),
     /// Saves the note about applied files, and installs the services.
     SaveFiles {
         routes: Vec<Route>,
@@ -201,10 +204,24 @@ pub enum Check {
     /// The archive of this cluster has no entry after `last`. Unless the check `refuses`, later entries are only
     /// reported, like an archive that cannot be read.
     ArchiveNotNewer { cluster_id: ClusterId, last: u64, refuses: bool },
+    /// The store has no archive of this name whose cluster was lost.
+    NoArchive,
+    /// Says whether the new cluster is a successor or a copy. A successor needs the old cluster to be gone.
+    Takeover(TakeoverCheck),
     /// The backup is not among the files that are deleted.
     BackupSurvives,
     /// A backup can be written. `is_repeated`: an interrupted run may have left one, which stays.
     BackupFile { is_repeated: bool },
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TakeoverCheck {
+    /// For a recovery: the directories with the data of the old cluster.
+    pub survivors: Vec<(Route, PathBuf)>,
+    /// The nodes that the plan stops or deletes, each with its cluster.
+    pub ended: Vec<(ClusterId, NodeId)>,
+    /// Whether the new nodes run a binary that knows no successors.
+    pub has_old_binary: bool,
 }
 
 impl Start {
@@ -292,6 +309,7 @@ impl SiteAction {
             | SiteAction::Disable(routes)
             | SiteAction::Stage(routes)
             | SiteAction::DeliverSecrets(routes)
+            | SiteAction::MarkArchive(routes)
             | SiteAction::Clean(routes)
             | SiteAction::NoteSuccessor { routes, .. }
             | SiteAction::SaveFiles { routes, .. }

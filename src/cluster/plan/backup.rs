@@ -1,26 +1,38 @@
 //! Adds to a plan what a `backup:` section needs: a check of the store, and the delivery of its secrets to hosts.
 
-use super::action::{Action, Check, SiteAction};
-use super::finding::Refusal;
+use super::action::{Action, Check, Origin, SiteAction};
+use super::finding::{Refusal, Warning};
 use super::observed::Observed;
 use super::site::{Route, routes};
+use super::steps::Description;
 use super::{Plan, has_created};
 use crate::host_record::{Binary, Release};
-use crate::spec::{Spec, is_of_backup};
+use crate::spec::is_of_backup;
 
 /// The files with the secrets may have changed without the cluster file, so each run checks and delivers them. Local
 /// nodes read those files themselves. Only their new settings are checked, so that they start while the store is down.
-pub(super) fn for_file(mut plan: Plan, spec: &Spec, hosts: &Observed, done: &[Action]) -> Plan {
+pub(super) fn for_file(mut plan: Plan, description: &Description, hosts: &Observed, done: &[Action]) -> Plan {
+    let spec = &description.spec;
     if spec.common.backup.to.is_none() {
         return plan;
     }
+    let is_edited = plan.steps.differences.iter().any(|found| found.edited && is_of_backup(&found.key));
+    let new_nodes = || plan.actions.iter().filter_map(Action::new_node);
+    let begins_empty = new_nodes().any(|new| new.origin == Origin::Empty);
+    let no_archive = (begins_empty && !description.is_fresh && spec.looks_for_archive()).then_some(Check::NoArchive);
     if hosts.policy().shares_machine {
-        let is_edited = plan.steps.differences.iter().any(|found| found.edited && is_of_backup(&found.key));
         let continues = !has_created(&plan.actions);
         plan.checks.extend((is_edited || !continues).then_some(Check::Store { routes: Vec::new(), continues }));
+        plan.checks.extend(no_archive);
+        return plan;
+    }
+    let needs_secrets = is_edited || new_nodes().next().is_some() || hosts.files().is_creating;
+    if let Some(cause) = hosts.missing_backup_secret.as_ref().filter(|_| !needs_secrets) {
+        plan.warnings.push(Warning::BackupNotChecked(cause.clone()));
         return plan;
     }
     plan.checks.push(Check::Store { routes: routes(hosts.listed()), continues: continues(&plan, done) });
+    plan.checks.extend(no_archive);
     deliver(plan, hosts, done)
 }
 

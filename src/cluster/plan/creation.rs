@@ -7,7 +7,9 @@
 use raftctl_kv::codec::settings::Settings;
 use raftctl_raft::{ClusterId, Config, Member, NodeId};
 
-use super::action::{Action, Change, Check, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
+use super::action::{
+    Action, Change, Check, Condition, NewNode, Origin, SiteAction, Start, TakeoverCheck, WorkstationAction,
+};
 use super::finding::{Question, Refusal, Warning};
 use super::observed::{Leader, Observed};
 use super::readiness::{self, PlannedNode, Readiness};
@@ -57,6 +59,7 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Observed, done: &[Actio
         cofounders: routes(others),
     };
     plan.unknowns.extend(old_nodes::warn_if_unvisited(hosts));
+    plan.checks.extend(goal.backup.as_ref().map(|_| check_of_takeover(hosts, is_fresh, &new.release)));
     let replacement = Replacement {
         old_id: hosts.replaced_id(),
         remains: is_fresh.then_some(&hosts.remains),
@@ -80,6 +83,15 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Observed, done: &[Actio
     Ok(plan)
 }
 
+fn check_of_takeover(hosts: &Observed, is_fresh: bool, release: &Release) -> Check {
+    let deleted = hosts.remains.logs.iter().filter(|_| is_fresh);
+    Check::Takeover(TakeoverCheck {
+        survivors: Vec::new(),
+        ended: deleted.map(|log| (log.cluster_id, log.node)).collect(),
+        has_old_binary: !hosts.policy().shares_machine && !release.knows_successors(),
+    })
+}
+
 /// An empty cluster must not take the place of one whose nodes are only missing.
 fn sign_of_old_cluster(hosts: &Observed) -> Option<Refusal> {
     let trace = hosts.answering().find(|site| !matches!(site.state, SiteState::Empty)).map(|site| site.route.clone());
@@ -95,9 +107,15 @@ pub(super) fn unlisted_directories<'a>(hosts: &Observed, sites: impl Iterator<It
 
 /// What a new cluster remembers of those that it replaces.
 fn of_successor(hosts: &Observed, backup: Option<&BackupFacts>) -> AppliedFiles {
-    let files = hosts.files();
-    let id = hosts.replaced_id();
-    let old_nodes = id.map_or_else(|| files.old_nodes.clone(), |id| old_nodes::of_cluster(hosts, id, &files));
+    let mut files = hosts.files();
+    let mut predecessors = backup.map(|backup| backup.predecessors.clone()).unwrap_or_default();
+    let known_id = hosts.replaced_id();
+    // The contexts of colleagues may know clusters of which this machine has nothing.
+    let id = known_id.or_else(|| predecessors.pop());
+    let earlier = predecessors.iter().filter(|one| Some(**one) != id).map(ClusterId::to_string);
+    let unknown: Vec<String> = earlier.filter(|one| !files.replaced.contains(one)).collect();
+    files.replaced.splice(..0, unknown);
+    let old_nodes = known_id.map_or_else(|| files.old_nodes.clone(), |id| old_nodes::of_cluster(hosts, id, &files));
     let source = backup.map(|backup| (backup.cluster_id, &backup.outline));
     let AppliedFiles { replaced, kept, .. } = files.succeeded(id, source);
     old_nodes::without_disabled(hosts, AppliedFiles { replaced, kept, old_nodes, ..AppliedFiles::default() })
@@ -150,7 +168,9 @@ fn delete_old_cluster(
     }
     // After an interruption, the deleted logs could no longer name the witness. So it is closed first.
     plan.actions.append(&mut consequences.actions);
-    processes::delete(plan, hosts);
+    // After an interruption, the same command must find the archive that it restores.
+    let is_source = goal.backup.as_ref().is_some_and(|backup| Some(backup.cluster_id) == hosts.replaced_id());
+    processes::delete(plan, hosts, !is_source);
     plan.push(SiteAction::Clean(routes(hosts.answering().filter(|site| !site.route.is_listed))));
     if hosts.policy().shares_machine {
         // The question about the directory of the cluster names all that is lost.

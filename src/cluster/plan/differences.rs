@@ -366,6 +366,10 @@ impl Comparison<'_> {
             let is_unlisted =
                 self.spec.declarations.is_some() && declared::client_in(key).is_some() && now == declared::OFF;
             let edited = is_whole || is_unlisted || in_earlier_file.is_some();
+            // A file that says nothing about clients leaves them to `config set`, or to a restore.
+            if !edited && self.spec.declarations.is_none() {
+                continue;
+            }
             if edited {
                 found.settings.insert(key.to_owned(), now.to_owned());
                 found.locked_out.extend(declared::locked_out(key, was, now));

@@ -160,6 +160,8 @@ pub enum Warning {
     /// The identities of all clients end with the old CA.
     ClientsLockedOut,
     DataInMemory(Route),
+    /// The nodes keep their secrets for the continuous backup, because this machine lacks one, for this reason.
+    BackupNotChecked(String),
     OutsideService(Vec<String>),
     MembersUnknown(NoLeader),
     MemberElsewhere {

@@ -92,6 +92,8 @@ pub struct BackupFacts {
     pub witness: Option<NamedWitness>,
     pub digest: String,
     pub settings: FlatSettings,
+    /// The clusters whose successor the new one is, the newest last.
+    pub predecessors: Vec<ClusterId>,
 }
 
 /// The costly observations that the next plan needs.
@@ -155,8 +157,9 @@ pub fn plan(goal: &Goal, observed: &Observed, done: &[Action]) -> Result<Plan, R
         Goal::Pods(goal) if file_wins => pods::plan(goal, observed),
         _ if file_wins => Err(Refusal::WrongPlacement),
         Goal::File(goal) => match observed.require_all() {
-            Ok(()) => file::plan(goal, observed, done)
-                .map(|plan| backup::for_file(plan, &goal.description.spec, observed, done)),
+            Ok(()) => {
+                file::plan(goal, observed, done).map(|plan| backup::for_file(plan, &goal.description, observed, done))
+            }
             Err(refusal) => old_nodes::disable_despite(refusal, observed),
         },
         Goal::Voters { count, purge } if shares_machine => changes::scale(*count, *purge, observed),

@@ -26,6 +26,8 @@ pub struct Observed {
     pub context_id: Option<String>,
     /// The hosts in that context, each with the address of its node.
     pub context_addresses: Vec<(Route, String)>,
+    /// Why this machine cannot read the key or the credentials of the continuous backup, if that is so.
+    pub missing_backup_secret: Option<String>,
     /// The Unix time on this machine.
     pub now_s: i64,
     pub sites: Vec<Site>,
@@ -83,6 +85,7 @@ impl Observed {
             is_from_file: false,
             context_id: None,
             context_addresses: Vec::new(),
+            missing_backup_secret: None,
             now_s: 0,
             sites: Vec::new(),
             left_alone: Vec::new(),

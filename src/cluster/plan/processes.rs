@@ -181,15 +181,22 @@ pub(super) fn purge(hosts: &Observed) -> Result<Plan, Refusal> {
     let mut consequences = deletion.consequences();
     consequences.move_to(&mut plan);
     plan.warnings.extend(consequences.lockout);
-    delete(&mut plan, hosts);
+    delete(&mut plan, hosts, true);
     plan.push(SiteAction::Clean(routes(hosts.answering())));
     Ok(plan)
 }
 
 /// Deletes the cluster on all hosts that answer, and then all that this machine has of it.
-pub(super) fn delete(plan: &mut Plan, hosts: &Observed) {
+pub(super) fn delete(plan: &mut Plan, hosts: &Observed, marks_archive: bool) {
     // No node may accept a write once another one is gone.
     plan.push(SiteAction::Stop(routes(hosts.answering().filter(|site| site.record.is_some()))));
+    if marks_archive && hosts.directory.is_some() {
+        // A local cluster is deleted as a whole, so its nodes are not observed.
+        plan.actions.push(Action::Site(SiteAction::MarkArchive(Vec::new())));
+    } else if marks_archive {
+        let archiving = hosts.nodes().filter(|(_, node)| node.config.backup.to.is_some());
+        plan.push(SiteAction::MarkArchive(routes(archiving.map(|(site, _)| site))));
+    }
     plan.retire(hosts.answering(), true);
     for site in hosts.silent() {
         plan.ask(Question::LeaveBehind(site.route.clone()));

@@ -6,7 +6,7 @@
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, NodeId};
 
-use super::action::{Action, Check, NewNode, Origin, SiteAction};
+use super::action::{Action, Check, NewNode, Origin, SiteAction, TakeoverCheck};
 use super::comparison::with_program_directories;
 use super::finding::{MissingWrites, Question, Refusal, Warning};
 use super::observed::Observed;
@@ -16,7 +16,8 @@ use super::site::{Site, SiteState, routes};
 use super::steps::Description;
 use super::witness::NamedWitness;
 use super::{Plan, addresses, backup, changes, creation, file, old_nodes, releases, replacement};
-use crate::host_record::AppliedFiles;
+use crate::declared;
+use crate::host_record::{AppliedFiles, Release};
 use crate::inventory::{LifeEvent, Placement};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS};
@@ -53,7 +54,6 @@ pub(super) fn plan(description: &Description, observed: &Observed, done: &[Actio
         Err(refusal) => return Err(refusal),
     };
     plan.remarks.extend(unbuilt.into_iter().map(Warning::NotBuilt));
-    plan.remarks.extend(consequences.lockout);
     Ok(if consequences.delivers_secrets { backup::for_recovery(plan, observed, done) } else { plan })
 }
 
@@ -143,6 +143,7 @@ fn recover(
         Some(record) if record.files.serial > 0 => record.release.clone(),
         _ => releases::for_new_node(&mut plan, hosts, site, done)?,
     };
+    plan.checks.push(check_of_takeover(hosts, source, &release));
 
     let mut stopped = hosts.clone();
     let is_stopped_first = |other: &Site| other.is_running() || other.route == site.route && other.has_process();
@@ -181,8 +182,16 @@ fn recover(
     plan.warnings.extend((hosts.cluster_id().is_none() && applied.is_empty()).then_some(Warning::MayHaveMoved));
     plan.unknowns.extend((applied.is_empty() || !unfinished.is_empty()).then_some(Warning::SettingsUnknown));
     plan.unknowns.extend(old_nodes::warn_if_unvisited(hosts));
-    creation::create(&mut plan, stopped, spec, new, FlatSettings::new(), done)?;
+    let clients: FlatSettings =
+        new.files.applied.clone().into_iter().filter(|(key, _)| declared::is_key(key)).collect();
+    creation::create(&mut plan, stopped, spec, new, clients, done)?;
     Ok(plan)
+}
+
+fn check_of_takeover(hosts: &Observed, source: &Log, release: &Release) -> Check {
+    let survivors = hosts.remains.logs_of(source.cluster_id).map(|log| (log.route.clone(), log.directory.clone()));
+    let has_old_binary = !release.knows_successors();
+    Check::Takeover(TakeoverCheck { survivors: survivors.collect(), ended: Vec::new(), has_old_binary })
 }
 
 /// Stops the old node on the host of the first new one for good.

@@ -306,6 +306,7 @@ mod tests {
             witness: None,
             digest: String::new(),
             settings: Default::default(),
+            predecessors: Vec::new(),
         }
     }
 
@@ -372,7 +373,7 @@ mod tests {
         };
         let usual = restore.consequences();
         assert_eq!(usual, keeping(&[]));
-        for part in [Part::Data, Part::Settings, Part::Clients, Part::Witness, Part::Archive] {
+        for part in [Part::Data, Part::Settings, Part::Witness, Part::Archive] {
             assert_ne!(usual, keeping(&[part]), "{part:?}");
         }
         assert!(usual.delivers_secrets && !keeping(&[Part::ArchiveKey, Part::ArchiveCredentials]).delivers_secrets);

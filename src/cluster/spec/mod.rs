@@ -71,7 +71,22 @@ pub struct Spec {
     pub given: BTreeSet<String>,
     /// For a restore from an archive: its settings, except those that the file overrides.
     pub inherited: Option<Settings>,
+    pub restore: RestorePolicy,
+    /// The key of the archive, also if `backup.to` is off.
+    key_file: Option<String>,
     document: Arc<document::Document>,
+}
+
+/// What a new cluster does if the store has an archive of its name.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RestorePolicy {
+    /// It does not start before somebody restores the archive, or asks for an empty cluster.
+    #[default]
+    Manual,
+    Auto,
+    /// It starts empty.
+    Never,
 }
 
 /// One value of a cluster file, whether set or default.
@@ -330,6 +345,16 @@ impl Spec {
     /// The `backup:` section, with the path that its key file has on this machine.
     pub fn backup(&self) -> BackupConfig {
         self.document.with_key_path(&self.common.backup)
+    }
+
+    /// As `backup`, for reading an archive. A trial may turn its own backup off, and still needs the key.
+    pub fn backup_for_reading(&self) -> BackupConfig {
+        self.document.with_key_path(&BackupConfig { key_file: self.key_file.clone(), ..(*self.common.backup).clone() })
+    }
+
+    /// Whether a new, empty cluster must first look for an archive of its name.
+    pub fn looks_for_archive(&self) -> bool {
+        self.common.backup.to.is_some() && self.restore != RestorePolicy::Never
     }
 
     /// The settings with which a new cluster begins.

@@ -18,6 +18,7 @@ use raftctl_transport::identity::{ClientCa, Declaration, Declarations};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::RestorePolicy;
 use super::{NodeConfig, duration_text, percent_text, size_text};
 use crate::declared;
 
@@ -88,6 +89,13 @@ pub const WITNESS: Setting<Option<String>> = setting(
     |address| Slot::Witness(address),
     "With two voters: a location outside both machines, such as a directory on a network share, that lets one voter \
      continue when the other is down, or `off`",
+);
+
+/// It concerns only the creation of a cluster, so no node stores it.
+pub(super) const RESTORE: Setting<RestorePolicy> = setting(
+    "backup.restore",
+    |policy| Slot::Word(policy, &["manual", "auto", "never"]),
+    "What a new cluster does if the store has an archive of its name: refuse to start, restore it, or start empty",
 );
 
 /// Who may use the cluster. These stand with its members, and change like cluster-wide settings.
@@ -343,7 +351,7 @@ pub(super) struct Described {
 pub(super) fn all() -> Vec<Described> {
     let of_cluster =
         OF_CLUSTER.iter().map(described).chain(OF_CLIENTS.iter().map(described)).chain([described(&WITNESS)]);
-    of_cluster.chain(OF_NODE.iter().map(described)).collect()
+    of_cluster.chain(OF_NODE.iter().map(described)).chain([described(&RESTORE)]).collect()
 }
 
 fn described<T: Default>(setting: &Setting<T>) -> Described {
@@ -355,7 +363,7 @@ fn described<T: Default>(setting: &Setting<T>) -> Described {
 /// All keys: first those in sections, then the others.
 pub(super) fn keys() -> Vec<&'static str> {
     let of_cluster = || OF_CLUSTER.iter().map(|one| one.key).chain(OF_CLIENTS.iter().map(|one| one.key));
-    let all = || of_cluster().chain([WITNESS.key]).chain(OF_NODE.iter().map(|one| one.key));
+    let all = || of_cluster().chain([WITNESS.key]).chain(OF_NODE.iter().map(|one| one.key)).chain([RESTORE.key]);
     let in_section = |section: &'static str| all().filter(move |key| name_in(section, key).is_some());
     SECTIONS.into_iter().flat_map(in_section).chain(all().filter(|key| !key.contains('.'))).collect()
 }

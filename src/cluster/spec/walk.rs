@@ -15,6 +15,7 @@ use raftctl_transport::host_names::is_loopback;
 use raftctl_witness::{WitnessAddress, WitnessAddressError};
 use serde_yaml::{Mapping, Value};
 
+use super::RestorePolicy;
 use super::document::Document;
 use super::error::SpecError;
 use super::locate::Step;
@@ -102,6 +103,9 @@ impl Walk {
         self.settings(top, &[], table::OF_NODE, &mut common)?;
         self.check_segments(&[], &common, &settings)?;
         let mut given = given_keys(top, TOP_KEYS, "");
+        let mut restore = RestorePolicy::default();
+        self.settings(top, &[], &[table::RESTORE], &mut restore)?;
+        let key_file = common.backup.key_file.clone();
         *common.backup = self.backup(&common.backup, &given)?;
         // Hosts get a copy of the key. Its path differs between their operators, which must not count as an edit.
         if nodes.iter().all(|node| node.host.is_none()) {
@@ -129,6 +133,8 @@ impl Walk {
             declarations: self.declarations(top, &given)?,
             given,
             inherited: None,
+            restore,
+            key_file,
             document: Arc::clone(&self.document),
         })
     }

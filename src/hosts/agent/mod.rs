@@ -95,6 +95,9 @@ impl Agent {
             Request::TryStore { data_dir, store: trial } => {
                 value(owner::try_store(store.agent(), data_dir.as_deref(), trial))
             }
+            Request::ListArchives(trial) => value(owner::list_archives(store.agent(), trial)),
+            Request::MarkArchive { data_dir } => value(owner::mark_archive(store.agent(), data_dir)),
+            Request::ReadHandover { data_dir } => value(owner::read_handover(store.agent(), data_dir)),
             Request::SaveSecrets { data_dir, secrets } => value(owner::save_secrets(store.agent(), data_dir, secrets)),
             Request::Prepare(new) => value(node::prepare(store, wire, *new)),
             Request::Save(record) => value(node::save(store, &record)),

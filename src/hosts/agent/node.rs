@@ -21,9 +21,9 @@ use crate::protocol::{NewNode, Origin};
 
 /// Creates the node's directory with the binary that the cluster runs, which may be older than this agent.
 pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, Failure> {
-    let NewNode { mut record, config, origin } = new;
+    let NewNode { mut record, config, origin, takeover } = new;
     let (user, directory) = (service_user()?, record.data_dir.clone());
-    let (backup, mut token) = (backup_file(), String::new());
+    let (backup, mut input) = (backup_file(), String::new());
     // If the connection is lost or the disk is full, a former node is still in its place.
     if matches!(origin, Origin::Backup) {
         receive(wire, backup.path())?;
@@ -45,17 +45,20 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
             command.args(["node", "--bootstrap", "--prepare"]).arg(format!("--cluster={}", record.cluster))
         }
         Origin::Backup => {
-            command.args(["snapshot", "restore"]).arg(backup.path()).arg(format!("--new-cluster={}", record.cluster))
+            // It may have a private key, which other users could see in an argument.
+            input = serde_json::to_string(&takeover).map_err(failed("cannot describe the new cluster"))?;
+            command.args(["snapshot", "restore"]).arg(backup.path()).arg(format!("--new-cluster={}", record.cluster));
+            command.args(record.release.knows_successors().then_some("--takeover-on-stdin"))
         }
         Origin::Join { token: secret, is_learner } => {
-            token = secret;
+            input = secret;
             command.args(["join", "-", "--prepare"]).args(is_learner.then_some("--learner"))
         }
     };
     command.arg(format!("--name={}", record.node)).arg("--data-dir").arg(staging.as_ref().unwrap_or(&directory));
     command.args(config.listen.map(|address| format!("--listen={address}")));
     command.args(config.advertise.as_ref().map(|address| format!("--advertise={address}")));
-    output_of(&mut command, token.as_bytes()).map_err(|mut failure| {
+    output_of(&mut command, input.as_bytes()).map_err(|mut failure| {
         failure.what = "cannot create its node".to_owned();
         failure
     })?;

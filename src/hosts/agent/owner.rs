@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use raftctl_archive::access::{Access, Secrets};
+use raftctl_archive::notes::mark_deleted;
+use raftctl_archive::rules::ArchiveError;
+use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::atomic_file::write_public;
 use raftctl_cluster::joined;
 use raftctl_cluster::local::LocalNode;
@@ -16,11 +19,12 @@ use raftctl_cluster::node_log;
 use raftctl_cluster::place::{NODE_FILE, Place, publish_staged};
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::spec::NodeConfig;
+use raftctl_cluster::takeover::handover_in;
 use raftctl_cluster::{carry_out, make};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::former_nodes::running_old_nodes;
 use raftctl_storage::layout::{self, NodeFile, OldNode};
-use raftctl_transport::identity::{Authority, ClientRole, LEAF_VALID_DAYS, RENEWABLE, Subject};
+use raftctl_transport::identity::{Authority, ClientRole, Handover, LEAF_VALID_DAYS, RENEWABLE, Subject};
 use serde::{Deserialize, Serialize};
 
 use super::trust;
@@ -61,6 +65,15 @@ pub(super) enum Job {
         request: Vec<u8>,
     },
     TryStore(Box<StoreTrial>),
+    /// Prints the folders in the store.
+    ListArchives(Box<StoreTrial>),
+    MarkArchive {
+        data_dir: PathBuf,
+    },
+    /// Prints what a successor needs.
+    ReadHandover {
+        data_dir: PathBuf,
+    },
     SaveSecrets {
         data_dir: PathBuf,
         secrets: Secrets,
@@ -222,6 +235,21 @@ pub(super) fn try_store(agent: &Path, directory: Option<&Path>, trial: Box<Store
     tried.map(drop).map_err(|error| Failure { what: "the check of the backup has failed".to_owned(), ..error })
 }
 
+pub(super) fn list_archives(agent: &Path, trial: Box<StoreTrial>) -> Result<Vec<FolderFacts>, Failure> {
+    let answer = node_user(None)?.work(agent, &Job::ListArchives(trial));
+    let answer = answer.map_err(|error| Failure { what: "cannot list the archives".to_owned(), ..error })?;
+    serde_json::from_str(&answer).map_err(failed("cannot read the list of archives"))
+}
+
+pub(super) fn mark_archive(agent: &Path, data_dir: PathBuf) -> Result<(), Failure> {
+    User::owning(&data_dir)?.work(agent, &Job::MarkArchive { data_dir }).map(drop)
+}
+
+pub(super) fn read_handover(agent: &Path, data_dir: PathBuf) -> Result<Option<Handover>, Failure> {
+    let answer = User::owning(&data_dir)?.work(agent, &Job::ReadHandover { data_dir })?;
+    serde_json::from_str(&answer).map_err(failed("cannot read what its successor needs"))
+}
+
 pub(super) fn read_witness(
     agent: &Path,
     directory: Option<&Path>,
@@ -271,14 +299,10 @@ pub fn serve() -> Result<(), Failure> {
             let signed = Signed { chain: chain.map_err(failed("cannot sign"))?, authorities: authority.certificates() };
             serde_json::to_writer(io::stdout().lock(), &signed).map_err(failed("cannot send the certificate"))
         }
-        Job::TryStore(store) => {
-            let scratch = crate::scratch_directory()?;
-            store.secrets.save(scratch.path()).map_err(archive_failure)?;
-            Ok(Access::of(&store.config, Some(scratch.path()))
-                .map_err(archive_failure)?
-                .try_out(&store.trial)
-                .map_err(archive_failure)?)
-        }
+        Job::TryStore(store) => with_store(&store, |access| access.try_out(&store.trial)),
+        Job::ListArchives(store) => print_answer(&with_store(&store, Access::folders)?),
+        Job::MarkArchive { data_dir } => mark_deleted(&data_dir).map_err(archive_failure),
+        Job::ReadHandover { data_dir } => print_answer(&handover_in(&data_dir).map_err(failed("cannot use the CA"))?),
         Job::SaveSecrets { data_dir, secrets } => secrets.deliver(&data_dir).map_err(archive_failure),
         Job::SaveOldNodes { data_dir, nodes } => {
             layout::set_old_nodes(&data_dir, &nodes).map_err(failed("cannot save the old nodes"))
@@ -314,6 +338,12 @@ pub fn serve() -> Result<(), Failure> {
             }
         }
     }
+}
+
+fn with_store<T>(store: &StoreTrial, work: impl FnOnce(&Access) -> Result<T, ArchiveError>) -> Result<T, Failure> {
+    let scratch = crate::scratch_directory()?;
+    store.secrets.save(scratch.path()).map_err(archive_failure)?;
+    Access::of(&store.config, Some(scratch.path())).and_then(|access| work(&access)).map_err(archive_failure)
 }
 
 fn print_answer(answer: &impl Serialize) -> Result<(), Failure> {

@@ -44,12 +44,16 @@ pub const REPORTED: &[&str] = &[
     SNAPSHOT_UNWRITTEN,
     SLOW_LEADER,
     FORMER_NODES,
+    RETIRED_NODES,
     ROTATION_OPEN,
     CLIENT_EXPIRES,
     BACKUP_STALLED,
     BACKUP_DAMAGED,
     BACKUP_UNDELETED,
 ];
+
+/// The code of nodes of a replaced cluster that have stopped by themselves.
+pub const RETIRED_NODES: &str = Code::Superseded.as_str();
 
 /// The code of a continuous backup that does not keep up.
 pub const BACKUP_STALLED: &str = Code::BackupStalled.as_str();

@@ -1,8 +1,9 @@
 //! Applies a plan: creates a new cluster of one node, with all data of the chosen survivor.
 //!
 //! It is a restored cluster like that of a backup: another identity, another authority, higher revisions. So no node of
-//! the old cluster can join it, by accident or otherwise. The survivor's directory, and those next to it, get a note
-//! that makes their nodes refuse to start; their data is not changed.
+//! the old cluster can join it, by accident or otherwise. It is the old cluster's successor, unless the user wants a copy.
+//! The survivor's directory, and those next to it, get a note that makes their nodes refuse to start; their data is not
+//! changed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ use raftctl_cluster::plan::replacement::{Consequences, NewData, Replacement};
 use raftctl_cluster::plan::witness::{NamedWitness, ReadWitness};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{self, NodeConfig, Spec};
+use raftctl_cluster::takeover::{Takeover, Wishes};
 use raftctl_cluster::{local, node_log, place};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -33,9 +35,10 @@ use raftctl_storage::layout::{self, BackupConfig, ProgramCommand};
 use super::plan::{warn_of_dropped, warn_of_forks};
 use super::read_survivor;
 use crate::Frontend;
-use crate::archives::ArchiveEnd;
-use crate::earlier_state::PROGRAM_OFF;
+use crate::archives::{Archive, ArchiveEnd};
+use crate::earlier_state::{PROGRAM_OFF, handover_of};
 use crate::log_failures::walk_failure;
+use crate::lookout::Lookout;
 
 /// What the user asks for.
 #[derive(Clone, Copy, Debug)]
@@ -50,6 +53,7 @@ pub struct Request<'a> {
     pub new_data_dir: Option<&'a Path>,
     /// Replaces the command of the survivor's program.
     pub program: Option<&'a str>,
+    pub wants_copy: bool,
 }
 
 /// A recovery that has read all that is left of the old cluster.
@@ -63,6 +67,7 @@ pub struct Recovery<'a> {
     archive: BackupConfig,
     consequences: Consequences,
     lost_calls: Option<Doubt>,
+    takeover: Takeover,
 }
 
 /// A cluster that already has the wanted name.
@@ -117,11 +122,16 @@ impl<'a> Recovery<'a> {
             ..Replacement::new(LifeEvent::Recover, Placement::Local)
         };
         let consequences = replacement.consequences();
-        Ok(Recovery { frontend, request, survivor, old_directories, log, archive, consequences, lost_calls })
+        let handover = handover_of(&old_directories, survivor.cluster_id)?;
+        let takeover = Takeover::decide(handover, Wishes { copy: request.wants_copy, ..Wishes::default() });
+        Ok(Recovery { frontend, request, survivor, old_directories, log, archive, consequences, lost_calls, takeover })
     }
 
     pub fn backup(&self) -> Backup {
-        Backup { cluster_id: self.survivor.cluster_id, loaded: self.survivor.loaded.clone() }
+        Backup {
+            takeover: self.takeover.clone(),
+            ..Backup::new(self.survivor.cluster_id, self.survivor.loaded.clone())
+        }
     }
 
     /// One question about each witness.
@@ -147,6 +157,9 @@ impl<'a> Recovery<'a> {
             self.refuse_second_recovery()?;
         }
         self.refuse_running(is_preview)?;
+        if self.takeover.is_successor() {
+            self.refuse_living()?;
+        }
         let Request { cluster, home, new_data_dir, program, .. } = self.request;
         let spec = description(cluster, &self.survivor, &self.log.directory, program)?;
         self.refuse_unusable_address(&spec, is_preview)?;
@@ -244,6 +257,17 @@ impl<'a> Recovery<'a> {
              the same command again",
             quoted_path(&file)
         )))
+    }
+
+    fn refuse_living(&self) -> Result<(), Failure> {
+        let Survivor { cluster_id, scan, .. } = &self.survivor;
+        let at_archive = |_: &String| {
+            Archive::of_cluster(&self.archive, &scan.cluster, *cluster_id)
+                .and_then(|archive| Lookout::at_archive(self.frontend, &archive))
+        };
+        // The store may be lost with the machines. `warn_of_losses` reports that.
+        let lookout = self.archive.to.as_ref().and_then(|address| at_archive(address).ok()).unwrap_or_default();
+        lookout.with_voters_of(&self.backup()).refuse_living(self.frontend, &[])
     }
 
     /// A running node does not read its note, and would go on accepting writes that the new cluster lacks.
@@ -363,6 +387,7 @@ mod tests {
                 data_dir: &nodes[0],
                 new_data_dir: None,
                 program: None,
+                wants_copy: false,
             };
             Recovery::new(&frontend, request, read_chosen(&frontend, &plan, &nodes[0]).unwrap()).unwrap()
         };

@@ -48,7 +48,7 @@ impl SimulatedCluster {
     pub(super) fn fetcher_hears(&mut self, client: usize, connection: ClientId, change: LinkChange) -> Checked {
         let answer = match change {
             LinkChange::Responses(mut responses) => responses.pop().map(|response| Response::from(response).answer),
-            LinkChange::Up | LinkChange::DialFailed(_) | LinkChange::Lost(_) | LinkChange::Unused => None,
+            _ => None,
         };
         self.program_fetched(client - FIRST, connection, answer)
     }

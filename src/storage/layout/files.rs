@@ -48,7 +48,7 @@ macro_rules! known_files {
 known_files! {
     SETTINGS: Node "node.yaml", "node-file", "the settings of a node";
     RUN: Node "run.json", "run-file", "the process that is running, or ran last";
-    SUPERSEDED: Node "superseded", "superseded", "a recovery has replaced its cluster; the node must not run";
+    SUPERSEDED: Node "superseded", "superseded", "another cluster has replaced its cluster; the node must not run";
     REMOVED: Node "removed", "removed", "the node was removed from the cluster";
     OUTDATED: Node "outdated", "outdated", "a newer copy of this directory exists";
     DATA: Node "data", "data-directory", "the persistent state of a node: term, vote, snapshots and log";
@@ -63,6 +63,7 @@ known_files! {
 
     HOST_NAMES: Identity "names", "host-names", "more host names for the node's certificate";
     CLIENTS: Identity "clients.json", "known-clients", "the clients that the node knows; it grants nothing";
+    SPARE_CA: Identity "spare-ca.json", "spare-ca", "the spare CA, with a private key that is not shown";
     EXTERNAL_CA: Identity "external-ca", "external-ca", "a note that the admin keeps the CA key offline";
     BACKUP_KEY: Identity "backup-key" + suffix, "backup-key", "the key of the archive, which is not shown";
     BACKUP_CREDENTIALS: Identity "backup-credentials" + suffix, "backup-credentials",

@@ -9,23 +9,24 @@ use std::path::Path;
 use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::{ClusterId, NodeId};
 use rcgen::{
-    BasicConstraints, CertificateParams, CertificateSigningRequestParams, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, PublicKeyData, SanType,
+    BasicConstraints, CertificateParams, CertificateSigningRequestParams, ExtendedKeyUsagePurpose, IsCa, Issuer,
+    KeyPair, KeyUsagePurpose, PublicKeyData, SanType,
 };
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer, PrivatePkcs8KeyDer};
 use time::{Duration, OffsetDateTime};
 
 use super::facts::{CertificateFacts, authority_hash};
 use super::files::{
-    PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, malformed, pem, pem_certificates, read_certificates, read_key, write_files,
+    PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, malformed, pem, pem_certificates, read_certificates, read_key,
+    read_private_file, write_files,
 };
 use super::names::{ClientRole, Subject, URI_START, any_server_name, is_client_name, is_server_name, node_server_name};
+use super::parameters::{AUTHORITY_VALID_DAYS, certificate_params};
 use super::request::{SigningRequest, new_key};
-use super::{AUTHORITIES_FILE, AUTHORITY_KEY_FILE, BACKDATE_MINUTES, Identity, IdentityError, LEAF_VALID_DAYS};
+use super::spare::{PREDECESSORS_MAX, SpareCa};
+use super::statement::{RENEW_URI, Replaced};
+use super::{AUTHORITIES_FILE, AUTHORITY_KEY_FILE, Identity, IdentityError, LEAF_VALID_DAYS, SPARE_CA_FILE};
 use super::{marks, renewable};
-
-/// Validity of an authority's certificate, in days.
-pub const AUTHORITY_VALID_DAYS: i64 = 3_650;
 
 /// Maximum number of intermediate authorities in a certificate chain. One is needed while an authority is replaced: the
 /// old authority has signed the new one.
@@ -40,6 +41,8 @@ pub struct Authority {
     /// authorities.
     certificates: Vec<CertificateDer<'static>>,
     issuer: Issuer<'static, KeyPair>,
+    /// The spare CA of a successor, or the one that the old CA has signed before a rotation.
+    spare: Option<SpareCa>,
 }
 
 impl Authority {
@@ -48,7 +51,59 @@ impl Authority {
         let key = new_key()?;
         let params = authority_params(cluster, &format!("raftctl {cluster_name}"), SUCCESSORS_MAX)?;
         let certificate = params.self_signed(&key)?.der().clone();
-        Ok(Authority { cluster, certificates: vec![certificate], issuer: Issuer::new(params, key) })
+        Ok(Authority { cluster, certificates: vec![certificate], issuer: Issuer::new(params, key), spare: None })
+    }
+
+    /// Makes the authority of a cluster that replaces another one. `authorities` are the CAs of that one.
+    ///
+    /// # Errors
+    /// None of them has signed the spare CA, or that is damaged.
+    pub fn take_over(
+        cluster_name: &str,
+        cluster: ClusterId,
+        spare: &SpareCa,
+        authorities: &[Vec<u8>],
+        replaced: Replaced,
+    ) -> Result<Authority, IdentityError> {
+        let key = new_key()?;
+        // Some libraries choose an issuer only by its name, so the CAs in one chain need different ones.
+        let name = format!("raftctl {cluster_name} {:.8}", cluster.to_string());
+        let mut params = authority_params(cluster, &name, 0)?;
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let certificates = vec![params.self_signed(&key)?.der().clone()];
+        let issuer = Issuer::new(params, key);
+        let spare = Some(spare.taken_over(authorities, replaced, &issuer)?);
+        Ok(Authority { cluster, certificates, issuer, spare })
+    }
+
+    /// The spare CA for a cluster that replaces this one. If the chain is full, it serves either the clients of this CA
+    /// or those of the predecessors.
+    ///
+    /// # Errors
+    /// It cannot be made.
+    pub fn spare_for_successor(&self, has_own_clients: bool) -> Result<SpareCa, IdentityError> {
+        // During a rotation, a new spare CA would lock out the clients that know only the old CA.
+        let is_rotating = self.certificates.len() > 1;
+        let room = if is_rotating { PREDECESSORS_MAX + 1 } else { PREDECESSORS_MAX };
+        match self.spare.clone() {
+            Some(spare) if spare.served_count() < room => Ok(spare),
+            Some(spare) if !has_own_clients => Ok(spare.skipping_holder()),
+            _ => SpareCa::create(&self.issuer),
+        }
+    }
+
+    /// The clusters that this one has replaced, and whose clients it still serves.
+    pub fn replaced(&self) -> &[Replaced] {
+        self.spare.as_ref().map_or(&[], SpareCa::replaced)
+    }
+
+    /// As `succeed`. While the rotation is open, a successor can still serve the clients that know only `old`.
+    ///
+    /// # Errors
+    /// As `succeed`.
+    pub fn succeed_with_spare(old: &Authority) -> Result<Authority, IdentityError> {
+        let spare = old.spare.clone().map_or_else(|| SpareCa::create(&old.issuer), Ok)?;
+        Ok(Authority { spare: Some(spare), ..Authority::succeed(old)? })
     }
 
     /// Makes the authority that follows `old`, with a new key. It also carries a certificate that `old` signed for the
@@ -63,7 +118,7 @@ impl Authority {
         let own = params.self_signed(&key)?.der().clone();
         let cross_signed = authority_params(old.cluster, &name, 0)?.signed_by(&key, &old.issuer)?.der().clone();
         let certificates = [own, cross_signed].into_iter().chain(old.certificates.iter().cloned()).collect();
-        Ok(Authority { cluster: old.cluster, certificates, issuer: Issuer::new(params, key) })
+        Ok(Authority { cluster: old.cluster, certificates, issuer: Issuer::new(params, key), spare: None })
     }
 
     /// Rebuilds an authority from what `certificates` and `key` returned on another node; its own certificate comes
@@ -74,20 +129,36 @@ impl Authority {
     pub fn from_parts(certificates: &[Vec<u8>], key: &[u8]) -> Result<Authority, IdentityError> {
         let certificates: Vec<_> = certificates.iter().map(|der| CertificateDer::from(der.clone())).collect();
         let facts = CertificateFacts::of(certificates.first().map(AsRef::as_ref).unwrap_or_default())?;
+        let (spare, key) = x509_parser::der_parser::parse_der(key)
+            .map(|(rest, _)| (rest, &key[..key.len() - rest.len()]))
+            .map_err(|_| IdentityError::ForeignKey)?;
+        let spare = Some(spare).filter(|json| !json.is_empty()).map(serde_json::from_slice);
+        let spare = spare.transpose().map_err(|_| IdentityError::ForeignKey)?;
         let key = KeyPair::try_from(&PrivatePkcs8KeyDer::from(key))?;
         if !is_authority(&facts) || facts.public_key != key.der_bytes() {
             return Err(IdentityError::ForeignKey);
         }
         let issuer = Issuer::from_ca_cert_der(&certificates[0], key)?;
-        Ok(Authority { cluster: facts.name.cluster, certificates, issuer })
+        Ok(Authority { cluster: facts.name.cluster, certificates, issuer, spare: None }.with_spare(spare))
     }
 
-    /// Writes `ca.pem` and `ca-key.pem` into `directory`, which is made if missing.
+    /// A spare CA ends with the CA to which its chain leads.
+    fn with_spare(self, spare: Option<SpareCa>) -> Authority {
+        let spare = spare.filter(|spare| spare.top_among(&self.certificates()).is_some());
+        Authority { spare, ..self }
+    }
+
+    fn spare_json(&self) -> Option<Vec<u8>> {
+        self.spare.as_ref().map(|spare| serde_json::to_vec(spare).expect("a spare CA is plain data"))
+    }
+
+    /// Writes `ca.pem`, `ca-key.pem` and any `spare-ca.json` into `directory`, which is made if missing.
     pub fn save(&self, directory: &Path) -> Result<(), IdentityError> {
-        let files = [
-            (AUTHORITIES_FILE, pem_certificates(&self.certificates), PUBLIC_FILE_MODE),
-            (AUTHORITY_KEY_FILE, pem("PRIVATE KEY", &self.key()).into_bytes(), PRIVATE_FILE_MODE),
-        ];
+        let key = pem("PRIVATE KEY", &self.issuer.key().serialize_der());
+        // The spare CA comes first, because a node that has the key does not ask for it again.
+        let mut files = Vec::from_iter(self.spare_json().map(|json| (SPARE_CA_FILE, json, PRIVATE_FILE_MODE)));
+        files.push((AUTHORITIES_FILE, pem_certificates(&self.certificates), PUBLIC_FILE_MODE));
+        files.push((AUTHORITY_KEY_FILE, key.into_bytes(), PRIVATE_FILE_MODE));
         write_files(directory, &files)
     }
 
@@ -103,7 +174,11 @@ impl Authority {
         }
         let key = KeyPair::try_from(&read_key(&directory.join(AUTHORITY_KEY_FILE), &facts.public_key)?)?;
         let issuer = Issuer::from_ca_cert_der(&certificates[0], key)?;
-        Ok(Authority { cluster: facts.name.cluster, certificates, issuer })
+        let path = directory.join(SPARE_CA_FILE);
+        let json = path.exists().then(|| read_private_file(&path)).transpose()?;
+        let spare = json.map(|json| serde_json::from_slice(&json)).transpose();
+        let spare = spare.map_err(|error| malformed(&path, &error.to_string()))?;
+        Ok(Authority { cluster: facts.name.cluster, certificates, issuer, spare: None }.with_spare(spare))
     }
 
     pub fn cluster(&self) -> ClusterId {
@@ -115,14 +190,15 @@ impl Authority {
         self.certificates.iter().map(|der| der.to_vec()).collect()
     }
 
-    /// The private key, PKCS #8 in DER. It may travel between nodes over TLS, and lie in a file that only its owner can
-    /// read; it must never appear in a log, a snapshot or a bundle.
+    /// The private key, PKCS #8 in DER, followed by any spare CA as JSON. It may travel between nodes over TLS; it must
+    /// never appear in a log, a snapshot or a bundle.
     pub fn key(&self) -> Vec<u8> {
-        self.issuer.key().serialize_der()
+        [self.issuer.key().serialize_der(), self.spare_json().unwrap_or_default()].concat()
     }
 
     /// Signs the key in `request` after checking that the requester holds it; nothing else is taken from the request.
-    /// Returns the new certificate, then those that link it to the previous authority, in DER.
+    /// Returns the new certificate, then those that link it to the previous authority, in DER. For a successor's node,
+    /// its second certificate follows, with the chain of the spare CA.
     ///
     /// `hosts` are the hosts of a node's addresses: IP addresses or host names, without ports. The certificate carries
     /// them for people and tools; raftctl itself dials by `node_server_name`. For clients, see `RENEWABLE`.
@@ -212,8 +288,7 @@ impl Authority {
             }
             Subject::Client { name, .. } if is_client_name(name) => {
                 for text in renewable::uri_for(hosts, now.unix_timestamp()).into_iter().chain(marks::uris_for(hosts)) {
-                    let uri = text.clone().try_into().map_err(|_| IdentityError::Name { what: text })?;
-                    params.subject_alt_names.push(SanType::URI(uri));
+                    params.subject_alt_names.push(any_uri(text)?);
                 }
             }
             other => return Err(IdentityError::Name { what: other.to_string() }),
@@ -222,12 +297,46 @@ impl Authority {
         let leaf = params.signed_by(key, &self.issuer)?.der().to_vec();
         let own_key = authority_hash(&self.certificates[0])?;
         let cross_signed = self.certificates[1..].iter().filter(|other| authority_hash(other) == Ok(own_key));
-        Ok(core::iter::once(leaf).chain(cross_signed.map(|der| der.to_vec())).collect())
+        let mut chain: Vec<Vec<u8>> = core::iter::once(leaf).chain(cross_signed.map(|der| der.to_vec())).collect();
+        if matches!(subject, Subject::Node(_)) {
+            chain.extend(self.second_chain(params, key)?);
+        }
+        Ok(chain)
+    }
+
+    /// The second certificate of a node whose first one has these `params`; empty unless this is a successor.
+    fn second_chain(
+        &self,
+        mut params: CertificateParams,
+        key: &impl PublicKeyData,
+    ) -> Result<Vec<Vec<u8>>, IdentityError> {
+        let Some(spare) = self.spare.as_ref().filter(|spare| !spare.replaced().is_empty()) else {
+            return Ok(Vec::new());
+        };
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        for replaced in spare.replaced() {
+            params.subject_alt_names.extend([dns(&any_server_name(replaced.cluster_id))?, any_uri(replaced.uri())?]);
+        }
+        if self.certificates.len() > 1 {
+            params.subject_alt_names.push(any_uri(RENEW_URI.to_owned())?);
+        }
+        let leaf = params.signed_by(key, &spare.issuer()?)?.der().to_vec();
+        Ok([&[leaf], spare.chain()].concat())
     }
 }
 
 #[cfg(test)]
 impl Authority {
+    /// Issues certificates of this cluster with another key.
+    pub(crate) fn signing_with(&self, issuer: Issuer<'static, KeyPair>) -> Authority {
+        Authority { cluster: self.cluster, certificates: self.certificates.clone(), issuer, spare: None }
+    }
+
+    /// Issues certificates of another cluster with this key.
+    pub(crate) fn signing_for(&self, cluster: ClusterId) -> Authority {
+        Authority { cluster, ..Authority::from_parts(&self.certificates(), &self.key()).unwrap() }
+    }
+
     /// A node's certificate as it would have been issued `days` ago (or in the future, when negative).
     pub(crate) fn issue_node_days_ago(&self, id: NodeId, days: i64) -> Identity {
         let issued = OffsetDateTime::now_utc() - Duration::days(days);
@@ -247,18 +356,11 @@ fn authority_params(cluster: ClusterId, name: &str, successors: u8) -> Result<Ce
     Ok(params)
 }
 
-fn certificate_params(common_name: &str, days: i64, now: OffsetDateTime) -> CertificateParams {
-    let mut params = CertificateParams::default();
-    params.distinguished_name = rcgen::DistinguishedName::new();
-    params.distinguished_name.push(DnType::CommonName, common_name);
-    params.not_before = now - Duration::minutes(BACKDATE_MINUTES);
-    params.not_after = now + Duration::days(days);
-    params.use_authority_key_identifier_extension = true;
-    params
+fn uri(cluster: ClusterId, path: &str) -> Result<SanType, IdentityError> {
+    any_uri(format!("{URI_START}{cluster}/{path}"))
 }
 
-fn uri(cluster: ClusterId, path: &str) -> Result<SanType, IdentityError> {
-    let text = format!("{URI_START}{cluster}/{path}");
+fn any_uri(text: String) -> Result<SanType, IdentityError> {
     let text = text.clone().try_into().map_err(|_| IdentityError::Name { what: text })?;
     Ok(SanType::URI(text))
 }

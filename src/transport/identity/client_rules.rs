@@ -5,12 +5,18 @@
 //! | of the cluster's CA, with rights of its own | what both allow | its own rights, unless the name was removed since |
 //! | of the cluster's CA, issued for a declaration | the declared rights | refused |
 //! | of the company's CA | the declared rights | refused |
+//!
+//! A certificate of a predecessor counts as one of the cluster's CA, if it was issued before the takeover.
 
-use raftctl_raft::Config;
+use raftctl_kv::api::clients::KnownClient;
+use raftctl_raft::{ClusterId, Config};
 
+use super::BACKDATE_MINUTES;
+use super::client_ca::ClientCa;
 use super::declarations::Declarations;
-use super::facts::CertificateFacts;
-use super::names::{ClientRole, Subject};
+use super::facts::{CertificateFacts, authority_hash};
+use super::names::{ClientRole, NODE_ADMIN, Subject};
+use super::origin::Predecessor;
 use super::revocations::Revocations;
 use super::rights::Rights;
 
@@ -20,6 +26,24 @@ use super::rights::Rights;
 pub struct ClientRules {
     pub revocations: Revocations,
     pub declarations: Declarations,
+    pub predecessors: Vec<Predecessor>,
+}
+
+/// The CAs that may certify clients, besides the cluster's own.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OtherCas {
+    pub client_ca: ClientCa,
+    pub predecessors: Vec<Predecessor>,
+}
+
+impl OtherCas {
+    /// The `authority_hash` of each.
+    pub fn hashes(&self) -> Vec<[u8; 32]> {
+        let of_predecessors = self.predecessors.iter().flat_map(|predecessor| &predecessor.authorities);
+        let of_company = self.client_ca.facts().into_iter().map(|authority| authority.key);
+        of_predecessors.filter_map(|der| authority_hash(der).ok()).chain(of_company).collect()
+    }
 }
 
 /// A client that may use the cluster.
@@ -48,6 +72,8 @@ pub enum ClientRefusal {
     Ambiguous(String, String),
     #[error("the certificate of {0} and its declaration have no keys in common, or too many prefixes")]
     NoCommonKeys(String),
+    #[error("the certificate belongs to a cluster that had already been replaced, or to one of its nodes")]
+    OfReplacedCluster,
     #[error("this version cannot read the declared clients")]
     Unreadable,
 }
@@ -60,13 +86,44 @@ impl Holder {
 
 impl ClientRules {
     pub fn of(config: &Config) -> ClientRules {
-        ClientRules { revocations: Revocations::of(config), declarations: Declarations::of(config) }
+        ClientRules {
+            revocations: Revocations::of(config),
+            declarations: Declarations::of(config),
+            predecessors: Predecessor::all_in(config),
+        }
+    }
+
+    pub fn other_cas(&self) -> OtherCas {
+        OtherCas { client_ca: self.declarations.client_ca.clone(), predecessors: self.predecessors.clone() }
+    }
+
+    pub fn predecessor(&self, cluster: ClusterId) -> Option<&Predecessor> {
+        self.predecessors.iter().find(|predecessor| predecessor.cluster_id == cluster)
+    }
+
+    /// A known certificate with the rights that it has now; none if it is refused.
+    pub fn known(&self, client: &KnownClient) -> Option<KnownClient> {
+        let own = Some(Rights::of_known(client)).filter(|_| !client.declared);
+        let issued_s = client.issued_s.min(client.renewable_since_s.unwrap_or(i64::MAX));
+        let rights = self.rights_of(&client.name, own, issued_s).ok()?;
+        let mut known = client.clone();
+        known.role = rights.role.to_string();
+        known.prefixes = rights.prefixes;
+        known.backups = rights.backups;
+        Some(known)
     }
 
     /// # Errors
     /// The certificate gives no access now.
     pub fn judge(&self, certificate: &CertificateFacts) -> Result<Holder, ClientRefusal> {
         let Subject::Client { name, .. } = &certificate.name.subject else { return Err(ClientRefusal::NotAClient) };
+        // Old nodes that return know nothing of later revocations, and may issue certificates.
+        if let Some(predecessor) = self.predecessor(certificate.name.cluster) {
+            let until_s = i64::try_from(predecessor.replaced_ms / 1_000).unwrap_or(0) + BACKDATE_MINUTES * 60;
+            if name == NODE_ADMIN || certificate.first_issued_s() > until_s {
+                return Err(ClientRefusal::OfReplacedCluster);
+            }
+        }
         // A revocation must outlast a new name for the client.
         let is_revoked = |name: &String| self.revocations.cover_name(name, certificate.issued_s(), None);
         let name = match &certificate.external {

@@ -11,6 +11,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use super::external::{self, External};
 use super::marks::{self, BACKUPS, DECLARED};
 use super::names::{CertificateError, ClientRole, PeerName, Subject, hosts_in, name_of};
+use super::statement::Statement;
 use super::{BACKDATE_MINUTES, renewable};
 
 /// Bytes of an issuer's hash that a certificate carries.
@@ -39,6 +40,8 @@ pub struct CertificateFacts {
     pub follows_declaration: bool,
     /// Set if raftctl has not issued the certificate. `name` then only describes it, and `ClientRules` finds its holder.
     pub external: Option<Box<External>>,
+    /// The clusters that a successor has replaced, in the second certificate of its node.
+    pub statement: Statement,
     pub(super) public_key: Vec<u8>,
     pub(super) common_name: String,
 }
@@ -70,6 +73,7 @@ impl CertificateFacts {
             may_back_up: marks::is_in(parsed, BACKUPS),
             follows_declaration: marks::is_in(parsed, DECLARED),
             renewable_since_s: renewable::since_in(parsed),
+            statement: Statement::of(parsed),
             ..CertificateFacts::without_rights(parsed, name)?
         })
     }
@@ -78,10 +82,6 @@ impl CertificateFacts {
         let time = |at: x509_parser::time::ASN1Time| {
             jiff::Timestamp::from_second(at.timestamp()).map_err(|_| CertificateError::Unreadable)
         };
-        let issuer = parsed.extensions().iter().find_map(|extension| match extension.parsed_extension() {
-            ParsedExtension::AuthorityKeyIdentifier(found) => found.key_identifier.as_ref()?.0.try_into().ok(),
-            _ => None,
-        });
         let common_name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
         Ok(CertificateFacts {
             name,
@@ -89,10 +89,11 @@ impl CertificateFacts {
             may_back_up: false,
             follows_declaration: false,
             external: None,
+            statement: Statement::default(),
             serial: parsed.raw_serial_as_string(),
             not_before: time(parsed.validity().not_before)?,
             not_after: time(parsed.validity().not_after)?,
-            issuer: issuer.unwrap_or_default(),
+            issuer: issuer_in(parsed).unwrap_or_default(),
             is_authority: parsed.is_ca(),
             hosts: hosts_in(parsed),
             renewable_since_s: None,
@@ -153,6 +154,18 @@ impl fmt::Display for CertificateFacts {
         let PeerName { cluster, subject } = name;
         write!(f, "{subject} of cluster {cluster}, valid from {not_before} to {not_after}, serial {serial}")
     }
+}
+
+/// As `CertificateFacts::issuer`, for any certificate.
+pub(super) fn issuer_of(certificate: &[u8]) -> Option<[u8; ISSUER_HASH_BYTES]> {
+    issuer_in(&X509Certificate::from_der(certificate).ok()?.1)
+}
+
+fn issuer_in(parsed: &X509Certificate<'_>) -> Option<[u8; ISSUER_HASH_BYTES]> {
+    parsed.extensions().iter().find_map(|extension| match extension.parsed_extension() {
+        ParsedExtension::AuthorityKeyIdentifier(found) => found.key_identifier.as_ref()?.0.try_into().ok(),
+        _ => None,
+    })
 }
 
 /// A text from a certificate, short and on one line.

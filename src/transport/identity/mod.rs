@@ -7,6 +7,7 @@
 //! This module handles files and certificates, not connections. It does not decide who gets a certificate, nor for how
 //! long a certificate counts.
 
+pub mod as_text;
 mod authority;
 mod client_ca;
 mod client_rules;
@@ -14,13 +15,19 @@ mod declarations;
 mod external;
 mod facts;
 mod files;
+mod handover;
+mod latest;
 mod marks;
 mod names;
+mod origin;
+mod parameters;
 mod renewable;
 mod request;
 mod revocations;
 mod rights;
 mod signature;
+mod spare;
+mod statement;
 
 use core::time::Duration;
 use std::fmt;
@@ -40,24 +47,30 @@ use files::{
     read_external_key, read_key, read_private_file, write_files,
 };
 
-pub use authority::{AUTHORITY_VALID_DAYS, Authority, is_host};
+pub use authority::{Authority, is_host};
 pub use client_ca::{ClientCa, ClientCaFacts};
-pub use client_rules::{ClientRefusal, ClientRules, Holder};
+pub use client_rules::{ClientRefusal, ClientRules, Holder, OtherCas};
 pub use declarations::{DECLARED_CLIENTS_MAX, Declaration, DeclarationChange, Declarations};
 pub use external::External;
 pub(crate) use external::has_own_common_name;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};
 pub use files::{pem_of, read_certificates};
+pub use handover::Handover;
+pub(crate) use latest::SUCCESSOR_FILE;
 pub use marks::{BACKUPS, DECLARED};
 pub use names::{
     CLIENT_NAME_LENGTH_MAX, CertificateError, ClientRole, LOCAL_ADMIN, NODE_ADMIN, PeerName, Subject, any_server_name,
     host_of, is_client_name, is_for_others, name_in, node_server_name,
 };
+pub use origin::{Origin, Predecessor};
+pub use parameters::AUTHORITY_VALID_DAYS;
 pub use renewable::RENEWABLE;
 pub use request::{SigningRequest, public_key_hash};
 pub use revocations::Revocations;
 pub use rights::Rights;
 pub use signature::Signature;
+pub use spare::{PREDECESSORS_MAX, SpareCa};
+pub use statement::{Replaced, Statement};
 
 /// Validity of a node's or client's certificate, in days.
 pub const LEAF_VALID_DAYS: i64 = 90;
@@ -70,6 +83,8 @@ const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 const CERTIFICATE_FILE: &str = "cert.pem";
 const KEY_FILE: &str = "key.pem";
 const RESET_KEY_FILE: &str = "reset.key";
+const SPARE_CA_FILE: &str = "spare-ca.json";
+const KNOWN_CLIENTS_FILE: &str = "clients.json";
 
 /// The names of a certificate and its key in a TLS Secret of Kubernetes, as cert-manager writes it.
 const SECRET_CERTIFICATE_FILE: &str = "tls.crt";
@@ -111,7 +126,8 @@ pub enum IdentityError {
 pub struct Identity {
     /// Contents of the first certificate in `chain`.
     facts: CertificateFacts,
-    /// The certificate, then those that link it to an authority that other nodes may still trust.
+    /// The certificate, then those that link it to an authority that other nodes may still trust. For a successor's node,
+    /// its second certificate and the chain of the spare CA follow.
     chain: Vec<CertificateDer<'static>>,
     /// All that are trusted, at least one.
     authorities: Vec<CertificateDer<'static>>,
@@ -217,7 +233,8 @@ impl Identity {
         let is_renewable = self.facts.renewable_since_s.is_some();
         let next = Identity::load(self.directory.as_deref().filter(|_| is_ending || is_renewable)?).ok()?;
         let is_better = is_ending && next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
-        (next.facts.name == self.facts.name && is_better).then_some(next)
+        let is_same_cluster = [self.cluster(), self.serving_cluster()].contains(&next.cluster());
+        (next.subject() == self.subject() && is_same_cluster && is_better).then_some(next)
     }
 
     /// Whether this identity is renewable, and has connected to a node whose certificate is from a newer CA.
@@ -227,7 +244,15 @@ impl Identity {
 
     /// Takes the verified certificate of a node. During a rotation, the old CA vouches for the new one.
     pub(crate) fn note_node(&self, certificate: impl FnOnce() -> Option<CertificateFacts>) {
-        if self.facts.renewable_since_s.is_some() && certificate().is_some_and(|node| self.is_unknown_issuer(&node)) {
+        // A successor may soon be replaced by another restore of the same archive, so its clients renew only when they must.
+        let is_new = |node: CertificateFacts| {
+            if node.statement.replaced.is_empty() {
+                self.is_unknown_issuer(&node)
+            } else {
+                node.statement.asks_for_renewal
+            }
+        };
+        if self.facts.renewable_since_s.is_some() && certificate().is_some_and(is_new) {
             self.has_met_new_authority.store(true, Ordering::Relaxed);
         }
     }
@@ -290,12 +315,34 @@ impl Identity {
         authority_hash(self.authorities.first()?).ok()
     }
 
+    #[cfg(test)]
+    pub(crate) fn with_intermediate(mut self, certificate: CertificateDer<'static>) -> Identity {
+        self.chain.push(certificate);
+        self
+    }
+
     pub(crate) fn trusted(&self) -> &[CertificateDer<'static>] {
         &self.authorities
     }
 
     pub(crate) fn chain(&self) -> &[CertificateDer<'static>] {
-        &self.chain
+        self.chains().0
+    }
+
+    /// The chain that a successor's node shows to the clients of its predecessors; empty once they are locked out.
+    pub(crate) fn second_chain(&self) -> &[CertificateDer<'static>] {
+        let second = self.chains().1;
+        let issuer = second.last().and_then(|der| facts::issuer_of(der));
+        let mut trusted = self.authorities.iter().filter_map(|der| authority_hash(der).ok());
+        if issuer.is_some_and(|issuer| trusted.any(|hash| hash.starts_with(&issuer))) { second } else { &[] }
+    }
+
+    fn chains(&self) -> (&[CertificateDer<'static>], &[CertificateDer<'static>]) {
+        let has_statement = |der: &CertificateDer<'_>| {
+            CertificateFacts::of(der).is_ok_and(|facts| !facts.statement.replaced.is_empty())
+        };
+        let own_length = self.chain.iter().skip(1).position(has_statement).map_or(self.chain.len(), |at| at + 1);
+        self.chain.split_at(own_length)
     }
 
     pub(crate) fn key(&self) -> PrivateKeyDer<'static> {

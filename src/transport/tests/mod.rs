@@ -12,6 +12,7 @@ mod members;
 mod peers;
 mod released;
 mod strangers;
+mod successors;
 mod tcp;
 mod trust;
 

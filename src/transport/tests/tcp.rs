@@ -173,7 +173,7 @@ async fn a_silent_connection_counts_as_a_peer_only_beside_a_node_of_version_0_2(
 }
 
 async fn secure(authority: &Authority, stream: TcpStream) -> Carrier {
-    let config = endpoint::native_client_tls(&client(authority, "test")).unwrap();
+    let config = endpoint::native_client_tls(&client(authority, "test"), true).unwrap();
     let config = endpoint::offering(&config, &[endpoint::CLIENT_ALPN]);
     let stream = tls::connect(config, any_server_name(CLUSTER), tls::tcp_pipe(stream)).await;
     carrier::Secured::Tls(stream.unwrap()).into_carrier()

@@ -10,6 +10,7 @@ mod purge;
 mod recovery;
 mod services;
 mod snapshots;
+mod successors;
 mod systems;
 mod takeover;
 mod trust;

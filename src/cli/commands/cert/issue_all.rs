@@ -8,7 +8,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::Config;
 use raftctl_transport::identity::{
-    CertificateFacts, ClientRules, Declarations, Identity, Rights, Subject, authority_hash,
+    CertificateFacts, ClientRules, Declarations, Identity, Origin, Rights, Subject, authority_hash,
 };
 use serde_json::{Value, json};
 
@@ -49,6 +49,8 @@ async fn issue_missing(
     let own =
         Identity::load(&selection::target(context)?.identity).map_err(|error| unusable("the identity", &error))?;
     let place_of = |name: &str| arguments.out.as_ref().map_or_else(|| PathBuf::from(name), |out| out.join(name));
+    let earlier = Origin::of(&config).into_iter().flat_map(|origin| origin.predecessors).map(|one| one.cluster_id);
+    let clusters: Vec<_> = earlier.chain([own.cluster(), client.serving_cluster()]).collect();
     let mut kept = Vec::new();
     let mut missing = Vec::new();
     for (name, declaration) in &declarations.clients {
@@ -68,7 +70,7 @@ async fn issue_missing(
                 kept.push(name.clone());
                 continue;
             }
-            Some(facts) if facts.name.cluster == own.cluster() && is_of(facts, name) => {}
+            Some(facts) if is_of(facts, name) && clusters.contains(&facts.name.cluster) => {}
             // This may be the identity for another cluster, such as the one of which this is a copy.
             _ if !arguments.is_printed() => issue::check_place(&place, arguments.force)?,
             _ => {}
@@ -105,6 +107,9 @@ fn is_of(facts: &CertificateFacts, name: &str) -> bool {
 fn is_valid(facts: &CertificateFacts, name: &str, config: &Config, own: &Identity) -> bool {
     let signing = config.trust.authorities.first().cloned().or_else(|| own.authorities().into_iter().next());
     let has_issuer = signing.is_some_and(|der| authority_hash(&der).is_ok_and(|hash| hash.starts_with(&facts.issuer)));
-    let is_accepted = ClientRules::of(config).judge(facts).is_ok_and(|holder| holder.name == name);
+    let rules = ClientRules::of(config);
+    let has_issuer =
+        has_issuer || rules.predecessor(facts.name.cluster).is_some() && config.trust.authorities.len() == 1;
+    let is_accepted = rules.judge(facts).is_ok_and(|holder| holder.name == name);
     has_issuer && is_accepted && facts.not_after > jiff::Timestamp::now()
 }

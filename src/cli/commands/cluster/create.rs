@@ -19,7 +19,7 @@ use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
 
 pub(super) fn describe_backup(backup: &Backup) -> String {
-    let Backup { cluster_id, loaded } = backup;
+    let Backup { cluster_id, loaded, .. } = backup;
     let (keys, last) = (counted(loaded.image.map().len(), "key"), loaded.meta.last);
     let program = if loaded.image.program().is_some() { " and the state of a program," } else { "" };
     match backup.is_of_etcd() {

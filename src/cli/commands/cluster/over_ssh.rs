@@ -1,8 +1,9 @@
 //! Runs the commands below `cluster` for nodes on hosts, and prints their results.
 
+use raftctl_archive::rules::lineage::history;
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::plan::action::{Action, SiteAction};
-use raftctl_cluster::plan::site::{Route, Site};
+use raftctl_cluster::plan::site::{Route, Site, SiteState};
 use raftctl_cluster::plan::{FileGoal, Goal, Observed, has_created};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::raftctl;
@@ -27,8 +28,23 @@ use crate::terminal::plan::{self, Plan};
 use crate::text::setting::settings_of;
 use crate::text::typed_line::TypedLine;
 
-pub(super) fn up(context: &Context, request: &Request, description: &Description) -> Result<Exit, Failure> {
-    let (arguments, spec) = (&request.arguments, &description.spec);
+pub(super) fn up(context: &Context, request: Request) -> Result<Exit, Failure> {
+    let machines = connect(context, &request)?;
+    let is_empty =
+        machines.fleet().hosts.sites.iter().all(|site| !site.answers() || matches!(site.state, SiteState::Empty));
+    if !request.restores_by_itself() || !is_empty || history(&machines.folders()?, &request.cluster.name).is_empty() {
+        return apply(context, &request, &machines);
+    }
+    // The context names the lost hosts, and only a confirmation gives them up.
+    let has_context = machines.fleet().hosts.context_id.is_some();
+    drop(machines);
+    let request = request.restoring(context, has_context)?;
+    apply(context, &request, &connect(context, &request)?)
+}
+
+fn connect<'a>(context: &'a Context, request: &'a Request) -> Result<HostMachines<'a>, Failure> {
+    let arguments = &request.arguments;
+    let spec = &request.description.as_ref().expect("only a file has hosts").spec;
     refuse_options(request)?;
     let options = Options {
         file: Some(spec),
@@ -37,16 +53,23 @@ pub(super) fn up(context: &Context, request: &Request, description: &Description
         yes: arguments.yes,
         backup: request.unpacked.as_ref().map(|(path, _)| path.as_path()).or(arguments.restore.as_deref()),
         backup_contents: request.backup.as_ref().map(describe_backup),
+        restored: request.backup.as_ref().map(|backup| (backup, &request.lookout)),
+        wants_copy: arguments.copy,
     };
-    let machines = HostMachines::connect(context, &spec.cluster, request.goal(), options)?;
+    HostMachines::connect(context, &spec.cluster, request.goal(), options)
+}
+
+fn apply(context: &Context, request: &Request, machines: &HostMachines<'_>) -> Result<Exit, Failure> {
+    let arguments = &request.arguments;
+    let spec = &request.description.as_ref().expect("only a file has hosts").spec;
     if !arguments.dry_run {
         let (round, done) = machines.run()?;
         machines.print_remarks(&round);
-        return print_cluster(context, &machines, &done).map(|()| Exit::Done);
+        return print_cluster(context, machines, &done).map(|()| Exit::Done);
     }
     let (round, shown, _) = machines.preview()?;
     if !has_created(&round.plan.actions) {
-        return show_change(context, &shown, &comparison(&machines, &round)?);
+        return show_change(context, &shown, &comparison(machines, &round)?);
     }
     let mut placed = spec.clone();
     for node in &mut placed.nodes {

@@ -10,13 +10,14 @@ use raftctl_cluster::plan::witness::{NamedWitness, voter_sets};
 use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::shared_settings::{Shared, with_changes};
-use raftctl_cluster::spec::{self, Source, Spec};
+use raftctl_cluster::spec::{self, RestorePolicy, Source, Spec};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_kv::codec::Settings;
 use raftctl_recovery::archives::is_archive;
+use raftctl_recovery::lookout::Lookout;
 use raftctl_storage::snapshot_file::write_backup;
 use raftctl_transport::identity::Declarations;
 
@@ -24,7 +25,7 @@ use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::connection::earlier_state::backup_for_new;
+use crate::connection::earlier_state::{Wanted, backup_for_new};
 use crate::hosts::access::saved_context;
 use crate::local::clusters::file_of;
 use crate::targets::saved_contexts;
@@ -47,35 +48,63 @@ pub(super) struct Request {
     pub(super) backup: Option<Backup>,
     /// That backup as a file for hosts, with its temporary directory, if it comes from an archive.
     pub(super) unpacked: Option<(PathBuf, TemporaryDirectory)>,
+    /// For the cluster of that backup.
+    pub(super) lookout: Lookout,
     pub(super) arguments: Args,
 }
 
 impl Request {
     /// Reads everything that the arguments name. The backup is read, too, before anything is changed.
     pub(super) fn read(context: &Context, home: &Path, arguments: Args) -> Result<Request, Failure> {
-        let (cluster, mut description) = wanted_cluster(context, home, &arguments)?;
-        let restored = arguments.restore.as_deref();
-        if restored.is_none() && arguments.earlier.is_used() {
+        let (cluster, description) = wanted_cluster(context, home, &arguments)?;
+        if arguments.restore.is_none() && arguments.earlier.is_used() {
             return Err(Failure::new(Code::Usage, "--at, --before and --logs need --restore")
                 .cause("they select the point in time that a new cluster is restored to")
                 .fix(("to restore keys in a running cluster, use ", raftctl("restore").with("--help"))));
         }
-        let spec = description.as_ref().map(|description| &description.spec);
-        let read = |place| backup_for_new(context, place, &arguments.earlier, spec, arguments.program.as_deref());
-        let mut backup = restored.map(read).transpose()?;
-        let needs_file = spec.is_some_and(Spec::has_hosts) && restored.is_some_and(is_archive);
-        let unpacked = backup.as_mut().filter(|_| needs_file).map(save_for_hosts).transpose()?;
-        if let (Some(description), Some(backup)) = (&mut description, &backup)
-            && restored.is_some_and(is_archive)
-        {
-            description.spec.inherited = Some(inherited_settings(&description.spec, backup)?);
+        Request { cluster, description, backup: None, unpacked: None, lookout: Lookout::default(), arguments }
+            .with_backup(context)
+    }
+
+    /// Whether an empty cluster would begin with the archive of its name, if there is one.
+    pub(super) fn restores_by_itself(&self) -> bool {
+        let is_automatic = |spec: &Spec| spec.looks_for_archive() && spec.restore == RestorePolicy::Auto;
+        self.backup.is_none()
+            && !self.arguments.fresh
+            && self.description.as_ref().is_some_and(|one| is_automatic(&one.spec))
+    }
+
+    /// The same request with `--restore` and the address in the file. With `is_fresh`, also with `--fresh`.
+    pub(super) fn restoring(mut self, context: &Context, is_fresh: bool) -> Result<Request, Failure> {
+        let description = self.description.as_mut().expect("only a file asks for a restore");
+        description.is_fresh = is_fresh;
+        self.arguments.fresh = is_fresh;
+        self.arguments.restore = description.spec.backup().to.map(PathBuf::from);
+        context.printer.note(format_args!("{} has an archive, and `backup.restore` is `auto`", self.cluster.name));
+        self.with_backup(context)
+    }
+
+    fn with_backup(mut self, context: &Context) -> Result<Request, Failure> {
+        let Some(place) = self.arguments.restore.as_deref() else { return Ok(self) };
+        let spec = self.description.as_ref().map(|description| &description.spec);
+        let wanted = Wanted {
+            name: &self.cluster.name,
+            file: spec,
+            program: self.arguments.program.as_deref(),
+            is_copy: self.arguments.copy,
+            has_external_ca: self.arguments.external_ca,
+        };
+        let (mut backup, lookout) = backup_for_new(context, place, &self.arguments.earlier, wanted)?;
+        if let Some(description) = self.description.as_mut().filter(|_| is_archive(place)) {
+            self.unpacked = description.spec.has_hosts().then(|| save_for_hosts(&mut backup)).transpose()?;
+            description.spec.inherited = Some(inherited_settings(&description.spec, &backup)?);
         }
-        Ok(Request { cluster, description, backup, unpacked, arguments })
+        Ok(Request { backup: Some(backup), lookout, ..self })
     }
 
     pub(super) fn goal(&self) -> Goal {
         let Some(description) = self.description.clone() else { return Goal::Running(Vec::new()) };
-        let backup = self.backup.as_ref().map(|Backup { cluster_id, loaded }| {
+        let backup = self.backup.as_ref().map(|Backup { cluster_id, loaded, takeover }| {
             // The new cluster needs a witness at another address anyway.
             let witness =
                 loaded.meta.config.witness().filter(|_| description.spec.witness.is_none()).map(str::to_owned);
@@ -90,6 +119,7 @@ impl Request {
                 witness: NamedWitness::in_config(*cluster_id, &loaded.meta.config),
                 digest: format!("{:016x}", loaded.meta.digest),
                 settings: Shared { settings: loaded.settings.clone(), witness, declarations }.facts(),
+                predecessors: takeover.predecessors(),
             }
         });
         Goal::File(Box::new(FileGoal {

@@ -12,6 +12,7 @@ use raftctl_cluster::local_sites::{self, record_failure};
 use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::order::NodeUpdate;
+use raftctl_cluster::plan::action::TakeoverCheck;
 use raftctl_cluster::plan::action::{Action, Check, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
 use raftctl_cluster::plan::comparison::needs_stored_config;
 use raftctl_cluster::plan::finding::{Question, Refusal};
@@ -23,6 +24,7 @@ use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{applied, keep_running, make, newcomers, process};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_recovery::archives::folders_in;
 use raftctl_recovery::archives::{ArchiveEnd, check_store};
 
 use super::check::{check, check_backup_survives, not_for_this_cluster};
@@ -32,6 +34,7 @@ use super::request::Request;
 use super::supervision::Supervision;
 use crate::Context;
 use crate::connection::{leadership, old_witness};
+use crate::local::clusters::archive::{mark_archive, refuse_empty};
 use crate::local::clusters::findings::{Findings, difference, general_refusal, general_warning};
 use crate::local::clusters::{self, ClusterOperator, context_of, deletion, losses, read_record, work_failure};
 use crate::processes::interrupt::Interrupt;
@@ -245,6 +248,17 @@ impl<'a> ThisMachine<'a> {
         nodes.iter().try_for_each(|node| clusters::retire(self.context, node, purge))
     }
 
+    fn check_takeover(&self, wanted: &TakeoverCheck) -> Result<(), Failure> {
+        let Some(Request { backup: Some(backup), lookout, .. }) = self.request else {
+            return Err(self.refusal(&Refusal::WrongPlacement));
+        };
+        if backup.takeover.is_successor() {
+            lookout.refuse_living(self.context, &wanted.ended)?;
+        }
+        self.findings.add_takeover(self.context, &self.cluster.name, &backup.takeover, Some(backup));
+        Ok(())
+    }
+
     /// Records the path of the cluster file.
     fn save_path(&self) -> Result<(), Failure> {
         let directory = &self.cluster.directory;
@@ -317,6 +331,8 @@ impl Backend for ThisMachine<'_> {
                 }
                 Ok(())
             }
+            Check::NoArchive => refuse_empty(&folders_in(&description.spec.backup(), None)?, &description.spec),
+            Check::Takeover(wanted) => self.check_takeover(wanted),
             Check::BackupFile { .. } => Err(self.refusal(&Refusal::WrongPlacement)),
         }
     }
@@ -343,6 +359,7 @@ impl Backend for ThisMachine<'_> {
                 keep_running::forget(directory).map_err(|error| unusable(directory, &error))?;
                 clusters::stop_cluster(self.context, self.cluster)?;
             }
+            SiteAction::MarkArchive(_) => mark_archive(self.context, self.cluster),
             SiteAction::Create(new) => self.create(new)?,
             SiteAction::SaveFiles { files, .. } => {
                 applied::save(directory, files).map_err(|error| record_failure(&error))?;

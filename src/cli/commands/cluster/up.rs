@@ -4,7 +4,9 @@
 
 use std::path::Path;
 
+use raftctl_archive::rules::lineage::history;
 use raftctl_cluster::waiting::Waiting;
+use raftctl_recovery::archives::folders_in;
 
 use super::check::refuse_existing;
 use super::remembered::note_edited_file;
@@ -37,11 +39,14 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     if arguments.all {
         return up_all::run(context, &home, &arguments);
     }
-    let request = Request::read(context, &home, arguments)?;
-    let Request { cluster, description, arguments, .. } = &request;
-    if let Some(description) = description.as_ref().filter(|description| description.spec.has_hosts()) {
-        return over_ssh::up(context, &request, description);
+    let mut request = Request::read(context, &home, arguments)?;
+    if request.description.as_ref().is_some_and(|description| description.spec.has_hosts()) {
+        return over_ssh::up(context, request);
     }
+    if has_archive_to_restore(&home, &request)? {
+        request = request.restoring(context, false)?;
+    }
+    let Request { cluster, description, arguments, .. } = &request;
     Waiting::refuse(&home, &cluster.name)?;
     crate::targets::joined::refuse_managed(cluster)?;
     if arguments.file.is_none() && arguments.name.is_none() {
@@ -70,6 +75,14 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     }
     drop(machine);
     up_here::run(context, request, driver, round, lock)
+}
+
+fn has_archive_to_restore(home: &Path, request: &Request) -> Result<bool, Failure> {
+    let is_new = selection::find(home, &request.cluster.name).is_none();
+    let Some(description) = request.description.as_ref().filter(|_| is_new && request.restores_by_itself()) else {
+        return Ok(false);
+    };
+    Ok(!history(&folders_in(&description.spec.backup(), None)?, &request.cluster.name).is_empty())
 }
 
 fn lock_cluster(home: &Path, cluster: &LocalCluster) -> Result<Lock, Failure> {

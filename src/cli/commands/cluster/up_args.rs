@@ -95,6 +95,10 @@ pub struct Args {
     #[command(flatten)]
     pub earlier: LogsArgs,
 
+    /// Restore a copy, which refuses the clients of the old cluster; for a drill, or after a theft
+    #[arg(long, requires = "restore")]
+    pub copy: bool,
+
     /// Binary for the hosts of a new cluster, if they cannot run this one; repeatable [default: this one]
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, requires = "file")]
     pub binary: Vec<PathBuf>,
@@ -107,7 +111,7 @@ pub struct Args {
     #[arg(long)]
     pub purge: bool,
 
-    /// Delete existing data first (asks for confirmation)
+    /// Delete existing data first (asks for confirmation), and start empty even beside an archive
     #[arg(long)]
     pub fresh: bool,
 

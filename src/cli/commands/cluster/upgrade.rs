@@ -76,7 +76,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         only_looks: arguments.dry_run,
         yes: arguments.yes,
         backup: arguments.backup.as_deref(),
-        backup_contents: None,
+        ..Options::default()
     };
     let machines = HostMachines::connect(context, &cluster, goal, options)?;
     let binaries = || machines.say(|words| words.who_runs_what());

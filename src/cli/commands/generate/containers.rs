@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use raftctl_cluster::declared;
-use raftctl_cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, Spec, is_shared};
+use raftctl_cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, RestorePolicy, Spec, is_shared};
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
@@ -115,7 +115,13 @@ fn cluster_file(spec: &Spec, nodes: &[(&NodeSpec, String, Option<String>)]) -> (
     let (common, facts) = (node_settings(&spec.common), spec.facts());
     let is_given = |key: &str| spec.given.contains(key) && is_shared(key) && !declared::is_key(key);
     let shared = facts.iter().filter(|(key, _)| is_given(key)).map(|(key, value)| (key.as_str(), value.clone()));
-    let mut settings = lines(shared.chain(common.clone()));
+    // An image of an older version does not know this key.
+    let restore = match spec.restore {
+        RestorePolicy::Manual => None,
+        RestorePolicy::Auto => Some(("backup.restore", "auto".to_owned())),
+        RestorePolicy::Never => Some(("backup.restore", "never".to_owned())),
+    };
+    let mut settings = lines(shared.chain(common.clone()).chain(restore));
     settings.extend(spec.declarations.iter().map(|declarations| declared::yaml(declarations).trim_end().to_owned()));
     let settings = settings.join("\n");
     let (mut text, mut summed) = (format!("cluster: \"{}\"\n{settings}\nnodes:\n", spec.cluster), settings);

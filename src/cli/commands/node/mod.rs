@@ -5,9 +5,11 @@ use std::path::PathBuf;
 use raftctl_cluster::make::AUTHORITY_DIRECTORY;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{MemberRole, NodeSpec, Spec};
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::Supervision;
 use raftctl_raft::ENTRY_VERSION_NEWEST;
+use raftctl_recovery::archives::{folders_in, refuse_history};
 use raftctl_storage::layout::NodeFile;
 
 use crate::Context;
@@ -158,6 +160,15 @@ fn cluster_of<'a>(context: &'a Context, file: Option<&'a Spec>) -> &'a str {
     context.global.cluster.as_deref().or(file.map(|file| file.cluster.as_str())).unwrap_or(CLUSTER_DEFAULT)
 }
 
+fn refuse_empty(file: &Spec, cluster: &str) -> Result<(), Failure> {
+    let section = file.backup();
+    refuse_history(&folders_in(&section, None)?, &section, cluster).map_err(|failure| {
+        let restore =
+            raftctl("snapshot restore").with(format_args!("ADDRESS --key-file FILE --new-cluster {cluster} …"));
+        failure.fix(("restore it: ", restore, "\nto start empty, set `backup.restore: never`"))
+    })
+}
+
 /// Creates a cluster whose first node is this one, and prints the next steps.
 fn bootstrap(context: &Context, arguments: &Args) -> Result<(), Failure> {
     let name = arguments.name.as_deref().expect("the flag requires a name");
@@ -168,6 +179,7 @@ fn bootstrap(context: &Context, arguments: &Args) -> Result<(), Failure> {
     }
     let name_in_file = file.as_ref().map(|file| file.cluster.as_str());
     let cluster = cluster_of(context, file.as_ref());
+    file.iter().filter(|file| file.looks_for_archive()).try_for_each(|file| refuse_empty(file, cluster))?;
     let (directory, external_ca) = (arguments.data_dir.as_path(), arguments.external_ca);
     let shared = file.as_ref().map(|file| file.settings.clone()).unwrap_or_default();
     let declarations = file.as_ref().and_then(|file| file.declarations.clone());

@@ -1,5 +1,6 @@
 //! `node --secret`: starts what `raftctl_pods` does for a node, prints its events, and runs the node.
 
+use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +8,9 @@ use std::time::Duration;
 use raftctl_admin::LocalFacts;
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::make::Backup;
 use raftctl_cluster::place;
+use raftctl_cluster::spec::RestorePolicy;
 use raftctl_cluster::waiting::DAMAGE_FIX;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -18,6 +21,7 @@ use raftctl_pods::duties::Duties;
 use raftctl_pods::forming::{self, DataSource, REMINDER_INTERVAL, WaitingNote};
 use raftctl_pods::group::Group;
 use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop};
+use raftctl_recovery::archives::{folders_in, refuse_history};
 use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::Signal;
 
@@ -25,8 +29,10 @@ use super::{Args, group};
 use crate::Context;
 use crate::base::arguments::{Environment, GlobalArguments};
 use crate::base::files::refuse_used;
+use crate::connection::earlier_state::{LogsArgs, Wanted, backup_for_new};
 use crate::connection::new_member::{self, Place};
 use crate::connection::{admin, admin_events, remote};
+use crate::local::clusters::findings::Findings;
 use crate::local::file_access::access_advice;
 use crate::local::node_process::{self, remember_in, save_other_hosts};
 use crate::processes::signals::Signals;
@@ -48,11 +54,15 @@ pub(super) fn run(context: &Context, arguments: &Args, secret: &Path, speaks: u1
         pre_stop::wait(&pod, async || remote::open(&selected, None).await);
         return Ok(Exit::Done);
     }
-    run_node(&pod, &NewNode { context, group: &pod.group, flags: &flags, speaks }, !arguments.no_create)
+    run_node(
+        &pod,
+        &NewNode { context, group: &pod.group, flags: &flags, speaks, restored: RefCell::default() },
+        !arguments.no_create,
+    )
 }
 
 fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit, Failure> {
-    let NewNode { context, group, flags, speaks } = *node;
+    let NewNode { context, group, flags, speaks, .. } = *node;
     let directory = &group.directory;
     let duties = Duties::watch_secret(pod)?;
     // A file that cannot be examined must count neither as missing nor as damaged.
@@ -121,13 +131,40 @@ struct NewNode<'a> {
     flags: &'a NodeFlags,
     /// The newest version of log entries that the node supports.
     speaks: u16,
+    /// The state of the archive, if the cluster is to begin with it.
+    restored: RefCell<Option<Backup>>,
 }
 
 impl DataSource for NewNode<'_> {
+    fn prepare(&self) -> Result<(), Failure> {
+        let Group { cluster, directory, file, .. } = self.group;
+        let Some(file) = file.as_ref().filter(|file| file.looks_for_archive()) else { return Ok(()) };
+        let section = file.backup();
+        let folders = folders_in(&section, Some(&layout::identity_dir(directory)))?;
+        let Err(refusal) = refuse_history(&folders, &section, cluster) else { return Ok(()) };
+        if file.restore != RestorePolicy::Auto {
+            return Err(refusal
+                .fix("to restore it, set `backup.restore: auto` in the cluster file; to start empty, set `never`"));
+        }
+        let wanted = Wanted { name: cluster, file: Some(file), program: None, is_copy: false, has_external_ca: false };
+        let place = section.to.as_deref().unwrap_or_default();
+        let (backup, lookout) = backup_for_new(self.context, Path::new(place), &LogsArgs::default(), wanted)?;
+        if backup.takeover.is_successor() {
+            let fix = "stop the nodes of that cluster, or give this one another name or another `backup.to`";
+            lookout.refuse_living(self.context, &[]).map_err(|failure| failure.fix(fix))?;
+        }
+        Findings::default().add_takeover(self.context, cluster, &backup.takeover, Some(&backup));
+        self.restored.replace(Some(backup));
+        Ok(())
+    }
+
     fn create(&self) -> Result<(), Failure> {
         let Group { cluster, name, directory, file, .. } = self.group;
         let settings = &node_settings::of_node_in(self.context, self.flags, file.as_ref(), Some(name), None)?;
-        let shared = file.as_ref().map(|file| file.settings.clone()).unwrap_or_default();
+        let backup = self.restored.take();
+        // The values that the file sets are applied once the node runs.
+        let of_backup = backup.as_ref().map(|backup| backup.loaded.settings.clone());
+        let shared = of_backup.or_else(|| file.as_ref().map(|file| file.settings.clone())).unwrap_or_default();
         let entry_version = self.speaks;
         let declarations = file.as_ref().and_then(|file| file.declarations.clone());
         let first = SingleNode {
@@ -138,11 +175,12 @@ impl DataSource for NewNode<'_> {
             declarations,
             directory,
             external_ca: false,
-            backup: None,
+            backup: backup.as_ref(),
             entry_version,
         };
         make_single_node(self.context, &first)?;
-        self.context.printer.note(format_args!("no peer has a cluster, so {name} has created {cluster}"));
+        let verb = if backup.is_some() { "restored" } else { "created" };
+        self.context.printer.note(format_args!("no peer has a cluster, so {name} has {verb} {cluster}"));
         Ok(())
     }
 

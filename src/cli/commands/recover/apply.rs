@@ -15,6 +15,7 @@ use super::read_plan;
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
+use crate::local::clusters::findings::Findings;
 use crate::local::clusters::losses;
 use crate::targets::new_cluster::{creation_failure, exists};
 use crate::targets::{saved_contexts, selection};
@@ -59,6 +60,10 @@ pub struct Args {
     #[arg(long, value_name = "COMMAND", value_hint = clap::ValueHint::CommandString)]
     pub program: Option<String>,
 
+    /// Create a copy, which refuses the clients of the old cluster; for a drill, or after a theft
+    #[arg(long)]
+    pub copy: bool,
+
     /// Show the plan without changing anything
     #[arg(long)]
     pub dry_run: bool,
@@ -82,6 +87,7 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         data_dir: &arguments.data_dir,
         new_data_dir: arguments.new_data_dir.as_deref(),
         program: arguments.program.as_deref(),
+        wants_copy: arguments.copy,
     };
     let recovery = Recovery::new(context, request, survivor)?;
     let on_open_witness = |address: &str, cause: &str| warn_of_open_witness(context, address, cause);
@@ -100,6 +106,8 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         None => {}
     }
     let new_node = recovery.check(arguments.dry_run)?;
+    let backup = recovery.backup();
+    Findings::default().add_takeover(context, &cluster, &backup.takeover, Some(&backup));
     let closing = warn_of_witnesses(context, recovery.questions());
     let dropped = recovery.warn_of_losses();
     let mut steps = steps((&directory, &new_node.directory), &recovery.survivor, &recovery.old_directories);

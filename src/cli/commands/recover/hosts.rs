@@ -30,6 +30,10 @@ pub struct Args {
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, requires = "file")]
     pub binary: Vec<PathBuf>,
 
+    /// Create a copy, which refuses the clients of the old cluster; for example after a theft
+    #[arg(long, requires = "file")]
+    pub copy: bool,
+
     /// Show the plan without changing anything
     #[arg(long, requires = "file")]
     pub dry_run: bool,
@@ -57,7 +61,8 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
         only_looks: arguments.dry_run,
         yes: arguments.yes,
         backup: arguments.backup.as_deref(),
-        backup_contents: None,
+        wants_copy: arguments.copy,
+        ..Options::default()
     };
     let machines = HostMachines::connect(context, &spec.cluster, goal, options)?;
     if arguments.dry_run {

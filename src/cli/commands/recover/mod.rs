@@ -72,7 +72,8 @@ Use this only if a majority of the voters is lost for good: entries that only th
 they were acknowledged. As long as a majority still exists, start it instead.
 
 With FILE, it reads all survivors over SSH, shows what may be lost, and asks. It then builds the cluster of the file
-from the newest data, and deletes nothing. If this is interrupted, run the same command again.
+from the newest data, and deletes nothing. Applications keep their certificates. If this is interrupted, run the same
+command again.
 
 The subcommands are for machines that were set up by hand. docs/emergencies/lost-quorum.md has the steps, also for pods.")]
 #[group(id = "RecoverArgs")]

@@ -4,10 +4,11 @@
 use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::takeover::list_of_clients;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
-use raftctl_recovery::earlier_state::{ProgramUse, in_archive, in_directories};
+use raftctl_recovery::earlier_state::{ProgramUse, handover_of, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::BackupLabel;
 use raftctl_storage::snapshot_file::write_backup;
 
@@ -40,6 +41,12 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let position = found.position();
     let from = found.from.clone();
     let warnings = print_doubts(context, &found);
+    // An identity that cannot be read must not keep the data from being saved.
+    if let Ok(Some(handover)) = handover_of(&arguments.from, found.state.cluster_id)
+        && !handover.known.is_empty()
+    {
+        context.printer.note(format_args!("the cluster has these clients:{}", list_of_clients(&handover)));
+    }
     let label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);
     let backup = found.into_backup();
     let temporary = Temporary::beside(place);

@@ -11,6 +11,7 @@ use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::joined::make_room;
 use raftctl_cluster::make::Backup;
+use raftctl_cluster::takeover::{Wishes, combine};
 use raftctl_cluster::waiting::Waiting;
 use raftctl_cluster::{private_file, process};
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -20,8 +21,9 @@ use raftctl_recovery::waiting_node::FirstNode;
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
-use crate::connection::earlier_state::{LogsArgs, backup_for_new};
+use crate::connection::earlier_state::{LogsArgs, Wanted, backup_for_new};
 use crate::local::clusters;
+use crate::local::clusters::findings::Findings;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
@@ -48,8 +50,9 @@ Examples:
   # on a server, with your own hosts and paths:
   raftctl snapshot restore backup.snap --data-dir /srv/raft/n1 --name n1 --listen 10.0.0.7:7101
 
-The result is always a new cluster with its own certificate authority, which nodes and clients of the old one cannot
-use. Keys keep their values and revisions, and the cluster keeps its `raft:` and `limits:`. New revisions are higher
+The result is always a new cluster, which no node of the old one can join. From an encrypted archive or the directory
+of a voter, and with the old name in --new-cluster, it is a successor, and accepts the old clients. Otherwise it is a
+copy. Keys keep their values and revisions, and the cluster keeps its `raft:` and `limits:`. New revisions are higher
 than any revision of the old cluster. To restore several nodes, use `cluster up FILE --restore`.")]
 pub struct RestoreArgs {
     /// Backup written by `snapshot save` or by `etcdctl snapshot save`, a snapshot of a node, or the directory of a node; `-` is stdin
@@ -83,6 +86,14 @@ pub struct RestoreArgs {
     /// Name of the new cluster
     #[arg(long, value_name = "CLUSTER", default_value = DEFAULT_NAME, value_parser = cluster_name)]
     pub new_cluster: String,
+
+    /// Restore a copy, which refuses the clients of the old cluster; for a drill, or after a theft
+    #[arg(long)]
+    pub copy: bool,
+
+    /// Read from stdin whether the new cluster is a successor; for the agent on a host
+    #[arg(long, hide = true)]
+    pub takeover_on_stdin: bool,
 }
 
 pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Failure> {
@@ -90,13 +101,8 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     let first = FirstNode { cluster: &arguments.new_cluster, name: &arguments.name, directory: &arguments.data_dir };
     let waiting = first.check(&home, context.global.timeout)?;
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;
-    let backup = backup_for_new(
-        context,
-        piped.as_ref().map_or(&arguments.file, Temporary::path),
-        &arguments.earlier,
-        None,
-        arguments.program.as_deref(),
-    )?;
+    let backup =
+        read_backup(context, arguments, piped.as_ref().map_or(&arguments.file, Temporary::path), waiting.as_ref())?;
     let (listen, advertise) = (Some(arguments.listen.to_string()), arguments.advertise.clone());
     let given = NodeFlags { listen, advertise, ..NodeFlags::default() };
     let settings = node_settings::of_node(context, &given, None, None, None)?;
@@ -133,14 +139,47 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
             std::thread::sleep(POLL_INTERVAL);
         }
         context.printer.note(format_args!("{name} was waiting, and starts by itself. {reason}"));
-        context.printer.alert(
-            "members of the old cluster stay in it, also stopped ones, and a majority of them accepts writes; \
+        if backup.takeover.is_successor() {
+            context.printer.note("members of the old cluster set their data aside when they meet it, and join it");
+        } else {
+            context.printer.alert(
+                "members of the old cluster stay in it, also stopped ones, and a majority of them accepts writes; \
             `raftctl status` names those that run. All other peers join, so keep their data",
-        );
+            );
+        }
     } else if context.printer.is_table() {
         context.printer.note(format_args!("start it: raftctl cluster start {name} --cluster {cluster}"));
     }
     Ok(Exit::Done)
+}
+
+/// Reads the backup, and decides whether it makes a successor.
+fn read_backup(
+    context: &Context,
+    arguments: &RestoreArgs,
+    place: &Path,
+    waiting: Option<&Waiting>,
+) -> Result<Backup, Failure> {
+    let (name, program) = (arguments.new_cluster.as_str(), arguments.program.as_deref());
+    let wanted = Wanted { name, file: None, program, is_copy: arguments.copy, has_external_ca: false };
+    let (mut backup, lookout) = backup_for_new(context, place, &arguments.earlier, wanted)?;
+    if arguments.takeover_on_stdin {
+        let takeover = serde_json::from_reader(std::io::stdin().lock());
+        let takeover = takeover.map_err(|error| Failure::new(Code::Usage, "cannot read stdin").because(&error))?;
+        return Ok(Backup { takeover, ..backup });
+    }
+    // In a container, the survivors have given the waiting node what a backup file lacks.
+    let handovers = waiting.iter().flat_map(|waiting| &waiting.handovers);
+    let handover = combine(handovers.filter(|handover| handover.cluster_id == backup.cluster_id).cloned().collect());
+    if let Some(handover) = handover {
+        backup.takeover =
+            backup.takeover.with_survivors(handover, Wishes { copy: arguments.copy, ..Wishes::default() });
+    }
+    if backup.takeover.is_successor() {
+        lookout.refuse_living(context, &[])?;
+    }
+    Findings::default().add_takeover(context, name, &backup.takeover, Some(&backup));
+    Ok(backup)
 }
 
 /// Copies stdin to a file, because a backup is read more than once.

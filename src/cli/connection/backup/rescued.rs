@@ -150,7 +150,7 @@ fn backup(rescued: Rescued, settings: &Settings) -> Backup {
         link: 0,
         log_bytes: 0,
     };
-    Backup { cluster_id: ETCD_CLUSTER, loaded: Loaded { meta, settings: settings.clone(), image: rescued.state } }
+    Backup::new(ETCD_CLUSTER, Loaded { meta, settings: settings.clone(), image: rescued.state })
 }
 
 /// The verdict in words.

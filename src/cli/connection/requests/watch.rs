@@ -7,7 +7,7 @@ use raftctl_client::{Aim, Call, Client, Completion, Initial, Watcher};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::{Consistency, KeyChange, Keys, RequestBody, State};
 use raftctl_kv::codec::text::values::{self, as_text, event_word};
-use raftctl_raft::Index;
+use raftctl_raft::{ClusterId, Index};
 use serde::Serialize;
 
 use crate::Context;
@@ -32,7 +32,8 @@ Examples:
 
 Changes are printed in order, without gaps or duplicates, even if nodes fail. Without --from or --initial, only new
 changes are printed. Runs until Ctrl-C, --count or --timeout; exits with 5 if the timeout expires before --count
-changes, or with 4 if a read fails at that point, because changes may have been missed.")]
+changes, or with 4 if a read fails at that point, because changes may have been missed. After a recovery or a restore,
+the watch warns that the history has a break, and prints the current keys as --initial does.")]
 pub struct Args {
     /// Key to watch
     #[arg(value_name = "KEY", allow_negative_numbers = true, add = facts::Offer::Keys)]
@@ -106,8 +107,9 @@ pub async fn follow_until_finished(context: &Context, arguments: &Args, client: 
     };
     let started = Instant::now();
     let Beginning { after, initial } = begin(context, arguments, client, keys.clone()).await?;
+    let cluster = client.serving_cluster();
     let (watcher, left) = (Watcher::new(keys.clone(), after, arguments.prev), arguments.count.unwrap_or(u64::MAX));
-    let mut watch = Watch { context, arguments, watcher, initial, left };
+    let mut watch = Watch { context, arguments, keys: keys.clone(), cluster, watcher, initial, left };
     let time_left = context.global.timeout.map(|timeout| timeout.saturating_sub(started.elapsed()));
     tokio::select! {
         outcome = watch.follow(client) => outcome?,
@@ -131,6 +133,9 @@ pub async fn follow_until_finished(context: &Context, arguments: &Args, client: 
 struct Watch<'a> {
     context: &'a Context,
     arguments: &'a Args,
+    keys: Keys,
+    /// The cluster whose revisions the watcher has.
+    cluster: ClusterId,
     watcher: Watcher,
     initial: Option<Initial>,
     /// Number of changes that are still wanted.
@@ -161,6 +166,18 @@ async fn begin(context: &Context, arguments: &Args, client: &mut Client, keys: K
         context.printer.note(format_args!("watching from revision {}", at.next()));
         return Ok(Beginning { after: at, initial: None });
     }
+    print_present(context, arguments, client, keys).await
+}
+
+async fn print_present(
+    context: &Context,
+    arguments: &Args,
+    client: &mut Client,
+    keys: Keys,
+) -> Result<Beginning, Failure> {
+    let failed = |error| remote::failure("the watch", &error);
+    let (consistency, at_least) = (arguments.reading.consistency, Index(arguments.reading.at_least.unwrap_or(0)));
+    let timeout = context.timeout_or(remote::REQUEST_TIMEOUT);
     let (mut initial, mut count) = (Initial::new(keys), 0);
     while let Some((query, reached)) = initial.question() {
         let ask = RequestBody::Read { query, consistency, at_least: at_least.max(reached) };
@@ -184,6 +201,11 @@ impl Watch<'_> {
         while self.left > 0 {
             let Call { ask, aim, deadline, .. } = self.watcher.call(0, Instant::now());
             let result = client.call(ask, aim, deadline.saturating_duration_since(Instant::now())).await;
+            if client.serving_cluster() != self.cluster {
+                self.begin_again(client).await?;
+                is_silent = false;
+                continue;
+            }
             let changes = match self.watcher.take(Completion { token: 0, result }) {
                 Err(error) if error.may_retry() => {
                     if !core::mem::replace(&mut is_silent, true) {
@@ -198,6 +220,30 @@ impl Watch<'_> {
             }
             self.print_new(&changes)?;
         }
+        Ok(())
+    }
+
+    /// Continues in the cluster that has replaced the watched one.
+    async fn begin_again(&mut self, client: &mut Client) -> Result<(), Failure> {
+        let printer = &self.context.printer;
+        let Beginning { after, initial } = loop {
+            self.cluster = client.serving_cluster();
+            printer.alert(format_args!(
+                "the cluster {} has replaced the watched one, and may lack changes that were printed; only the keys \
+                 that follow exist now",
+                self.cluster
+            ));
+            if !printer.is_table() {
+                printer.item("raftctl.watch-break/v1", &serde_json::json!({"cluster_id": self.cluster.to_string()}))?;
+            }
+            match print_present(self.context, self.arguments, client, self.keys.clone()).await {
+                // The other nodes of the new cluster may still be joining.
+                Err(failure) if failure.exit == Exit::Unavailable => {}
+                begun => break begun?,
+            }
+        };
+        self.watcher = Watcher::new(self.keys.clone(), after, self.arguments.prev);
+        self.initial = initial;
         Ok(())
     }
 

@@ -106,10 +106,14 @@ impl Words<'_> {
                 "clients-locked-out",
                 format!(
                     "the new cluster has its own CA, and refuses all earlier certificates\n\
-                     each application needs a new one: raftctl cert issue --cluster {cluster} --role client --name NAME --out DIR\n\
-                     add the --prefix and --renewable options that its old certificate had\n\
+                     each application needs a new one: raftctl cert issue --cluster {cluster} --all --out DIR\n\
+                     that covers the clients which the file declares\n\
                      other operators get theirs with: raftctl cluster status FILE"
                 ),
+            ),
+            Warning::BackupNotChecked(cause) => (
+                "not-checked",
+                format!("the nodes keep their key and credentials for the backup, which is not checked: {cause}"),
             ),
             Warning::DataInMemory(route) => (
                 "data-in-memory",

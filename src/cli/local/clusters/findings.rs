@@ -5,7 +5,9 @@ use std::cell::RefCell;
 use raftctl_admin::settings::clients_need_upgrade;
 use raftctl_cluster::declared;
 use raftctl_cluster::differences::{Cost, Difference};
+use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 
@@ -52,6 +54,19 @@ impl Findings {
         if !self.notes.borrow().contains(&note) {
             context.printer.note(&note);
             self.notes.borrow_mut().push(note);
+        }
+    }
+
+    /// Says whether the new cluster is a successor or a copy. `backup` is none in a recovery on hosts.
+    pub fn add_takeover(&self, context: &Context, cluster: &str, takeover: &Takeover, backup: Option<&Backup>) {
+        if backup.is_some_and(Backup::is_of_etcd) {
+            return;
+        }
+        let text = takeover.describe(cluster, backup.map(Backup::handover).as_ref());
+        if takeover.is_successor() {
+            self.note_once(context, text);
+        } else {
+            self.add(context, Finding::warning("clients-locked-out", text));
         }
     }
 

@@ -104,7 +104,10 @@ impl Command<'_> {
                 routes.iter().for_each(|route| self.retire_directory(world, &route.node, *purge));
                 Ok(())
             }),
-            SiteAction::Clean(_) | SiteAction::TryBackup { .. } | SiteAction::TryPrograms(_) => self.alive(),
+            SiteAction::Clean(_)
+            | SiteAction::MarkArchive(_)
+            | SiteAction::TryBackup { .. }
+            | SiteAction::TryPrograms(_) => self.alive(),
             other => panic!("a local plan has the action {other:?}"),
         }
     }

@@ -300,6 +300,7 @@ impl Run {
         let Some(at) = world.clusters.len().checked_sub(1).filter(|at| world.works(*at)) else { return };
         let cluster = &world.clusters[at];
         self.backups.borrow_mut().push(BackupFacts {
+            predecessors: Vec::new(),
             cluster_id: cluster_id(at),
             outline: Outline::ending_at(LogId::new(cluster.index, 1)),
             voter_sets: voter_sets(&cluster.config),

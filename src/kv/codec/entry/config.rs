@@ -128,6 +128,7 @@ fn config_to_message(config: &Config) -> ConfigMessage {
         witness: config.witness().unwrap_or_default().to_owned(),
         witness_id: config.witness_id().0,
         declarations: config.extension(Extension::Declarations).unwrap_or_default().to_owned(),
+        origin: config.extension(Extension::Origin).unwrap_or_default().to_owned(),
         label: None,
     }
 }
@@ -166,6 +167,7 @@ fn config_from_message(message: ConfigMessage) -> Result<Config, EntryError> {
     };
     config.set_witness(&message.witness, WitnessId(message.witness_id));
     config.set_extension(Extension::Declarations, &message.declarations);
+    config.set_extension(Extension::Origin, &message.origin);
     Ok(config)
 }
 
@@ -306,6 +308,8 @@ message! { ConfigMessage {
     witness_id: uint64 = 16,
     /// The declared clients, as JSON; empty without any.
     declarations: string = 17,
+    /// The origin of a restored or recovered cluster, as JSON; empty for any other.
+    origin: string = 18,
     /// Only in the header of a backup.
     label: message optional<LabelMessage> = 32,
 } }
@@ -390,6 +394,7 @@ mod tests {
         config.client_urls.insert(NodeId(2), "http://h2".to_owned());
         config.set_witness("file:/witness", WitnessId(u64::MAX - 1));
         config.set_extension(Extension::Declarations, r#"{"clients":{}}"#);
+        config.set_extension(Extension::Origin, r#"{"last":1}"#);
         let settings = Settings::default();
         let mut entry = BytesMut::new();
         encode_config(&config, &settings, &mut entry);

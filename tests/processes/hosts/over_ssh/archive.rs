@@ -11,15 +11,15 @@ use super::WITH_LEARNER;
 use crate::common::{Pipe, is_given, wait_until};
 use crate::hosts::machines::{BINARY, Machines};
 
-const WEED: &str = "/opt/raftctl-beds/seaweedfs/bin/weed";
-const ENDPOINT: &str = "http://10.0.0.254:8333";
+pub const WEED: &str = "/opt/raftctl-beds/seaweedfs/bin/weed";
+pub const ENDPOINT: &str = "http://10.0.0.254:8333";
 const GUIDE: &str = "docs/operate/backups.md";
 
-struct Store(Child);
+pub struct Store(Child);
 
 impl Store {
     /// Creates the bucket `backups`, and the file `credentials`.
-    fn start(machines: &Machines) -> Store {
+    pub fn start(machines: &Machines) -> Store {
         let identity =
             r#"{"name": "test", "credentials": [{"accessKey": "id", "secretKey": "sesame"}], "actions": ["Admin"]}"#;
         machines.write("s3.json", &format!(r#"{{"identities": [{identity}]}}"#));
@@ -99,7 +99,6 @@ fn one_command_restores_a_cluster_after_all_machines_are_lost_under_load() {
     assert!(machines.killed_at_each("recover prod.yaml --yes", &[": created on"]) > 0);
     (1..=3).for_each(|host| drop(machines.on(host, "ls /var/lib/raftctl/prod/identity/backup-key-*")));
     wait_until("the recovered cluster has an archive", || machines.status()["backup"]["verified"].is_string());
-    machines.fails("cluster up prod.yaml --restore s3://backups/raftctl", &["E0446", "3 clusters", "?endpoint="]);
 
     machines.ok("cluster stop n1 --cluster prod");
     machines.ok("submit put late 1 --cluster prod");

@@ -39,12 +39,12 @@ fn a_recovery_keeps_settings_and_old_data_and_takes_in_the_hosts_that_return() {
     );
     let result: Value = serde_json::from_str(&machines.ok("recover prod.yaml --yes -o json").stdout).unwrap();
     assert_eq!(result["source"], "n1");
-    assert_has(&result["warnings"].to_string(), &["writes-lost", "clients-locked-out", "node-missing"]);
+    assert_has(&result["warnings"].to_string(), &["writes-lost", "node-missing"]);
     machines.on(1, "test -d /var/lib/raftctl/prod.*.id1/data");
     assert_has(&machines.ok("config export --cluster prod").stdout, &["max_value_size: 3MiB"]);
 
     machines.bed.ok("on", &["h2"]);
-    machines.fails("cluster up prod.yaml --yes", &["n2 (root@h2): stopped", "E0240"]);
+    machines.fails("cluster up prod.yaml --yes", &["on root@h2 is stopped for good", "E0240"]);
     machines.on(2, "! systemctl is-enabled raftctl-prod-n2");
     machines.bed.ok("on", &["h3"]);
     assert_eq!(machines.colleague("cluster status prod.yaml").exit, 0);
@@ -120,7 +120,8 @@ fn the_lost_node_of_a_recovered_pair_cannot_use_the_old_witness() {
     machines.on(2, "mv /opt/pair /opt/hidden");
     machines.fails("recover prod.yaml", &["E0214", "leave the witness etcds://", "could continue alone"]);
     machines.on(2, "mv /opt/hidden /opt/pair");
-    assert_has(&machines.ok("recover prod.yaml --yes").stderr, &["closed the old witness"]);
+    // A successor would stop the old node before that reads the witness.
+    assert_has(&machines.ok("recover prod.yaml --copy --yes").stderr, &["closed the old witness"]);
 
     machines.bed.ok("on", &["h1"]);
     let log = "journalctl -b -u raftctl-prod-n1; cat /var/lib/raftctl/prod/*.log";

@@ -1,0 +1,108 @@
+//! The two objects that describe a cluster, and not its data: `access` has what a successor needs, and `deleted` says
+//! that the cluster was deleted on purpose. The rules of the archive ignore both.
+
+use std::path::Path;
+
+use raftctl_storage::layout::{self, BackupConfig, NodeFile};
+use raftctl_transport::identity::Handover;
+
+use crate::access::Access;
+use crate::folder::{Folder, FolderName};
+use crate::rules::lineage::FolderFacts;
+use crate::rules::{ArchiveError, Head, Result};
+use crate::seal;
+
+pub const ACCESS: &str = "access";
+pub const DELETED: &str = "deleted";
+
+/// What it means if `mark_deleted` fails.
+pub const NOT_MARKED: &str = "the archive is not marked as deleted, so a new cluster of this name needs --fresh";
+
+impl Folder {
+    /// None in an archive of version 0.3.0.
+    pub fn handover(&self) -> Result<Option<Handover>> {
+        let Some(object) = self.store.get(&self.path_of(ACCESS), 0)? else { return Ok(None) };
+        let unusable = |flaw: String| {
+            let fix = "delete that object to restore a copy, which locks out the clients";
+            ArchiveError::unavailable(format!("{} {flaw}", self.path_of(ACCESS)), fix)
+        };
+        let json =
+            seal::unseal(self.key.as_ref(), self.name.id, ACCESS, object).map_err(|flaw| unusable(flaw.to_string()))?;
+        let mut handover: Handover =
+            serde_json::from_slice(&json).map_err(|error| unusable(format!("is invalid: {error}")))?;
+        // Anybody who can write to the store could have made an unencrypted object.
+        handover.spare.take_if(|_| self.key.is_none());
+        Ok(Some(handover))
+    }
+
+    /// Also takes back a mark of deletion, because the cluster runs.
+    pub(crate) fn put_handover(&self, mut handover: Handover) -> Result<()> {
+        handover.spare.take_if(|_| self.key.is_none());
+        let json = serde_json::to_vec(&handover).expect("a handover is plain data");
+        self.store.put(&self.path_of(ACCESS), seal::seal(self.key.as_ref(), self.name.id, ACCESS, &json)?)?;
+        if self.is_deleted()? {
+            self.store.delete(&self.path_of(DELETED))?;
+        }
+        Ok(())
+    }
+
+    fn is_deleted(&self) -> Result<bool> {
+        Ok(self.store.get(&self.path_of(DELETED), 0)?.is_some())
+    }
+
+    fn path_of(&self, object: &str) -> String {
+        format!("{}/{object}", self.name)
+    }
+
+    /// Fails only if the store does.
+    fn facts(&self) -> Result<FolderFacts> {
+        let mut facts = FolderFacts::new(&self.name.cluster, self.name.id);
+        facts.is_deleted = self.is_deleted()?;
+        match Head::read(self) {
+            Ok(head) => {
+                facts.has_data = !head.spans.is_empty();
+                facts.until_ms = head.until_ms;
+                facts.state = head.state;
+                match self.handover() {
+                    Ok(handover) => facts.origin = handover.and_then(|handover| handover.origin),
+                    Err(error) => facts.problem = Some(error.to_string()),
+                }
+            }
+            Err(error) if error.is_unavailable() => return Err(error),
+            Err(error) => {
+                facts.has_data = !self.store.list(&self.path_of(""), None)?.0.is_empty();
+                facts.problem = Some(error.to_string());
+            }
+        }
+        Ok(facts)
+    }
+}
+
+impl Access {
+    /// All folders in the store.
+    pub fn folders(&self) -> Result<Vec<FolderFacts>> {
+        let mut names = self.address.open()?.names()?;
+        names.sort();
+        let facts = |name: FolderName| {
+            let unreadable = FolderFacts::new(&name.cluster, name.id);
+            // The folder of another cluster may belong to another user.
+            let problem =
+                |error: ArchiveError| FolderFacts { has_data: true, problem: Some(error.to_string()), ..unreadable };
+            Ok(self.open(name)?.facts().unwrap_or_else(problem))
+        };
+        names.iter().filter_map(|name| FolderName::parse(name)).map(facts).collect()
+    }
+}
+
+/// Notes in the archive of the node in `directory` that its cluster is deleted on purpose.
+pub fn mark_deleted(directory: &Path) -> Result<()> {
+    let unreadable = |error| ArchiveError::unavailable(error, "check the directory of the node");
+    let (file, config) =
+        (NodeFile::read(directory).map_err(unreadable)?, BackupConfig::read(directory).map_err(unreadable)?);
+    let access = Access::of(&config, Some(&layout::identity_dir(directory)))?;
+    let folder = access.open(FolderName { cluster: file.cluster, id: file.cluster_id })?;
+    if folder.store.list(&folder.path_of(""), None)?.0.is_empty() {
+        return Ok(());
+    }
+    folder.store.put(&folder.path_of(DELETED), seal::seal(folder.key.as_ref(), folder.name.id, DELETED, &[])?)
+}

@@ -1,0 +1,176 @@
+//! Chooses among the folders of a store. Each restore or recovery begins a new one, and so does each drill.
+//!
+//! A restore follows the chain of clusters that continue each other, to its end. It asks whenever two folders may both
+//! have writes that the user wants.
+
+use raftctl_raft::ClusterId;
+use raftctl_transport::identity::{Origin, as_text};
+use serde::{Deserialize, Serialize};
+
+/// Time for which a copy may outlive a source that was in use beside it, and still count as a drill.
+const DRILL_OUTLIVES_MAX_MS: u64 = 3_600_000;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FolderFacts {
+    pub cluster: String,
+    #[serde(with = "as_text::display")]
+    pub id: ClusterId,
+    /// False until the first snapshot is complete.
+    pub has_data: bool,
+    pub is_deleted: bool,
+    /// `until_ms` and `state` of the head.
+    pub until_ms: u64,
+    pub state: Option<(u64, u64)>,
+    pub origin: Option<Origin>,
+    /// Why its head or its origin cannot be read. The folder may then have anything.
+    pub problem: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Choice<'a> {
+    None,
+    One(&'a FolderFacts),
+    /// Only the user can choose. The newest comes first.
+    Several(Vec<&'a FolderFacts>),
+}
+
+impl FolderFacts {
+    pub fn new(cluster: &str, id: ClusterId) -> FolderFacts {
+        let cluster = cluster.to_owned();
+        FolderFacts {
+            cluster,
+            id,
+            has_data: false,
+            is_deleted: false,
+            until_ms: 0,
+            state: None,
+            origin: None,
+            problem: None,
+        }
+    }
+
+    fn succeeds(&self, earlier: &FolderFacts) -> bool {
+        self.origin.iter().flat_map(|origin| &origin.predecessors).any(|one| one.cluster_id == earlier.id)
+    }
+
+    /// Whether this cluster has taken the place of `earlier`. Without a spare CA, only its name and its time show that.
+    pub fn continues(&self, earlier: &FolderFacts) -> bool {
+        let is_replacement = |origin: &Origin| {
+            let has_same_name = self.cluster == earlier.cluster && origin.source == earlier.id;
+            has_same_name && !origin.is_requested_copy && earlier.until_ms <= origin.began_ms
+        };
+        self.succeeds(earlier) || self.origin.as_ref().is_some_and(is_replacement)
+    }
+
+    /// Whether this copy may have become the real cluster, as after a theft.
+    fn may_replace(&self, source: &FolderFacts) -> bool {
+        let outlived_ms = self.until_ms.saturating_sub(source.until_ms);
+        let outlived_min_ms = if self.has_forked_from(source) { DRILL_OUTLIVES_MAX_MS } else { 0 };
+        self.cluster == source.cluster && (source.until_ms <= self.began_ms() || outlived_ms > outlived_min_ms)
+    }
+
+    /// Whether this is a copy of a cluster in the store, which has not taken its place.
+    fn is_drill(&self, all: &[&FolderFacts]) -> bool {
+        let Some(origin) = self.origin.as_ref().filter(|origin| origin.predecessors.is_empty()) else { return false };
+        all.iter().any(|source| source.id == origin.source && !self.continues(source))
+    }
+
+    /// Whether `earlier` has changed keys after this cluster began with its data.
+    fn has_forked_from(&self, earlier: &FolderFacts) -> bool {
+        let Some(origin) = self.origin.as_ref().filter(|origin| earlier.until_ms > origin.began_ms) else {
+            return false;
+        };
+        if origin.source != earlier.id {
+            // This cluster has gone back to the data of an older one, so only the time shows a fork.
+            return origin.predecessors.last().is_some_and(|replaced| replaced.cluster_id == earlier.id);
+        }
+        // Old nodes that return for a moment only add the entry of an election.
+        earlier.state.is_some_and(|(index, digest)| index > origin.last && digest != origin.digest)
+    }
+
+    fn began_ms(&self) -> u64 {
+        self.origin.as_ref().map_or(0, |origin| origin.began_ms)
+    }
+}
+
+/// The folder with the newest data of the cluster with this name. If the store has no such cluster, as for a drill under
+/// another name, all folders count.
+pub fn newest<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> {
+    let all: Vec<&FolderFacts> = folders.iter().filter(|folder| folder.has_data).collect();
+    let named = name.map(|name| family(&all, name)).unwrap_or_default();
+    let is_only_drills = named.iter().all(|folder| folder.is_drill(&all));
+    let mut ends = ends_among(if is_only_drills { &all } else { &named });
+    ends.retain(|folder| {
+        let source = folder.origin.as_ref().and_then(|origin| all.iter().find(|other| other.id == origin.source));
+        let may_be_real =
+            source.is_some_and(|source| folder.may_replace(source) && !all.iter().any(|other| other.continues(source)));
+        let is_wanted = is_only_drills && Some(folder.cluster.as_str()) == name;
+        !folder.is_drill(&all) || !folder.is_deleted && (may_be_real || is_wanted)
+    });
+    if ends.iter().any(|folder| !folder.is_deleted) {
+        ends.retain(|folder| !folder.is_deleted);
+    }
+    ends.sort_by_key(|folder| core::cmp::Reverse(folder.until_ms));
+    match ends[..] {
+        [] => Choice::None,
+        [only] => Choice::One(only),
+        _ => Choice::Several(ends),
+    }
+}
+
+/// The folder in the chain up to `newest` that has the state at this time.
+pub fn at_time<'a>(folders: &'a [FolderFacts], newest: &'a FolderFacts, wall_ms: u64) -> &'a FolderFacts {
+    let earlier = |later: &&'a FolderFacts| {
+        let source = later.origin.as_ref().filter(|origin| origin.began_ms > wall_ms)?.source;
+        folders.iter().find(|folder| folder.id == source && folder.has_data)
+    };
+    core::iter::successors(Some(newest), earlier).take(folders.len()).last().unwrap_or(newest)
+}
+
+/// The folders of the clusters that continue the one with this id, directly or not.
+pub fn later<'a>(folders: &'a [FolderFacts], id: ClusterId) -> Vec<&'a FolderFacts> {
+    let all: Vec<&FolderFacts> = folders.iter().collect();
+    let mut found = with_continuations(&all, all.iter().copied().filter(|folder| folder.id == id).collect());
+    found.retain(|folder| folder.id != id);
+    found
+}
+
+/// The last successor of this cluster, or the cluster itself. It says who may use a restore of any earlier state.
+pub fn last_successor<'a>(folders: &'a [FolderFacts], first: &'a FolderFacts) -> &'a FolderFacts {
+    let next = |earlier: &&'a FolderFacts| {
+        let successors = folders.iter().filter(|folder| folder.has_data && folder.succeeds(earlier));
+        successors.max_by_key(|folder| folder.began_ms())
+    };
+    core::iter::successors(Some(first), next).take(folders.len()).last().unwrap_or(first)
+}
+
+/// The folders beside which a cluster with this name must not start empty, the newest first.
+pub fn history<'a>(folders: &'a [FolderFacts], name: &str) -> Vec<&'a FolderFacts> {
+    let all: Vec<&FolderFacts> = folders.iter().filter(|folder| folder.has_data).collect();
+    let mut ends = ends_among(&family(&all, name));
+    ends.retain(|folder| !folder.is_deleted);
+    ends.sort_by_key(|folder| core::cmp::Reverse(folder.until_ms));
+    ends
+}
+
+/// The folders with this name, and those that continue them. A recovery by hand changes the name.
+fn family<'a>(all: &[&'a FolderFacts], name: &str) -> Vec<&'a FolderFacts> {
+    with_continuations(all, all.iter().copied().filter(|folder| folder.cluster == name).collect())
+}
+
+fn with_continuations<'a>(all: &[&'a FolderFacts], mut found: Vec<&'a FolderFacts>) -> Vec<&'a FolderFacts> {
+    while let Some(next) = all.iter().find(|next| !found.contains(next) && found.iter().any(|one| next.continues(one)))
+    {
+        found.push(next);
+    }
+    found
+}
+
+/// The folders that no other one continues, or that have forked from the one that does.
+fn ends_among<'a>(folders: &[&'a FolderFacts]) -> Vec<&'a FolderFacts> {
+    let is_end = |earlier: &&FolderFacts| {
+        let mut later = folders.iter().filter(|later| later.continues(earlier)).peekable();
+        later.peek().is_none() || later.any(|later| later.has_forked_from(earlier))
+    };
+    folders.iter().copied().filter(is_end).collect()
+}

@@ -1,0 +1,43 @@
+//! Keeps an empty cluster from starting beside the archive of a lost one.
+
+use raftctl_archive::notes::{NOT_MARKED, mark_deleted};
+use raftctl_archive::rules::lineage::FolderFacts;
+use raftctl_cluster::local::{self, LocalCluster, LocalNode};
+use raftctl_cluster::quoting::quoted;
+use raftctl_cluster::spec::Spec;
+use raftctl_diagnostic::Failure;
+use raftctl_inspect::stored_state;
+use raftctl_recovery::archives::refuse_history;
+use raftctl_storage::layout::BackupConfig;
+
+use crate::Context;
+use crate::text::typed_line::TypedLine;
+
+/// The refusal of `cluster up`, for a store with these folders.
+pub fn refuse_empty(folders: &[FolderFacts], spec: &Spec) -> Result<(), Failure> {
+    let section = spec.backup();
+    refuse_history(folders, &section, &spec.cluster).map_err(|failure| {
+        let address = section.to.as_deref().unwrap_or_default();
+        failure.fix(format!(
+            "restore it: {} --restore {}\n\
+             to restore it automatically, set `backup.restore: auto`; to start empty, add --fresh",
+            TypedLine::of_this_process(),
+            quoted(address)
+        ))
+    })
+}
+
+/// Notes in the archive of this cluster, if it has one, that it is deleted on purpose. Warns if that fails.
+pub fn mark_archive(context: &Context, cluster: &LocalCluster) {
+    let nodes = local::readable_nodes(cluster);
+    let is_archiving = |node: &&LocalNode| BackupConfig::read(&node.directory).is_ok_and(|backup| backup.to.is_some());
+    let Some(LocalNode { directory, .. }) = nodes.iter().find(is_archiving) else { return };
+    let (_, config) = stored_state::read(directory).config.unwrap_or_default();
+    // Members on other machines may continue without these nodes.
+    if config.members.iter().any(|member| nodes.iter().all(|node| node.name != member.name)) {
+        return;
+    }
+    if let Err(error) = mark_deleted(directory) {
+        context.printer.warning(format_args!("{NOT_MARKED}: {error}"));
+    }
+}

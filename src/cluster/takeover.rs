@@ -1,0 +1,304 @@
+//! Decides whether a restored or recovered cluster is the successor of the old one or a copy, and what it inherits.
+//!
+//! A successor serves the old clients, and old nodes retire when they meet it. A copy has nothing that either trusts.
+
+use std::path::Path;
+
+use raftctl_admin::certificates::declare_known;
+use raftctl_inspect::stored_state;
+use raftctl_kv::api::clients::KnownClient;
+use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_OF_DECLARATIONS, Extension, LogId, Revoked};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::restore::ETCD_CLUSTER;
+use raftctl_transport::identity::{
+    Authority, Declarations, Handover, IdentityError, LOCAL_ADMIN, NODE_ADMIN, Origin, Predecessor, Replaced, Rights,
+    authority_hash, authority_text,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::declared::client_text;
+
+/// Maximum number of clients that a message names.
+const NAMED_MAX: usize = 20;
+
+/// Why a new cluster is a copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CopyReason {
+    Requested,
+    OtherName,
+    BackupFile,
+    NoSpareCa,
+    ExternalCa,
+    OldBinary,
+}
+
+/// What the user has said about the new cluster.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Wishes {
+    pub copy: bool,
+    /// A recovery makes a successor under any name, so it never sets this.
+    pub other_name: bool,
+    pub external_ca: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Takeover {
+    /// None if the data is all that is known. Only that of a successor has a spare CA.
+    handover: Option<Handover>,
+    /// None for a successor.
+    copy: Option<CopyReason>,
+}
+
+/// The state with which a new cluster begins.
+#[derive(Clone, Copy, Debug)]
+pub struct Beginning {
+    pub source: ClusterId,
+    pub last: LogId,
+    /// The digest of its keys.
+    pub digest: u64,
+    pub wall_ms: u64,
+}
+
+/// What the first configuration and the first nodes of a new cluster get.
+pub struct Founding {
+    pub authority: Authority,
+    pub origin: Origin,
+    pub revoked: Vec<Revoked>,
+    pub declarations: String,
+    pub known: Vec<KnownClient>,
+}
+
+impl Founding {
+    /// Adds the revocations and the origin to the first configuration.
+    pub fn add_to(&self, config: &mut Config) {
+        config.trust.revoked.clone_from(&self.revoked);
+        if !self.origin.predecessors.is_empty() {
+            // The identities of the old admins do not have this CA.
+            config.trust.authorities = self.authority.certificates();
+        }
+        if config.entry_version >= ENTRY_VERSION_OF_DECLARATIONS && self.origin.source != ETCD_CLUSTER {
+            config.set_extension(Extension::Origin, &self.origin.text());
+        }
+    }
+}
+
+impl Default for Takeover {
+    fn default() -> Takeover {
+        Takeover { handover: None, copy: Some(CopyReason::BackupFile) }
+    }
+}
+
+impl Takeover {
+    /// `handover` is none for a backup file.
+    pub fn decide(handover: Option<Handover>, wishes: Wishes) -> Takeover {
+        let has_spare = |handover: &Handover| {
+            handover.spare.as_ref().is_some_and(|spare| spare.top_among(&handover.authorities).is_some())
+        };
+        let reasons = [
+            (wishes.copy, CopyReason::Requested),
+            (wishes.other_name, CopyReason::OtherName),
+            (handover.is_none(), CopyReason::BackupFile),
+            (wishes.external_ca, CopyReason::ExternalCa),
+            (!handover.as_ref().is_some_and(has_spare), CopyReason::NoSpareCa),
+        ];
+        let successor = Takeover { handover, copy: None };
+        match reasons.into_iter().find(|(applies, _)| *applies) {
+            Some((_, reason)) => successor.into_copy(reason),
+            None => successor,
+        }
+    }
+
+    /// A copy, for this reason unless there is an earlier one.
+    #[must_use]
+    pub fn into_copy(mut self, reason: CopyReason) -> Takeover {
+        if let Some(handover) = &mut self.handover {
+            handover.spare = None;
+            handover.authorities.clear();
+        }
+        Takeover { copy: self.copy.or(Some(reason)), ..self }
+    }
+
+    /// For a source without a handover that is no backup file.
+    #[must_use]
+    pub fn lacking_spare(self) -> Takeover {
+        let copy = self.copy.filter(|reason| *reason != CopyReason::BackupFile).or(Some(CopyReason::NoSpareCa));
+        Takeover { copy, ..self }
+    }
+
+    /// For a copy whose cluster file says who its clients are, so that no others are declared for it.
+    #[must_use]
+    pub fn without_undeclared(mut self) -> Takeover {
+        self.handover.iter_mut().filter(|_| self.copy.is_some()).for_each(|handover| handover.known.clear());
+        self
+    }
+
+    /// The same decision with what the survivors of the old cluster know, which may be newer than an archive.
+    #[must_use]
+    pub fn with_survivors(self, survivors: Handover, wishes: Wishes) -> Takeover {
+        match self.handover {
+            // The archive has a later cluster than that of the survivors.
+            Some(mut own) if own.cluster_id != survivors.cluster_id => {
+                own.add_revocations(&survivors);
+                Takeover { handover: Some(own), ..self }
+            }
+            own => Takeover::decide(combine(own.into_iter().chain([survivors]).collect()), wishes),
+        }
+    }
+
+    pub fn is_successor(&self) -> bool {
+        self.copy.is_none()
+    }
+
+    /// The clusters whose clients the new one serves, the newest last.
+    pub fn predecessors(&self) -> Vec<ClusterId> {
+        let Some((handover, spare)) = self.handover.as_ref().and_then(|one| Some((one, one.spare.as_ref()?))) else {
+            return Vec::new();
+        };
+        spare.replaced().iter().map(|replaced| replaced.cluster_id).chain([handover.cluster_id]).collect()
+    }
+
+    /// Creates the CA of the new cluster. `of_data` is the handover of the configuration in its data.
+    ///
+    /// # Errors
+    /// A certificate cannot be made.
+    pub fn found(
+        &self,
+        name: &str,
+        id: ClusterId,
+        of_data: &Handover,
+        beginning: Beginning,
+    ) -> Result<Founding, IdentityError> {
+        let handover = self.merged(of_data);
+        let Beginning { source, last, digest, wall_ms } = beginning;
+        let mut origin = Origin::new(source, last.index.0, digest, wall_ms);
+        origin.is_requested_copy = self.copy == Some(CopyReason::Requested);
+        let revoked = revocations(&handover, wall_ms);
+        let Some(spare) = &handover.spare else {
+            let declarations = declarations_of_copy(&handover);
+            return Ok(Founding {
+                authority: Authority::create(name, id)?,
+                origin,
+                revoked,
+                declarations,
+                known: Vec::new(),
+            });
+        };
+        let replaced = Replaced::new(handover.cluster_id, last, wall_ms);
+        let authority = Authority::take_over(name, id, spare, &handover.authorities, replaced)?;
+        origin.authority = authority_text(&authority_hash(&authority.certificates()[0])?);
+        origin.predecessors = handover.origin.map(|earlier| earlier.predecessors).unwrap_or_default();
+        origin.predecessors.retain(|earlier| spare.replaced().iter().any(|one| one.cluster_id == earlier.cluster_id));
+        origin.predecessors.push(Predecessor::new(handover.cluster_id, handover.authorities, wall_ms));
+        Ok(Founding { authority, origin, revoked, declarations: handover.declarations, known: handover.known })
+    }
+
+    fn merged(&self, of_data: &Handover) -> Handover {
+        let mut handover = self.handover.clone().unwrap_or_else(|| of_data.clone());
+        handover.merge(of_data);
+        handover
+    }
+
+    /// What the clients of the old cluster can expect of the new one, in lines. `of_data`: as in `found`.
+    pub fn describe(&self, name: &str, of_data: Option<&Handover>) -> String {
+        let handover = of_data.map(|of_data| self.merged(of_data)).or_else(|| self.handover.clone());
+        let clients = handover.as_ref().map(list_of_clients).unwrap_or_default();
+        let Some(reason) = self.copy else {
+            let handover = handover.expect("a successor has a handover");
+            let hash = handover.authorities.first().and_then(|der| authority_hash(der).ok()).unwrap_or_default();
+            let left: Vec<&str> = handover.clients_left_behind().iter().map(|client| client.name.as_str()).collect();
+            let left = if left.is_empty() {
+                String::new()
+            } else {
+                format!("\nafter so many restores, these clients need new certificates: {}", left.join(", "))
+            };
+            return format!(
+                "{name} is the successor of the cluster {}, and accepts the certificates of its CA {}{clients}{left}",
+                handover.cluster_id,
+                authority_text(&hash)
+            );
+        };
+        let issue = if clients.is_empty() { "--role ROLE --name NAME --out DIR" } else { "--all --out DIR" };
+        format!(
+            "{name} is a copy, and refuses the certificates of the old cluster, because {}{clients}\n\
+             to issue new ones: raftctl cert issue --cluster {name} {issue}",
+            reason.text()
+        )
+    }
+}
+
+impl CopyReason {
+    fn text(self) -> &'static str {
+        match self {
+            CopyReason::Requested => "you have asked for one",
+            CopyReason::OtherName => "it has another name",
+            CopyReason::BackupFile => "a backup file has no spare CA",
+            CopyReason::NoSpareCa => {
+                "its source has no spare CA; only voters with the CA key and encrypted archives of 0.4.0 have one"
+            }
+            CopyReason::ExternalCa => "its nodes get no CA key",
+            CopyReason::OldBinary => "its nodes run a version before 0.4.0",
+        }
+    }
+}
+
+/// The handover of the node in this directory; none if the directory has no identity, as in a bundle.
+///
+/// # Errors
+/// Its CA key or its list of clients cannot be read.
+pub fn handover_in(directory: &Path) -> Result<Option<Handover>, IdentityError> {
+    let identity = layout::identity_dir(directory);
+    let Some(file) = NodeFile::read(directory).ok().filter(|_| identity.is_dir()) else { return Ok(None) };
+    let (index, config) = stored_state::read(directory).config.unwrap_or_default();
+    Handover::of_node(&identity, file.cluster_id, index, &config).map(Some)
+}
+
+/// One handover for all survivors of a cluster: that of the newest one with a spare CA, and the revocations of all.
+pub fn combine(handovers: Vec<Handover>) -> Option<Handover> {
+    let mut best = handovers.iter().max_by_key(|handover| (handover.spare.is_some(), handover.config_index))?.clone();
+    handovers.iter().for_each(|other| best.merge(other));
+    Some(best)
+}
+
+/// The clients that a handover knows, each on a line of its own that begins with a line break.
+pub fn list_of_clients(handover: &Handover) -> String {
+    let declarations = Declarations::from_text(&declarations_of_copy(handover));
+    let mut lines: Vec<String> =
+        declarations.clients.iter().map(|(name, client)| format!("\n  {name}: {}", client_text(client))).collect();
+    if lines.len() > NAMED_MAX {
+        let more = lines.split_off(NAMED_MAX).len();
+        lines.push(format!("\n  and {more} more"));
+    }
+    lines.extend(declarations.client_ca.facts().iter().map(|authority| format!("\n  client_ca: {authority}")));
+    lines.concat()
+}
+
+/// A copy refuses the old certificates, so only declarations can keep the rights of their holders.
+fn declarations_of_copy(handover: &Handover) -> String {
+    let mut declarations = Declarations::from_text(&handover.declarations);
+    if declarations.is_unreadable {
+        return handover.declarations.clone();
+    }
+    // A declaration for certificates with different rights would give more than each, so the newest one counts.
+    let is_like_newest = |client: &KnownClient| {
+        let mut others = handover.known.iter().filter(|other| other.name == client.name);
+        others.all(|other| other.issued_s <= client.issued_s || Rights::of_known(other) == Rights::of_known(client))
+    };
+    let newest: Vec<KnownClient> = handover.known.iter().filter(|client| is_like_newest(client)).cloned().collect();
+    declare_known(&mut declarations, &newest);
+    declarations.text()
+}
+
+/// A copy needs them too, because certificates of `client_ca` outlive the cluster's own CA.
+fn revocations(handover: &Handover, wall_ms: u64) -> Vec<Revoked> {
+    let now_s = i64::try_from(wall_ms / 1_000).unwrap_or(i64::MAX);
+    let revoked = |(name, until_s): (&String, &i64)| {
+        // The new cluster issues these at once, perhaps by another clock.
+        let is_own = [LOCAL_ADMIN, NODE_ADMIN].contains(&name.as_str());
+        Revoked { name: name.clone(), issued_until_s: if is_own { (*until_s).min(now_s - 1) } else { *until_s } }
+    };
+    let mut all: Vec<Revoked> = handover.revoked.iter().map(revoked).collect();
+    all.sort_by_key(|one| core::cmp::Reverse(one.issued_until_s));
+    all.truncate(raftctl_raft::REVOKED_MAX);
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all
+}

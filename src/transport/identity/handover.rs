@@ -1,0 +1,133 @@
+//! What a new cluster needs besides the data, in order to serve the clients of an old one.
+//!
+//! It describes the present, so a restore to an earlier time undoes neither a revocation nor a CA rotation.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use raftctl_kv::api::clients::{KnownClient, KnownClients};
+use raftctl_raft::{ClusterId, Config, Extension, Index};
+use serde::{Deserialize, Serialize};
+
+use super::authority::Authority;
+use super::client_rules::ClientRules;
+use super::facts::{authority_hash, authority_text};
+use super::names::{LOCAL_ADMIN, NODE_ADMIN};
+use super::origin::Origin;
+use super::spare::SpareCa;
+use super::{AUTHORITY_KEY_FILE, IdentityError, KNOWN_CLIENTS_FILE, as_text};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Handover {
+    #[serde(with = "as_text::display")]
+    pub cluster_id: ClusterId,
+    /// Without it, the new cluster can only be a copy.
+    pub spare: Option<SpareCa>,
+    /// The trusted CAs, in DER; empty without a spare CA.
+    #[serde(with = "as_text::certificates")]
+    pub authorities: Vec<Vec<u8>>,
+    /// The index of the configuration from which the next three fields come.
+    pub config_index: u64,
+    pub origin: Option<Origin>,
+    /// As in `Revocations`.
+    pub revoked: BTreeMap<String, i64>,
+    /// As `Declarations::text` returns them.
+    pub declarations: String,
+    /// The certificates that the cluster accepts.
+    pub known: Vec<KnownClient>,
+}
+
+impl Handover {
+    /// The handover of a configuration alone, as in a backup file.
+    pub fn of_config(cluster_id: ClusterId, index: Index, config: &Config) -> Handover {
+        Handover {
+            cluster_id,
+            spare: None,
+            authorities: Vec::new(),
+            config_index: index.0,
+            origin: Origin::of(config),
+            revoked: ClientRules::of(config).revocations.0.into_iter().collect(),
+            declarations: config.extension(Extension::Declarations).unwrap_or_default().to_owned(),
+            known: Vec::new(),
+        }
+    }
+
+    /// The handover of the node with this configuration and this identity directory.
+    ///
+    /// # Errors
+    /// The node has a CA key or a list of clients that cannot be read.
+    pub fn of_node(
+        directory: &Path,
+        cluster_id: ClusterId,
+        index: Index,
+        config: &Config,
+    ) -> Result<Handover, IdentityError> {
+        let mut handover = Handover::of_config(cluster_id, index, config);
+        let rules = ClientRules::of(config);
+        let known = read_known_clients(directory)?;
+        handover.known = known.current(jiff::Timestamp::now().as_second()).filter_map(|one| rules.known(one)).collect();
+        match Authority::load(directory) {
+            Ok(authority) => handover.add_spare(&authority)?,
+            // During a rotation, a voter may not have the new key yet.
+            Err(IdentityError::KeyMismatch { .. }) => {}
+            Err(_) if !directory.join(AUTHORITY_KEY_FILE).exists() => {}
+            Err(error) => return Err(error),
+        }
+        Ok(handover)
+    }
+
+    /// Adds the trusted CAs, and a spare CA that suits the known clients.
+    ///
+    /// # Errors
+    /// The spare CA cannot be made.
+    pub fn add_spare(&mut self, authority: &Authority) -> Result<(), IdentityError> {
+        self.authorities = authority.certificates();
+        let has_own_clients = self.applications().any(|client| is_issuer(&self.authorities, client));
+        self.spare = Some(authority.spare_for_successor(has_own_clients)?);
+        Ok(())
+    }
+
+    /// The clients of predecessors that a successor cannot serve, because its chain would be too long.
+    pub fn clients_left_behind(&self) -> Vec<&KnownClient> {
+        let begins_anew = self.spare.as_ref().is_some_and(|spare| spare.replaced().is_empty());
+        let predecessors = self.origin.iter().flat_map(|origin| &origin.predecessors);
+        let earlier: Vec<Vec<u8>> = predecessors.flat_map(|one| one.authorities.clone()).collect();
+        self.applications().filter(|client| begins_anew && is_issuer(&earlier, client)).collect()
+    }
+
+    fn applications(&self) -> impl Iterator<Item = &KnownClient> {
+        self.known.iter().filter(|client| ![LOCAL_ADMIN, NODE_ADMIN].contains(&client.name.as_str()))
+    }
+
+    pub fn add_revocations(&mut self, other: &Handover) {
+        for (name, until_s) in &other.revoked {
+            let own = self.revoked.entry(name.clone()).or_insert(*until_s);
+            *own = (*own).max(*until_s);
+        }
+    }
+
+    /// Adds the revocations of this cluster or of a predecessor, and takes its declarations if they are newer.
+    pub fn merge(&mut self, other: &Handover) {
+        self.add_revocations(other);
+        if other.config_index > self.config_index {
+            self.config_index = other.config_index;
+            self.declarations.clone_from(&other.declarations);
+        }
+    }
+}
+
+fn is_issuer(authorities: &[Vec<u8>], client: &KnownClient) -> bool {
+    authorities.iter().any(|der| authority_hash(der).is_ok_and(|hash| authority_text(&hash) == client.issuer))
+}
+
+fn read_known_clients(directory: &Path) -> Result<KnownClients, IdentityError> {
+    let path = directory.join(KNOWN_CLIENTS_FILE);
+    match std::fs::read(&path) {
+        // The list grants nothing, and a node also begins a damaged one anew.
+        Ok(json) => Ok(serde_json::from_slice(&json).unwrap_or_default()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(KnownClients::default()),
+        Err(source) => Err(IdentityError::Read { path, source }),
+    }
+}

@@ -1,0 +1,120 @@
+//! The spare CA, with which a successor proves itself to the clients and nodes of the clusters that it has replaced.
+//!
+//! It can certify only servers, so its holder cannot enter a cluster. `docs/internals/successors.md` has the design.
+
+use std::fmt;
+
+use rcgen::{
+    BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    SubjectPublicKeyInfo,
+};
+use rustls::pki_types::CertificateDer;
+use serde::{Deserialize, Serialize};
+use time::OffsetDateTime;
+use x509_parser::prelude::{FromDer, X509Certificate};
+
+use super::facts::{authority_hash, issuer_of};
+use super::names::CertificateError;
+use super::parameters::{AUTHORITY_VALID_DAYS, certificate_params};
+use super::request::new_key;
+use super::statement::Replaced;
+use super::{IdentityError, as_text};
+
+/// Maximum number of clusters whose clients one spare CA serves. Each adds a certificate to the chain, and Java accepts five
+/// intermediate CAs.
+pub const PREDECESSORS_MAX: usize = 4;
+
+/// Maximum number of clusters in a statement, which also names those that the chain skips.
+const REPLACED_MAX: usize = 12;
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SpareCa {
+    /// PKCS #8 in PEM.
+    key: String,
+    /// Its certificate, and then one for the CA of each replaced cluster, which the next cluster has signed.
+    #[serde(with = "as_text::certificates")]
+    chain: Vec<Vec<u8>>,
+    /// Empty until a successor uses it.
+    replaced: Vec<Replaced>,
+    /// Whether the next successor leaves the CA of the present cluster out of the chain.
+    #[serde(default)]
+    skips_holder: bool,
+}
+
+impl SpareCa {
+    pub(super) fn create(authority: &Issuer<'_, KeyPair>) -> Result<SpareCa, IdentityError> {
+        let key = new_key()?;
+        let certificate =
+            for_servers("raftctl spare CA", BasicConstraints::Constrained(0)).signed_by(&key, authority)?;
+        let chain = vec![certificate.der().to_vec()];
+        Ok(SpareCa { key: key.serialize_pem(), chain, replaced: Vec::new(), skips_holder: false })
+    }
+
+    pub(super) fn skipping_holder(self) -> SpareCa {
+        SpareCa { skips_holder: true, ..self }
+    }
+
+    /// The number of earlier clusters whose clients can verify it.
+    pub fn served_count(&self) -> usize {
+        self.chain.len().saturating_sub(1)
+    }
+
+    /// The spare CA of the successor whose CA is `successor`. `authorities` are the CAs of the cluster that it replaces.
+    pub(super) fn taken_over(
+        &self,
+        authorities: &[Vec<u8>],
+        replaced: Replaced,
+        successor: &Issuer<'_, KeyPair>,
+    ) -> Result<SpareCa, IdentityError> {
+        let mut next = SpareCa { skips_holder: false, ..self.clone() };
+        let top = self.top_among(authorities).ok_or(IdentityError::ForeignKey)?;
+        let linked = next.chain.pop_if(|_| self.skips_holder).unwrap_or_else(|| top.clone());
+        let (_, parsed) = X509Certificate::from_der(&linked).map_err(|_| CertificateError::Unreadable)?;
+        let key = SubjectPublicKeyInfo::from_der(parsed.public_key().raw)?;
+        let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
+        let link = for_servers(name.unwrap_or_default(), BasicConstraints::Unconstrained).signed_by(&key, successor)?;
+        next.chain.push(link.der().to_vec());
+        if next.replaced.len() >= REPLACED_MAX {
+            next.replaced.remove(REPLACED_MAX / 2);
+        }
+        // Clients prefer the later successor, whatever the clocks have said.
+        let at_ms = self.replaced.last().map_or(0, |earlier| earlier.at_ms + 1).max(replaced.at_ms);
+        next.replaced.push(Replaced { at_ms, ..replaced });
+        Ok(next)
+    }
+
+    /// The CA to which its chain leads, if that is one of these.
+    pub fn top_among<'a>(&self, authorities: &'a [Vec<u8>]) -> Option<&'a Vec<u8>> {
+        let issuer = issuer_of(self.chain.last()?)?;
+        authorities.iter().find(|der| authority_hash(der).is_ok_and(|hash| hash.starts_with(&issuer)))
+    }
+
+    /// The clusters that its present holder has replaced, the newest last.
+    pub fn replaced(&self) -> &[Replaced] {
+        &self.replaced
+    }
+
+    pub(crate) fn chain(&self) -> &[Vec<u8>] {
+        &self.chain
+    }
+
+    pub(crate) fn issuer(&self) -> Result<Issuer<'static, KeyPair>, IdentityError> {
+        let certificate = CertificateDer::from(self.chain.first().ok_or(CertificateError::Unreadable)?.clone());
+        Ok(Issuer::from_ca_cert_der(&certificate, KeyPair::from_pem(&self.key)?)?)
+    }
+}
+
+impl fmt::Debug for SpareCa {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SpareCa").field("replaced", &self.replaced).finish_non_exhaustive()
+    }
+}
+
+/// The certificate of a CA for servers. It has no raftctl name, by which `NodeVerifier` tells it from the cluster's CAs.
+fn for_servers(name: &str, constraints: BasicConstraints) -> CertificateParams {
+    let mut params = certificate_params(name, AUTHORITY_VALID_DAYS, OffsetDateTime::now_utc());
+    params.is_ca = IsCa::Ca(constraints);
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature];
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    params
+}

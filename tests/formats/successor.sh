@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Keeps the directory of a successor's node, and the archives of both clusters, whose key is the bytes 0 to 31.
+#
+#   tests/formats/successor.sh RAFTCTL DIRECTORY ARCHIVE
+set -euo pipefail
+raftctl=$1
+kept=$2
+archive=$3
+RAFTCTL_HOME=$(mktemp -d)
+export RAFTCTL_HOME
+trap '"$raftctl" cluster down --all -q 2>/dev/null || true; rm -rf "$RAFTCTL_HOME"' EXIT
+node=$RAFTCTL_HOME/demo/nodes/n1
+store=$RAFTCTL_HOME/.store
+file=$RAFTCTL_HOME/.demo.yaml
+
+mkdir "$store"
+printf '%02x' {0..31} >"$RAFTCTL_HOME/.key"
+echo "{cluster: demo, nodes: 1, limits: {max_value_size: 1KiB}, storage: {segment_size: 133KiB},
+    backup: {to: $store, key_file: .key}}" >"$file"
+
+wait_for_archive() {
+    until "$raftctl" status | grep -q 'backup verified: 2'; do sleep 1; done
+}
+
+"$raftctl" cluster up -d -q "$file"
+"$raftctl" cert issue --name web --role reader --prefix web/ --out "$RAFTCTL_HOME/.web"
+"$raftctl" submit put colour green
+wait_for_archive
+"$raftctl" cluster up -d -q "$file" --fresh --restore "$store" --yes
+"$raftctl" submit put colour blue
+wait_for_archive
+"$raftctl" cluster stop n1
+
+mkdir -p "$kept"
+cp -r "$store" "$archive"
+cp -r "$node/data" "$kept/"
+grep -v -e "$RAFTCTL_HOME" -e backup "$node/node.yaml" >"$kept/node.yaml"
+"$raftctl" log export n1 -q >"$kept/export.jsonl"
+rm -f "$kept/data/reserve"
+find "$kept" "$archive" -type f -exec chmod 644 {} +
