@@ -1183,6 +1183,8 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand restore 'Restore a backup to a new single-node cluster'
             cand show 'Show what a snapshot contains'
             cand verify 'Check the integrity of snapshot files; exits with 7 if one is damaged'
+            cand list 'List the archives of a continuous backup'
+            cand check 'Check that the continuous backup can restore the writes up to now'
         }
         &'raftctl;snapshot;save'= {
             cand --keep 'Write a new file to the directory, and keep only the last N backups'
@@ -1257,6 +1259,37 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;snapshot;verify'= {
             cand --key-file 'File with the key of an encrypted archive'
             cand --history 'History to read from an archive that copies of a cluster have written to; the error lists the ids'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
+            cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
+            cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
+            cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
+            cand --output 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
+            cand --timeout 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]'
+            cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
+            cand -q 'Print only errors to stderr'
+            cand --quiet 'Print only errors to stderr'
+            cand -v 'Print more details to stderr'
+            cand --verbose 'Print more details to stderr'
+            cand -h 'Print help (see more with ''--help'')'
+            cand --help 'Print help (see more with ''--help'')'
+        }
+        &'raftctl;snapshot;list'= {
+            cand --key-file 'File with the key of an encrypted archive [default: that of the cluster file]'
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
+            cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
+            cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
+            cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
+            cand --output 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
+            cand --timeout 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]'
+            cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
+            cand -q 'Print only errors to stderr'
+            cand --quiet 'Print only errors to stderr'
+            cand -v 'Print more details to stderr'
+            cand --verbose 'Print more details to stderr'
+            cand -h 'Print help (see more with ''--help'')'
+            cand --help 'Print help (see more with ''--help'')'
+        }
+        &'raftctl;snapshot;check'= {
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 use std::{fmt, fs};
 
 use raftctl_kv::codec::text;
@@ -11,9 +12,9 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use crate::folder::{Folder, FolderName};
-use crate::rules::{ArchiveError, Head, Result};
-use crate::seal::Key;
-use crate::store::{Address, unusable};
+use crate::rules::{ArchiveError, Head, Result, lineage};
+use crate::seal::Keys;
+use crate::store::{Address, Store, unusable};
 
 /// The names of the copies.
 const KEY: &str = files::BACKUP_KEY.name;
@@ -28,10 +29,12 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 const KEY_FIX: &str =
     "get the key from whoever began the archive; only for a new one, create a key with `openssl rand -hex 32`";
 
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 pub struct Access {
     pub address: Address,
-    pub key: Option<Key>,
+    pub key: Option<Keys>,
+    /// All folders share its connections and its tokens.
+    store: Arc<OnceLock<Arc<Store>>>,
 }
 
 /// The contents of the files that a `backup:` section names.
@@ -42,6 +45,9 @@ pub struct Secrets {
     key: Option<String>,
     credentials: Option<String>,
     ca: Option<String>,
+    /// What to tell the user before the credentials are copied.
+    #[serde(skip)]
+    pub warning: Option<String>,
 }
 
 /// A test of a store, with a small object.
@@ -77,11 +83,31 @@ fn read_text(path: &Path) -> io::Result<String> {
     Ok(text::decode(&bytes)?.trim().to_owned())
 }
 
-pub fn read_key(path: &Path) -> Result<Key> {
-    let refused =
-        |cause: String| ArchiveError::unavailable(format!("the key file {}: {cause}", path.display()), KEY_FIX);
-    let text = read_text(path).map_err(|error| refused(error.to_string()))?;
-    Key::parse(&text).ok_or_else(|| refused("it must contain exactly 64 hexadecimal digits".to_owned()))
+/// The keys in these files, of which there is at least one.
+pub fn read_keys(files: &[PathBuf]) -> Result<Keys> {
+    Ok(Keys::parse(&text_of_keys(files)?).expect("each file has keys"))
+}
+
+fn text_of_keys(files: &[PathBuf]) -> Result<String> {
+    let read = |path: &PathBuf| {
+        let refused =
+            |cause: String| ArchiveError::unavailable(format!("the key file {}: {cause}", path.display()), KEY_FIX);
+        let text = read_text(path).map_err(|error| refused(error.to_string()))?;
+        let is_valid = Keys::parse(&text).is_some();
+        is_valid.then_some(text).ok_or_else(|| refused("each key must have exactly 64 hexadecimal digits".to_owned()))
+    };
+    Ok(files.iter().map(read).collect::<Result<Vec<_>>>()?.join("\n"))
+}
+
+/// The files that a section names, the present key first.
+pub fn key_files(config: &BackupConfig) -> Vec<PathBuf> {
+    config.key_file.iter().chain(&config.old_key_file).map(PathBuf::from).collect()
+}
+
+impl PartialEq for Access {
+    fn eq(&self, other: &Access) -> bool {
+        self.address == other.address && self.key == other.key
+    }
 }
 
 impl Access {
@@ -92,31 +118,62 @@ impl Access {
             own.filter(|path| path.exists()).or_else(|| mounted(name, original))
         };
         let mut address = Address::parse(config.to.as_deref().unwrap_or_default())?;
-        if let Address::S3(folder) = &mut address {
-            let (credentials, ca) = (copy(CREDENTIALS, folder.credentials_file()), copy(CA, folder.ca_file()));
-            folder.use_copies(credentials, ca);
+        if let Address::Cloud(place) = &mut address {
+            let (credentials, ca) = (copy(CREDENTIALS, place.credentials.as_deref()), copy(CA, place.ca.as_deref()));
+            place.use_copies(credentials, ca);
         }
         let file = PathBuf::from(config.key_file.clone().unwrap_or_default());
-        let file = delivered.and_then(|_| copy(KEY, Some(&file))).unwrap_or(file);
-        Ok(Access { address, key: config.encrypt.then(|| read_key(&file)).transpose()? })
+        // A copy has the old key too.
+        let files = match delivered.and_then(|_| copy(KEY, Some(&file))) {
+            Some(copy) => vec![copy],
+            None => [file].into_iter().chain(config.old_key_file.iter().map(PathBuf::from)).collect(),
+        };
+        Ok(Access { address, key: config.encrypt.then(|| read_keys(&files)).transpose()?, store: Arc::default() })
+    }
+
+    pub(crate) fn store(&self) -> Result<Arc<Store>> {
+        if let Some(store) = self.store.get() {
+            return Ok(Arc::clone(store));
+        }
+        let opened = Arc::new(self.address.open()?);
+        Ok(Arc::clone(self.store.get_or_init(|| opened)))
     }
 
     pub fn open(&self, name: FolderName) -> Result<Folder> {
-        Ok(Folder { store: self.address.open()?, key: self.key.clone(), name, node_dir: None })
+        Ok(Folder { store: self.store()?, key: self.key.clone(), name, node_dir: None })
+    }
+
+    /// Fails unless the keys open all that this folder and those of its predecessors can restore.
+    fn check_keys(&self, name: FolderName) -> Result<()> {
+        let former_keys = |name: &FolderName| match Head::read(&self.open(name.clone())?) {
+            Err(ArchiveError::Missing(_) | ArchiveError::Damaged(..)) => Ok(Vec::new()),
+            head => head.map(|head| head.former_keys.into_iter().map(|key| (name.clone(), key.id)).collect()),
+        };
+        let mut needed = former_keys(&name)?;
+        for old in lineage::earlier(&self.folders()?, name.id) {
+            let old = FolderName { cluster: old.cluster.clone(), id: old.id };
+            match former_keys(&old) {
+                Err(ArchiveError::WrongKey(..)) => {
+                    needed.extend(self.open(old.clone())?.key_of_head()?.map(|id| (old, id)))
+                }
+                keys => needed.extend(keys?),
+            }
+        }
+        let ids = self.key.as_ref().map(Keys::ids).unwrap_or_default();
+        let Some((folder, id)) = needed.into_iter().find(|(_, id)| !ids.contains(id)) else { return Ok(()) };
+        Err(ArchiveError::unavailable(
+            format!("objects in {folder} still need the former key {id}"),
+            "keep that key in `backup.old_key_file` until `raftctl snapshot list` no longer shows it",
+        ))
     }
 
     /// Fails unless this machine can write, read and list objects.
     pub fn try_out(&self, trial: &Trial) -> Result<()> {
-        if let Some(name) = trial.folder.as_deref().and_then(FolderName::parse)
-            && let Err(error) = Head::read(&self.open(name)?)
-            && !matches!(error, ArchiveError::Missing(_) | ArchiveError::Damaged(..))
-        {
-            return Err(error);
-        }
+        trial.folder.as_deref().and_then(FolderName::parse).map_or(Ok(()), |name| self.check_keys(name))?;
         let name_of = |tag: u64| format!("check-{tag:016x}");
-        let (store, name) = (self.address.open()?, name_of(trial.tag));
+        let (store, name) = (self.store()?, name_of(trial.tag));
         store.put(&name, name.clone().into_bytes())?;
-        let (content, names) = (store.get(&name, 0), store.names());
+        let (content, names) = (store.get(&name, 0), store.names(""));
         if !trial.keeps {
             // A store may forbid deletions on purpose. The status of the cluster reports that.
             let _ = store.delete(&name);
@@ -126,7 +183,7 @@ impl Access {
             return Err(ArchiveError::unavailable("the store does not return what was written", "use another store"));
         }
         if trial.expects.is_some_and(|tag| !names.contains(&name_of(tag))) {
-            let fix = "mount the same share at this path on all hosts, or use an S3 store";
+            let fix = "mount the same share at this path on all hosts, or use a bucket";
             return Err(ArchiveError::unavailable("the address leads to another place than on the first host", fix));
         }
         Ok(())
@@ -138,12 +195,21 @@ impl Secrets {
     pub fn read(config: &BackupConfig) -> Result<Secrets> {
         let mut secrets = Secrets { suffix: suffix(config), ..Secrets::default() };
         if config.to.is_some() {
-            let read = |path: &Path| read_text(path).map_err(unusable(path));
-            if let Address::S3(folder) = Access::of(config, None)?.address {
-                (secrets.credentials, secrets.ca) =
-                    (folder.chosen_credentials()?, folder.ca_file().map(read).transpose()?);
+            if let Address::Cloud(place) = Access::of(config, None)?.address {
+                let copy = place.copy_of_credentials()?;
+                let expiring =
+                    place.credentials.as_ref().filter(|_| copy.as_ref().is_some_and(|copy| copy.is_temporary));
+                secrets.warning = expiring.map(|file| {
+                    format!(
+                        "the credentials in {} are temporary, and the backup stalls when their copies on the nodes \
+                         expire; use `auth=role` in `backup.to`, or a permanent key",
+                        file.display()
+                    )
+                });
+                secrets.credentials = copy.map(|copy| copy.text);
+                secrets.ca = place.ca.as_deref().map(|path| read_text(path).map_err(unusable(path))).transpose()?;
             }
-            secrets.key = config.key_file.as_deref().map(Path::new).map(read).transpose()?;
+            secrets.key = config.encrypt.then(|| text_of_keys(&key_files(config))).transpose()?;
         }
         Ok(secrets)
     }

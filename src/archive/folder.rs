@@ -2,12 +2,13 @@
 
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use raftctl_raft::ClusterId;
 
 use crate::rules::names::{Name, Place};
 use crate::rules::{ArchiveError, Objects, Page, Result};
-use crate::seal::{self, Key};
+use crate::seal::{self, Keys};
 use crate::store::Store;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,9 +17,10 @@ pub struct FolderName {
     pub id: ClusterId,
 }
 
+#[derive(Clone)]
 pub struct Folder {
-    pub store: Store,
-    pub key: Option<Key>,
+    pub store: Arc<Store>,
+    pub key: Option<Keys>,
     pub name: FolderName,
     /// The directory of the node that uploads, whose disk the archive must not fill.
     pub node_dir: Option<PathBuf>,
@@ -36,6 +38,13 @@ impl FolderName {
 impl fmt::Display for FolderName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.cluster, self.id)
+    }
+}
+
+impl Folder {
+    /// The short name of the key that has encrypted the head; none without an encrypted head.
+    pub fn key_of_head(&self) -> Result<Option<String>> {
+        Ok(self.store.get(&format!("{}/{}", self.name, Name::Head), 0)?.as_deref().and_then(seal::key_id_in))
     }
 }
 

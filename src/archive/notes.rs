@@ -3,13 +3,15 @@
 
 use std::path::Path;
 
+use raftctl_raft::ClusterId;
 use raftctl_storage::layout::{self, BackupConfig, NodeFile};
 use raftctl_transport::identity::Handover;
 
 use crate::access::Access;
 use crate::folder::{Folder, FolderName};
-use crate::rules::lineage::FolderFacts;
-use crate::rules::{ArchiveError, Head, Result};
+use crate::rules::lineage::{self, FolderFacts};
+use crate::rules::names::{Name, Place};
+use crate::rules::{ArchiveError, Head, Objects as _, Result};
 use crate::seal;
 
 pub const ACCESS: &str = "access";
@@ -54,6 +56,33 @@ impl Folder {
         format!("{}/{object}", self.name)
     }
 
+    /// Deletes the folder. The objects that identify it go last, so that an interrupted deletion is continued.
+    fn remove(&self) -> Result<()> {
+        let mut names = self.store.names(&self.path_of(""))?;
+        names.retain(|name| Name::parse(name).is_some() || [ACCESS, DELETED].contains(&name.as_str()));
+        names.sort_by_key(|name| (*name == Name::Head.to_string(), name == ACCESS));
+        names.iter().try_for_each(|name| self.store.delete(&self.path_of(name)))?;
+        self.store.remove_folder(&self.name.to_string())
+    }
+
+    /// The newest log objects may be ten seconds ahead of the head.
+    fn add_end(&self, facts: &mut FolderFacts, head: &Head) -> Result<()> {
+        (facts.last, facts.until_ms) = (head.last, head.until_ms);
+        let (mut names, mut token) = self.list_from(Place::Log(head.last))?;
+        while let Some(next) = token {
+            let (more, next) = self.list(Some(&next))?;
+            names.extend(more);
+            token = next;
+        }
+        for log in names.iter().filter_map(Name::log) {
+            facts.last = facts.last.max(log.last);
+            facts.until_ms = facts.until_ms.max(log.until_ms);
+        }
+        facts.digest = head.state.filter(|(index, _)| *index == facts.last).map(|(_, digest)| digest);
+        facts.is_split = names.iter().any(|name| matches!(name, Name::Split(_)));
+        Ok(())
+    }
+
     /// Fails only if the store does.
     fn facts(&self) -> Result<FolderFacts> {
         let mut facts = FolderFacts::new(&self.name.cluster, self.name.id);
@@ -61,8 +90,7 @@ impl Folder {
         match Head::read(self) {
             Ok(head) => {
                 facts.has_data = !head.spans.is_empty();
-                facts.until_ms = head.until_ms;
-                facts.state = head.state;
+                self.add_end(&mut facts, &head)?;
                 match self.handover() {
                     Ok(handover) => facts.origin = handover.and_then(|handover| handover.origin),
                     Err(error) => facts.problem = Some(error.to_string()),
@@ -81,8 +109,9 @@ impl Folder {
 impl Access {
     /// All folders in the store.
     pub fn folders(&self) -> Result<Vec<FolderFacts>> {
-        let mut names = self.address.open()?.names()?;
+        let mut names = self.store()?.names("")?;
         names.sort();
+        names.dedup();
         let facts = |name: FolderName| {
             let unreadable = FolderFacts::new(&name.cluster, name.id);
             // The folder of another cluster may belong to another user.
@@ -91,6 +120,23 @@ impl Access {
             Ok(self.open(name)?.facts().unwrap_or_else(problem))
         };
         names.iter().filter_map(|name| FolderName::parse(name)).map(facts).collect()
+    }
+
+    /// Deletes the archives of this cluster's predecessors that have no state after `expiry_ms`, and returns their names.
+    pub(crate) fn expire_predecessors(&self, id: ClusterId, expiry_ms: u64) -> Result<Vec<FolderName>> {
+        let remove = |facts: &FolderFacts| {
+            let name = FolderName { cluster: facts.cluster.clone(), id: facts.id };
+            self.open(name.clone())?.remove().map(|()| name)
+        };
+        let folders = self.folders()?;
+        let removed = lineage::expired(&folders, id, expiry_ms).into_iter().map(remove).collect::<Result<_>>()?;
+        match lineage::earlier(&folders, id).into_iter().find_map(|old| Some((old, old.problem.as_ref()?))) {
+            Some((old, problem)) => {
+                let cause = format!("{}-{} cannot expire: {problem}", old.cluster, old.id);
+                Err(ArchiveError::unavailable(cause, "delete that folder yourself"))
+            }
+            None => Ok(removed),
+        }
     }
 }
 

@@ -22,11 +22,37 @@ const DAMAGED: &str = "it is truncated or changed, or has the content of another
 
 /// It has no `Debug`, so that no message can contain it.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Key([u8; 32]);
+struct Key([u8; 32]);
+
+/// At least one key. The first one encrypts, and the others only open older objects.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Keys(Vec<Key>);
+
+impl Keys {
+    /// Parses one key on each line.
+    pub fn parse(text: &str) -> Option<Keys> {
+        let keys: Vec<Key> = text.split_whitespace().map(Key::parse).collect::<Option<_>>()?;
+        (!keys.is_empty()).then_some(Keys(keys))
+    }
+
+    /// The short name of each, as `key_id_in` returns it.
+    pub fn ids(&self) -> Vec<String> {
+        self.0.iter().map(|key| id_text(&key.id())).collect()
+    }
+}
+
+fn id_text(id: &[u8]) -> String {
+    id.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The short name of the key of an object; none unless it is encrypted.
+pub fn key_id_in(object: &[u8]) -> Option<String> {
+    object.get(KEY_ID).filter(|_| is_encrypted(object) == Some(true)).map(id_text)
+}
 
 impl Key {
     /// Parses 64 hexadecimal digits.
-    pub fn parse(text: &str) -> Option<Key> {
+    fn parse(text: &str) -> Option<Key> {
         let digits: Vec<u32> = text.trim().chars().map(|digit| digit.to_digit(16)).collect::<Option<_>>()?;
         (digits.len() == 64).then(|| Key(core::array::from_fn(|at| (digits[2 * at] * 16 + digits[2 * at + 1]) as u8)))
     }
@@ -55,7 +81,8 @@ fn checksum(associated: &[u8], content: &[u8]) -> digest::Digest {
     context.finish()
 }
 
-pub fn seal(key: Option<&Key>, cluster: ClusterId, name: impl Display, content: &[u8]) -> Result<Vec<u8>> {
+pub fn seal(keys: Option<&Keys>, cluster: ClusterId, name: impl Display, content: &[u8]) -> Result<Vec<u8>> {
+    let key = keys.map(|keys| &keys.0[0]);
     let key_id = key.map(Key::id).unwrap_or_default();
     // A generator in this process would repeat its salts in each copy of a resumed virtual machine.
     let mut salt = [0; 32];
@@ -88,8 +115,8 @@ pub fn encrypted_bytes(content_bytes: u64) -> u64 {
 }
 
 /// With a key, an unencrypted object is refused, because anybody could have written it.
-pub fn open(key: Option<&Key>, cluster: ClusterId, name: Name, object: Vec<u8>) -> Result<Vec<u8>> {
-    unseal(key, cluster, name, object).map_err(|flaw| match flaw {
+pub fn open(keys: Option<&Keys>, cluster: ClusterId, name: Name, object: Vec<u8>) -> Result<Vec<u8>> {
+    unseal(keys, cluster, name, object).map_err(|flaw| match flaw {
         Flaw::Damaged => ArchiveError::Damaged(name, DAMAGED),
         Flaw::Newer => ArchiveError::Newer(name),
         Flaw::WrongKey(how) => ArchiveError::WrongKey(name, how),
@@ -108,7 +135,12 @@ pub enum Flaw {
 }
 
 /// As `open`, also for the objects that have no `Name`.
-pub fn unseal(key: Option<&Key>, cluster: ClusterId, name: impl Display, mut object: Vec<u8>) -> Result<Vec<u8>, Flaw> {
+pub fn unseal(
+    keys: Option<&Keys>,
+    cluster: ClusterId,
+    name: impl Display,
+    mut object: Vec<u8>,
+) -> Result<Vec<u8>, Flaw> {
     if object.len() < HEADER_BYTES || !object.starts_with(MAGIC) {
         return Err(Flaw::Damaged);
     }
@@ -117,6 +149,7 @@ pub fn unseal(key: Option<&Key>, cluster: ClusterId, name: impl Display, mut obj
     }
     let associated = associated_data(&object, cluster, name);
     let wrong_key = |how| Err(Flaw::WrongKey(how));
+    let key = keys.map(|keys| keys.0.iter().find(|key| object[KEY_ID] == key.id()).unwrap_or(&keys.0[0]));
     let length = match (key, object[9]) {
         (Some(key), 1) if object[KEY_ID] == key.id() => {
             let (cipher, nonce) = key.cipher(&object);
@@ -147,7 +180,7 @@ mod tests {
 
     #[test]
     fn an_object_opens_only_unchanged_with_its_key_and_under_its_name() {
-        let (keys, cluster) = ([None, Some(&Key([1; 32])), Some(&Key([2; 32]))], ClusterId(7));
+        let (keys, cluster) = ([None, Some(&Keys(vec![Key([1; 32])])), Some(&Keys(vec![Key([2; 32])]))], ClusterId(7));
         for key in keys {
             let object = seal(key, cluster, Name::Head, b"content").unwrap();
             assert_eq!(object.windows(7).any(|bytes| bytes == b"content"), key.is_none());
@@ -166,5 +199,16 @@ mod tests {
                 assert!(open(key, cluster, Name::Head, object[..at].to_vec()).is_err(), "length {at}");
             }
         }
+    }
+
+    #[test]
+    fn the_first_key_encrypts_and_all_decrypt() {
+        let (old, new) = ("01".repeat(32), "02".repeat(32));
+        let keys = |text: &str| Keys::parse(text).unwrap();
+        let both = keys(&format!("{new}\r\n{old}\n"));
+        let opens = |with: &Keys, by: &Keys| {
+            open(Some(with), ClusterId(7), Name::Head, seal(Some(by), ClusterId(7), Name::Head, b"x").unwrap()).is_ok()
+        };
+        assert!(opens(&both, &keys(&old)) && opens(&keys(&new), &both) && !opens(&keys(&old), &both));
     }
 }

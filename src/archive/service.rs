@@ -1,35 +1,30 @@
 //! Runs the archiver on a thread of a node, while that node leads.
 
-use std::fs::{self, File};
-use std::io;
-use std::os::unix::fs::FileExt as _;
-use std::path::PathBuf;
+mod local_node;
+
 use std::sync::mpsc::RecvTimeoutError;
-use std::thread;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
-use raftctl_kv::api::{Answer, Consistency, NodeStatus};
-use raftctl_node::{ArchiverReport, ArchiverSetup, StateQueryError, wall_ms};
+use raftctl_kv::api::{Consistency, NodeStatus};
+use raftctl_node::{ArchiverReport, ArchiverSetup, FinalState, StateQueryError, wall_ms};
 use raftctl_observe::Level;
-use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, Index, Term};
-use raftctl_storage::log_tail::LogTail;
-use raftctl_storage::snapshot_file::comparison::Comparison;
-use raftctl_storage::{layout, snapshot_file};
+use raftctl_raft::Term;
+use raftctl_storage::layout;
 use raftctl_system::threads::Threads;
-use raftctl_transport::identity::Handover;
 use tokio::runtime::Runtime;
-use tokio::task::JoinHandle;
 
+use self::local_node::{LocalNode, NO_LEADER_FIX, OBJECT_BYTES};
 use crate::access::Access;
+use crate::background::{Background, Task};
 use crate::folder::{Folder, FolderName};
-use crate::rules::archiver::{Archiver, Committed, Node, Policy};
+use crate::rules::archiver::{Archiver, Committed, Policy};
 use crate::rules::catalog::gaps;
-use crate::rules::chain::{Point, records};
 use crate::rules::follower::Follower;
-use crate::rules::names::Snapshot;
 use crate::rules::{ArchiveError, Head, Result};
-use crate::store::{runtime, unusable};
+use crate::seal::Keys;
+use crate::store::runtime;
 
 /// Time from one upload to the next.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -52,13 +47,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 /// Time that a verification may take in addition to twice its interval.
 const VERIFICATION_TIME: Duration = Duration::from_hours(1);
 
-/// Interval at which the leader writes the object `access` although nothing has changed, in case the store has lost it.
-const HANDOVER_INTERVAL: Duration = Duration::from_mins(10);
-
-const OBJECT_BYTES: u64 = 4 << 20;
 const MERGE_COUNT: usize = 32;
-
-const NO_LEADER_FIX: &str = "wait until the cluster accepts writes";
 
 /// Starts the archiver. It ends after the node.
 pub fn start(setup: ArchiverSetup) -> io::Result<()> {
@@ -76,19 +65,26 @@ struct Session<'a> {
     term: Term,
     access: Access,
     folder: Folder,
+    background: Background,
     archiver: Archiver,
     node: LocalNode<'a>,
-    /// When the object `access` was written, and from which sources.
-    handed_over: Option<(Instant, HandoverSources)>,
+    expiry: Expiry,
 }
 
-/// The index of the configuration, and the time of the last change in the identity directory.
-type HandoverSources = (Index, Option<SystemTime>);
+/// The deletion of the archives of predecessors, which follows each verification.
+#[derive(Default)]
+struct Expiry {
+    after_verification_ms: Option<u64>,
+    task: Option<Task<Vec<FolderName>>>,
+    failure: Option<ArchiveError>,
+}
 
 struct Service<'a> {
     setup: &'a ArchiverSetup,
     runtime: &'a Runtime,
     session: Option<Session<'a>>,
+    /// The access of the last round, which has its connections and tokens.
+    access: Option<Access>,
     probe: Option<Probe>,
     follower: Follower,
     started: Instant,
@@ -108,16 +104,18 @@ fn run(setup: &ArchiverSetup, runtime: &Runtime) {
         fs::read_to_string(setup.dir.join(layout::BACKUP_SEEN_FILE)).is_ok_and(|seen| seen == seen_text(setup));
     let started = Instant::now();
     let follower = Follower::default();
-    let mut service = Service { setup, runtime, session: None, probe: None, follower, started, has_seen };
+    let mut service = Service { setup, runtime, session: None, access: None, probe: None, follower, started, has_seen };
     loop {
         let began = Instant::now();
         let error = service.round().err();
+        // A new access reads the certificates of the store again.
+        service.access.take_if(|_| error.is_some() && service.session.is_none());
         service.report(began, error);
         match setup.stopped.recv_timeout(INTERVAL.saturating_sub(began.elapsed())) {
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
-            Ok((last, digest)) => {
-                if let Err(error) = service.finish(last, digest) {
+            Ok(state) => {
+                if let Err(error) = service.finish(state) {
                     setup.log.problem(Level::Warn, BACKUP_STALLED, &format!("the last upload has failed: {error}"));
                 }
                 return;
@@ -144,7 +142,7 @@ impl<'a> Service<'a> {
         let (setup, before) = (self.setup, self.setup.report.borrow().clone());
         let mut report = ArchiverReport::new(&before.facts.address);
         report.error = error.map(|error| (error.to_string(), error.fix().to_owned()));
-        if let Some(Session { archiver, .. }) = &self.session {
+        if let Some(Session { archiver, expiry, .. }) = &self.session {
             let (spans, head, facts) = (archiver.spans(), archiver.head(), &mut report.facts);
             facts.from_ms = spans.first().map(|span| span.from_ms);
             facts.until_ms = spans.last().map(|span| span.until_ms).filter(|until_ms| *until_ms > 0);
@@ -157,7 +155,7 @@ impl<'a> Service<'a> {
             let age = archiver.seen_ms().map(|seen_ms| Duration::from_millis(wall_ms().abs_diff(seen_ms)));
             report.seen_at = age.and_then(|age| Instant::now().checked_sub(age));
             report.damage.clone_from(&head.damage);
-            report.undeleted = archiver.undeleted.as_ref().map(ToString::to_string);
+            report.undeleted = archiver.undeleted.as_ref().or(expiry.failure.as_ref()).map(ToString::to_string);
             report.current_at = if archiver.is_current() { began } else { before.current_at };
         }
         if !self.has_seen && (report.facts.from_ms.is_some() || self.probe.as_ref().is_some_and(|probe| probe.has_head))
@@ -194,17 +192,18 @@ impl<'a> Service<'a> {
         }
         self.probe = None;
         self.follower = Follower::default();
-        let Session { folder, archiver, node, handed_over, .. } = self.session(status.term, access)?;
+        let setup = self.setup;
+        let Session { access, folder, background, archiver, node, expiry, .. } = self.session(status.term, access)?;
         let (began, read_ms) = (Instant::now(), wall_ms());
         let state = match runtime.block_on(turn.key_digest(Consistency::Linearizable)) {
-            Ok(view) => Committed { last: view.at.0, digest: view.content, read_ms },
+            Ok(view) => Committed { last: view.at.0, digest: view.content.0, key_count: view.content.1, read_ms },
             Err(error) => return unanswered(error),
         };
         node.committed = state.last;
         let mut uploaded = archiver.upload(folder, node, state);
         // After the head, which creates the folder, and before the first snapshot, with which the folder can be restored.
         let config_index = status.content.config_index;
-        let handed = if uploaded.is_ok() { node.hand_over(folder, config_index, handed_over) } else { Ok(()) };
+        let handed = if uploaded.is_ok() { node.hand_over(folder, config_index, None) } else { Ok(()) };
         while uploaded == Ok(true) && began.elapsed() < UPLOAD_TIME_MAX {
             uploaded = archiver.upload(folder, node, state);
         }
@@ -212,9 +211,12 @@ impl<'a> Service<'a> {
         let mut maintained = Ok(uploaded.as_ref().err().is_none_or(ArchiveError::is_unavailable));
         let extra = if archiver.needs_snapshot() { began.elapsed().min(UPLOAD_TIME_MAX) } else { Duration::ZERO };
         let end = Instant::now() + MAINTENANCE_TIME + extra;
+        background.begin_round(end.max(began + INTERVAL));
         while maintained == Ok(true) && Instant::now() < end {
-            maintained = archiver.maintain(folder, node, wall_ms());
+            maintained = archiver.maintain(background, node, wall_ms());
         }
+        expiry.step(setup, access, archiver.head());
+        let maintained = if maintained == Err(ArchiveError::Pending) { Ok(false) } else { maintained };
         uploaded.and(maintained).and(handed)
     }
 
@@ -244,15 +246,19 @@ impl<'a> Service<'a> {
         self.probe.insert(Probe { at, access, has_head, result }).result.clone()
     }
 
-    fn finish(&mut self, last: u64, digest: u64) -> Result<()> {
+    fn finish(&mut self, state: FinalState) -> Result<()> {
+        let FinalState { last, digest, config: (config_index, config) } = state;
         let access = self.access()?;
         let Session { folder, archiver, node, .. } = self.session(Term(0), access)?;
         node.committed = last;
-        archiver.finish(folder, node, last, digest)
+        archiver.finish(folder, node, last, digest)?;
+        node.hand_over(folder, config_index, Some(config))
     }
 
-    fn access(&self) -> Result<Access> {
-        Access::of(&self.setup.config, Some(&layout::identity_dir(&self.setup.dir)))
+    fn access(&mut self) -> Result<Access> {
+        let present = Access::of(&self.setup.config, Some(&layout::identity_dir(&self.setup.dir)))?;
+        self.access.take_if(|last| *last != present);
+        Ok(self.access.get_or_insert(present).clone())
     }
 
     fn folder(&self, access: &Access) -> Result<Folder> {
@@ -277,151 +283,35 @@ impl<'a> Service<'a> {
             object_bytes: OBJECT_BYTES,
             merge_count: MERGE_COUNT,
         };
-        let archiver = Archiver::new(policy, self.has_seen, wall_ms());
+        let mut archiver = Archiver::new(policy, self.has_seen, wall_ms());
+        if let Some([_, former @ ..]) = access.key.as_ref().map(Keys::ids).as_deref()
+            && !former.is_empty()
+        {
+            archiver.replaced_key = folder.key_of_head()?.filter(|id| former.contains(id)).map(|id| (id, wall_ms()));
+        }
         folder.store.sweep(&folder.name.to_string());
-        let (data_dir, tail) = (layout::data_dir(&setup.dir), LogTail::default());
-        let node =
-            LocalNode { setup, runtime, data_dir, tail, committed: 0, request: None, snapshot: None, comparison: None };
-        Ok(self.session.insert(Session { term, access, archiver, folder, node, handed_over: None }))
+        let node = LocalNode::new(setup, runtime);
+        let (background, expiry) = (Background::new(folder.clone()), Expiry::default());
+        Ok(self.session.insert(Session { term, access, archiver, folder, background, node, expiry }))
     }
 }
 
-struct LocalNode<'a> {
-    setup: &'a ArchiverSetup,
-    runtime: &'a Runtime,
-    data_dir: PathBuf,
-    tail: LogTail,
-    /// An entry that is known to be committed.
-    committed: u64,
-    /// The request for a snapshot, which ends with whether one was taken.
-    request: Option<JoinHandle<bool>>,
-    /// The open snapshot, and its size.
-    snapshot: Option<(File, u64)>,
-    comparison: Option<Comparison>,
-}
-
-impl LocalNode<'_> {
-    /// Writes the object `access`, unless it is current.
-    fn hand_over(
-        &self,
-        folder: &Folder,
-        config_index: Index,
-        last: &mut Option<(Instant, HandoverSources)>,
-    ) -> Result<()> {
-        let directory = layout::identity_dir(&self.setup.dir);
-        let sources = (config_index, fs::metadata(&directory).and_then(|facts| facts.modified()).ok());
-        if last.is_some_and(|(at, known)| known == sources && at.elapsed() < HANDOVER_INTERVAL) {
-            return Ok(());
-        }
-        let read = self.runtime.block_on(self.setup.turn.config(Consistency::Linearizable));
-        let config = read.map_err(|error| ArchiveError::unavailable(error, NO_LEADER_FIX))?.content;
-        let handover = Handover::of_node(&directory, self.setup.file.cluster_id, config_index, &config);
-        let mut handover =
-            handover.map_err(|error| ArchiveError::unavailable(error, "check the disk of the leader"))?;
-        // An older member would accept a peer that the spare CA has signed.
-        handover.spare.take_if(|_| config.entry_version < ENTRY_VERSION_OF_DECLARATIONS);
-        folder.put_handover(handover)?;
-        *last = Some((Instant::now(), sources));
-        Ok(())
-    }
-
-    /// Waits only briefly, because entries must be uploaded while a large snapshot is taken.
-    fn request_snapshot(&mut self, at_least: u64) -> Result<()> {
-        let turn = self.setup.turn.clone();
-        let ask = async move {
-            turn.snapshot(Index(at_least)).await.is_ok_and(|view| matches!(view.content, Answer::Snapshot(_)))
-        };
-        let mut request = self.request.take().unwrap_or_else(|| self.runtime.spawn(ask));
-        match self.runtime.block_on(async { tokio::time::timeout(MAINTENANCE_TIME, &mut request).await }) {
-            Err(_) => self.request = Some(request),
-            Ok(Ok(true)) => {}
-            Ok(_) => return Err(ArchiveError::unavailable("the leader cannot take a snapshot", "its log shows why")),
-        }
-        Ok(())
-    }
-}
-
-impl Node for LocalNode<'_> {
-    fn entries(&mut self, first: u64, last: u64) -> Result<Option<Vec<u8>>> {
-        let mut read = || self.tail.read(&self.data_dir, Index(first), Index(last), OBJECT_BYTES as usize);
-        // The node may be moving the segment to its kept logs.
-        for _ in 0..2 {
-            if let Ok(Some(records)) = read() {
-                return Ok(Some(records));
+impl Expiry {
+    fn step(&mut self, setup: &ArchiverSetup, access: &Access, head: &Head) {
+        if self.task.is_none() && head.verified_ms > self.after_verification_ms {
+            self.after_verification_ms = head.verified_ms;
+            let (access, id) = (access.clone(), setup.file.cluster_id);
+            let expiry_ms = head.aged_ms.saturating_sub(millis(setup.config.keep));
+            match Task::start(move || access.expire_predecessors(id, expiry_ms)) {
+                Ok(task) => self.task = Some(task),
+                Err(error) => self.failure = Some(error),
             }
-            thread::sleep(INTERVAL / 10);
         }
-        let cause = match read() {
-            Ok(None) => format!("the log no longer has entry {first}"),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => error.to_string(),
-            result => return result.map_err(unusable(&self.data_dir)),
-        };
-        self.setup.log.line(Level::Warn, &format!("the archive has a gap, and continues from a new snapshot: {cause}"));
-        Ok(None)
-    }
-
-    fn has_entry(&mut self, (index, check): Point) -> Result<Option<bool>> {
-        if index > self.committed {
-            // Another leader may have uploaded this entry. Only a read that begins now must find it.
-            let read = self.runtime.block_on(self.setup.turn.position(Consistency::Linearizable, Index(0)));
-            self.committed = read.map_err(|error| ArchiveError::unavailable(error, NO_LEADER_FIX))?.at.0;
+        let result = self.task.as_ref().map(|task| task.wait(Instant::now()));
+        let Some(result) = result.filter(|result| *result != Err(ArchiveError::Pending)) else { return };
+        for name in result.iter().flatten() {
+            setup.log.line(Level::Info, &format!("deleted the archive {name}, which is older than `backup.keep`"));
         }
-        if index > self.committed {
-            return Ok(Some(false));
-        }
-        let header = |index: u64| match LogTail::default().read(&self.data_dir, Index(index), Index(index), 1) {
-            Ok(content) => Ok(content.and_then(|content| Some(records(&content, index).next()?.0))),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
-            Err(error) => Err(unusable(&self.data_dir)(error)),
-        };
-        let found = match header(index)? {
-            None if index < self.committed => header(index + 1)?.map(|next| next.link),
-            header => header.map(|header| header.check),
-        };
-        Ok(found.map(|found| found == check))
-    }
-
-    fn open_snapshot(&mut self, at_least: u64, take: bool) -> Result<Option<Snapshot>> {
-        if take {
-            self.request_snapshot(at_least)?;
-        }
-        let folder = layout::snapshot_dir(&self.data_dir);
-        let files = fs::read_dir(&folder).map_err(unusable(&folder))?.flatten();
-        let newest = files.filter_map(|file| layout::parse_snapshot_name(file.file_name().to_str()?)).max();
-        let Some(last) = newest.filter(|last| last.index.0 >= at_least) else { return Ok(None) };
-        let path = folder.join(layout::snapshot_name(last));
-        let file = File::open(&path).map_err(unusable(&path))?;
-        let damaged = |error| ArchiveError::unavailable(error, "check the disk of the leader");
-        let (_, meta) = snapshot_file::verify(&path).map_err(damaged)?;
-        let (bytes, parts) = (meta.size_bytes, meta.size_bytes.div_ceil(OBJECT_BYTES));
-        self.snapshot = Some((file, bytes));
-        Ok(Some(Snapshot {
-            last: last.index.0,
-            since_ms: wall_ms(),
-            check: meta.link,
-            digest: meta.digest,
-            bytes,
-            parts,
-        }))
-    }
-
-    fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>> {
-        let (file, bytes) = self.snapshot.as_ref().expect("the archiver has opened a snapshot");
-        let mut content = vec![0; (bytes - part * OBJECT_BYTES).min(OBJECT_BYTES) as usize];
-        file.read_exact_at(&mut content, part * OBJECT_BYTES).map_err(unusable(&self.data_dir))?;
-        Ok(content)
-    }
-
-    fn matches_state(&mut self, snapshot: &Snapshot, part: u64, content: &[u8]) -> Result<bool> {
-        let begun = self.comparison.take().filter(|_| part > 0);
-        let mut comparison = begun.map_or_else(Comparison::new, Ok).map_err(unusable(&self.data_dir))?;
-        let is_last = part + 1 == snapshot.parts;
-        let matches = comparison.feed(content).is_some() && (!is_last || comparison.matches(snapshot.digest));
-        self.comparison = (!is_last).then_some(comparison);
-        Ok(matches)
-    }
-
-    fn close_snapshot(&mut self) {
-        self.snapshot = None;
+        (self.task, self.failure) = (None, result.err());
     }
 }

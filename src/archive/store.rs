@@ -1,4 +1,4 @@
-//! A directory or a folder in an S3 store, with blocking calls.
+//! A directory or a folder in a cloud store, with blocking calls.
 
 use std::fs;
 use std::io::{self, ErrorKind, Read as _, Write as _};
@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_objects::StoreError;
-use raftctl_objects::s3::{S3Folder, S3Objects};
+use raftctl_objects::folder::CloudFolder;
+use raftctl_objects::place::{Place, is_in_cloud};
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_system::disk::{sync, sync_shared_directory};
 use tokio::runtime::Runtime;
@@ -26,12 +27,12 @@ const ABANDONED_AFTER: Duration = Duration::from_hours(1);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Address {
     Directory(PathBuf),
-    S3(Box<S3Folder>),
+    Cloud(Box<Place>),
 }
 
 pub enum Store {
     Directory(PathBuf),
-    S3(Box<S3Objects>, Runtime),
+    Cloud(Box<CloudFolder>, Runtime),
 }
 
 impl From<StoreError> for ArchiveError {
@@ -58,20 +59,20 @@ pub(crate) fn runtime() -> io::Result<Runtime> {
 
 impl Address {
     pub fn parse(text: &str) -> Result<Address> {
-        let Some(rest) = text.strip_prefix("s3:") else { return Ok(Address::Directory(text.into())) };
-        let invalid = |cause| {
-            ArchiveError::unavailable(format!("invalid address: {cause}"), "use s3://BUCKET/FOLDER?region=REGION")
-        };
-        Ok(Address::S3(Box::new(S3Folder::parse(rest).map_err(invalid)?)))
+        if !is_in_cloud(text) {
+            return Ok(Address::Directory(text.into()));
+        }
+        let invalid = |cause| ArchiveError::unavailable(format!("invalid address: {cause}"), "correct the address");
+        Ok(Address::Cloud(Box::new(Place::parse(text).map_err(invalid)?)))
     }
 
     pub fn open(&self) -> Result<Store> {
         match self {
             Address::Directory(path) => Ok(Store::Directory(path.clone())),
-            Address::S3(folder) => {
+            Address::Cloud(place) => {
                 let runtime =
                     runtime().map_err(|error| ArchiveError::unavailable(error, "raise the limit of open files"))?;
-                Ok(Store::S3(Box::new(folder.open(OBJECT_BYTES_MAX)?), runtime))
+                Ok(Store::Cloud(Box::new(CloudFolder::open(place, OBJECT_BYTES_MAX)?), runtime))
             }
         }
     }
@@ -91,7 +92,7 @@ impl Store {
 
     /// Lets requests wait longer for a busy store.
     pub fn be_patient(&self) {
-        if let Store::S3(objects, _) = self {
+        if let Store::Cloud(objects, _) = self {
             objects.be_patient();
         }
     }
@@ -110,7 +111,7 @@ impl Store {
     /// The expected size determines how long the store may take.
     pub fn get(&self, name: &str, expected_bytes: u64) -> Result<Option<Vec<u8>>> {
         match self {
-            Store::S3(objects, runtime) => Ok(runtime.block_on(objects.get(name, expected_bytes))?),
+            Store::Cloud(objects, runtime) => Ok(runtime.block_on(objects.get(name, expected_bytes))?),
             Store::Directory(root) => if_present(root, name, |path| {
                 let mut content = Vec::new();
                 fs::File::open(path)?.take(OBJECT_BYTES_MAX as u64).read_to_end(&mut content)?;
@@ -121,14 +122,14 @@ impl Store {
 
     pub fn put(&self, name: &str, content: Vec<u8>) -> Result<()> {
         match self {
-            Store::S3(objects, runtime) => Ok(runtime.block_on(objects.put(name, content))?),
+            Store::Cloud(objects, runtime) => Ok(runtime.block_on(objects.put(name, content))?),
             Store::Directory(root) => write(root, &root.join(name), &content).map_err(unusable(root)),
         }
     }
 
     pub fn delete(&self, name: &str) -> Result<()> {
         match self {
-            Store::S3(objects, runtime) => Ok(runtime.block_on(objects.delete(name))?),
+            Store::Cloud(objects, runtime) => Ok(runtime.block_on(objects.delete(name))?),
             Store::Directory(root) => if_present(root, name, |path| fs::remove_file(path)).map(drop),
         }
     }
@@ -136,7 +137,7 @@ impl Store {
     /// `folder` is empty, or ends with `/`.
     pub fn list(&self, folder: &str, token: Option<&str>) -> Result<Page<String>> {
         match self {
-            Store::S3(objects, runtime) => Ok(runtime.block_on(objects.list(folder, token))?),
+            Store::Cloud(objects, runtime) => Ok(runtime.block_on(objects.list(folder, token))?),
             Store::Directory(root) => {
                 let name = |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
                 Ok((
@@ -150,7 +151,7 @@ impl Store {
     /// The first page of a list that may omit the names up to `after`. A directory is one page.
     pub fn list_after(&self, folder: &str, after: &str) -> Result<Page<String>> {
         match self {
-            Store::S3(objects, runtime) if !after.is_empty() => {
+            Store::Cloud(objects, runtime) if !after.is_empty() => {
                 Ok(runtime.block_on(objects.list_after(folder, after))?)
             }
             _ => self.list(folder, None),
@@ -169,11 +170,18 @@ impl Store {
         }
     }
 
-    /// All names at the top.
-    pub fn names(&self) -> Result<Vec<String>> {
-        let (mut names, mut token) = self.list("", None)?;
+    /// Removes a folder whose objects are deleted.
+    pub(crate) fn remove_folder(&self, folder: &str) -> Result<()> {
+        let Store::Directory(root) = self else { return Ok(()) };
+        self.sweep(folder);
+        if_present(root, folder, |path| fs::remove_dir(path)).map(drop)
+    }
+
+    /// All names in `folder`, which is empty or ends with `/`.
+    pub fn names(&self, folder: &str) -> Result<Vec<String>> {
+        let (mut names, mut token) = self.list(folder, None)?;
         while token.is_some() {
-            let (more, next) = self.list("", token.as_deref())?;
+            let (more, next) = self.list(folder, token.as_deref())?;
             names.extend(more);
             token = next;
         }

@@ -2,6 +2,7 @@
 //!
 //! A successor serves the old clients, and old nodes retire when they meet it. A copy has nothing that either trusts.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use raftctl_admin::certificates::declare_known;
@@ -205,11 +206,16 @@ impl Takeover {
         let Some(reason) = self.copy else {
             let handover = handover.expect("a successor has a handover");
             let hash = handover.authorities.first().and_then(|der| authority_hash(der).ok()).unwrap_or_default();
-            let left: Vec<&str> = handover.clients_left_behind().iter().map(|client| client.name.as_str()).collect();
+            let left: BTreeSet<&str> =
+                handover.clients_left_behind().iter().map(|client| client.name.as_str()).collect();
             let left = if left.is_empty() {
                 String::new()
             } else {
-                format!("\nafter so many restores, these clients need new certificates: {}", left.join(", "))
+                format!(
+                    "\nit no longer serves the certificates of earlier clusters, which these clients have: {}\n\
+                     to issue new ones: raftctl cert issue --cluster {name} --all --force --out DIR",
+                    Vec::from_iter(left).join(", ")
+                )
             };
             return format!(
                 "{name} is the successor of the cluster {}, and accepts the certificates of its CA {}{clients}{left}",

@@ -67,6 +67,11 @@ pub fn missing_secret(config: &BackupConfig) -> Option<String> {
     Secrets::read(config).err().map(|error| error.to_string())
 }
 
+/// What the user must know before the credentials are copied.
+pub fn warning(config: &BackupConfig) -> Option<String> {
+    Secrets::read(config).ok()?.warning
+}
+
 /// Asks one node after the other, until one has marked the archive.
 pub(crate) fn mark_deleted(fleet: &Fleet, routes: &[Route]) -> Result<(), Failure> {
     let mark = |route: &Route| {

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use raftctl_kv::api::ArchiveFacts;
 use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED, BACKUP_UNDELETED, Problem, Severity};
 use raftctl_observe::{Level, Log};
+use raftctl_raft::{Config, Index};
 use raftctl_storage::layout::{BackupConfig, NodeFile};
 use tokio::sync::watch;
 
@@ -37,21 +38,30 @@ pub struct ArchiverSetup {
     pub turn: StateHandle,
     pub log: Arc<Log>,
     pub report: watch::Sender<ArchiverReport>,
-    /// It closes when the node has stopped. A leader first sends its last entry, and the digest of its keys.
-    pub stopped: mpsc::Receiver<(u64, u64)>,
+    /// It closes when the node has stopped. A leader first sends its state.
+    pub stopped: mpsc::Receiver<FinalState>,
+}
+
+/// The state of a leader that has stopped.
+#[derive(Clone, Debug)]
+pub struct FinalState {
+    pub last: u64,
+    /// The digest of its keys.
+    pub digest: u64,
+    pub config: (Index, Arc<Config>),
 }
 
 #[derive(Clone, Debug)]
 pub struct ArchiverLink {
     pub reports: watch::Receiver<ArchiverReport>,
-    stopped: mpsc::SyncSender<(u64, u64)>,
+    stopped: mpsc::SyncSender<FinalState>,
     /// Whether the node was the leader when it began to stop.
     pub was_leader: bool,
 }
 
 impl ArchiverLink {
     /// Waits briefly for the last upload. If the whole cluster stops, no other node makes it.
-    pub(crate) async fn finish(mut self, state: (u64, u64), log: &Log) {
+    pub(crate) async fn finish(mut self, state: FinalState, log: &Log) {
         let ended = async { while self.reports.changed().await.is_ok() {} };
         if self.stopped.try_send(state).is_ok() && tokio::time::timeout(FINISH_TIME_MAX, ended).await.is_err() {
             log.problem(Level::Warn, BACKUP_STALLED, "the last upload has not finished in time");

@@ -56,7 +56,7 @@ mod testing;
 mod witness;
 mod worker;
 
-pub use backup::{ArchiverReport, ArchiverSetup, StartArchiver};
+pub use backup::{ArchiverReport, ArchiverSetup, FinalState, StartArchiver};
 pub use clock::wall_ms;
 pub use http::{Page, Reply};
 pub use long_reads::LowPriorityThreads;

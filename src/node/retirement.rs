@@ -45,16 +45,17 @@ impl EventLoop {
     }
 
     /// They do no harm any more, so `status --check` passes.
-    pub(crate) fn retired_nodes(&self, name: Option<&str>) -> Option<Problem> {
-        let lines: Vec<String> =
-            self.retirement.others.iter().map(|(address, reason)| retired(*address, reason)).collect();
-        let fix = "its data is kept on its machine; `raftctl explain E0615` shows how to copy writes from it";
-        (!lines.is_empty()).then(|| Problem::new(RETIRED_NODES, Severity::Info, name, lines.join("; "), fix))
+    pub(crate) fn retired_nodes(&self, name: Option<&str>) -> Vec<Problem> {
+        let fix = "its data is kept; run such commands as root on its machine. `raftctl explain E0615` shows how to copy writes";
+        let problem = |(address, reason): (&SocketAddr, &String)| {
+            Problem::new(RETIRED_NODES, Severity::Info, name, retired(*address, reason), fix)
+        };
+        self.retirement.others.iter().map(problem).collect()
     }
 }
 
 fn retired(address: SocketAddr, reason: &str) -> String {
-    format!("the old node at {address} has stopped for good, and says: {reason}")
+    format!("an old node at {address} has stopped for good, and said: {reason}")
 }
 
 /// The first entry of a log that may be committed, and that a successor lacks which has `kept` the entries up to that

@@ -558,7 +558,9 @@ fn start_program(options: &NodeOptions, log: &Arc<Log>, replica: &mut Replica) -
 async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Finished, NodeError> {
     let conflicts_with_leader = event_loop.replica.conflicts_with_leader();
     let (machine, log) = (event_loop.replica.machine(), Arc::clone(&event_loop.log));
-    let state = (machine.applied(), machine.map().sum());
+    let core = event_loop.replica.core();
+    let config = (core.config_index(), Arc::clone(core.config()));
+    let state = super::backup::FinalState { last: machine.applied(), digest: machine.map().sum(), config };
     let backup = event_loop.facts.backup.take().filter(|backup| backup.was_leader && matches!(ended, Ended::Stopped));
     let (services, transport, journal, worker, program) = event_loop.into_parts();
     let reason = match &ended {

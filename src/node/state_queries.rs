@@ -117,7 +117,7 @@ impl StateQuery {
 enum QueryKind {
     /// Only the index up to which the state is applied.
     Position(ResultSender<()>),
-    KeyDigest(ResultSender<u64>),
+    KeyDigest(ResultSender<(u64, u64)>),
     Entry(Vec<u8>, ResultSender<Option<(Entry, KeyRevisions)>>),
     State(ResultSender<Arc<StateMachine>>),
     /// Changes after this index.
@@ -137,11 +137,11 @@ impl StateHandle {
         self.query(consistency, at_least, QueryKind::Position).await
     }
 
-    /// The sum of the hashes of all keys with their values.
+    /// The sum of the hashes of all keys with their values, and the number of keys.
     ///
     /// # Errors
     /// As `position`.
-    pub async fn key_digest(&self, consistency: Consistency) -> Result<View<u64>, StateQueryError> {
+    pub async fn key_digest(&self, consistency: Consistency) -> Result<View<(u64, u64)>, StateQueryError> {
         self.query(consistency, Index(0), QueryKind::KeyDigest).await
     }
 
@@ -367,7 +367,9 @@ impl EventLoop {
         for query in state_queries {
             match query.kind {
                 QueryKind::Position(sender) => drop(sender.send(Ok(view.with(())))),
-                QueryKind::KeyDigest(sender) => drop(sender.send(Ok(view.with(machine.map().sum())))),
+                QueryKind::KeyDigest(sender) => {
+                    drop(sender.send(Ok(view.with((machine.map().sum(), machine.map().len() as u64)))))
+                }
                 QueryKind::Entry(key, sender) => {
                     let revisions = |entry: &Entry| machine.map().etcd_revisions().of_key(entry);
                     let content = machine.map().get(&key).map(|entry| (entry.clone(), revisions(entry)));

@@ -1,45 +1,13 @@
-//! Parses the addresses of stores, such as `s3://BUCKET/KEY?region=REGION`. An error never repeats a password.
+//! Splits the addresses of stores, such as `s3://BUCKET/KEY?region=REGION`. An error never repeats a password.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
 
 use percent_encoding::percent_decode_str;
-use rusty_s3::{Bucket, UrlStyle};
-
-use crate::http::TlsFiles;
-use crate::s3::S3Place;
-
-/// Region of S3 stores that have only one.
-const REGION_DEFAULT: &str = "us-east-1";
 
 /// Whether a host of an address is this machine.
 pub fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
-}
-
-pub fn s3(rest: &str) -> Result<S3Place, String> {
-    let (place, mut options) = split(rest)?;
-    let (bucket, key) = name_and_key(place, "s3://BUCKET/KEY")?;
-    let region = options.take("region").unwrap_or_else(|| REGION_DEFAULT.to_owned());
-    // The stores of other makers have all buckets at one host. AWS has a host for each.
-    let (endpoint, style) = match options.take("endpoint") {
-        Some(endpoint) => (endpoint, UrlStyle::Path),
-        // The certificate of AWS does not cover a host name with further dots.
-        None if bucket.contains('.') => (format!("https://s3.{region}.amazonaws.com"), UrlStyle::Path),
-        None => (format!("https://s3.{region}.amazonaws.com"), UrlStyle::VirtualHost),
-    };
-    refuse_password(&endpoint)?;
-    let wrong = |error: &dyn std::fmt::Display| format!("`endpoint={endpoint}`: {error}");
-    let url: url::Url = endpoint.parse().map_err(|error: url::ParseError| wrong(&error))?;
-    let bucket = Bucket::new(url, style, bucket.to_owned(), region).map_err(|error| wrong(&error))?;
-    let tls = TlsFiles { authorities: options.file("ca")?, client: None };
-    let (credentials, profile) = (options.file("credentials")?, options.take("profile"));
-    if profile.is_some() && credentials.is_none() {
-        return Err("`profile=NAME` needs `credentials=FILE`".to_owned());
-    }
-    let place = S3Place { bucket, key: key.to_owned(), credentials, profile, tls };
-    options.end(&["endpoint", "region", "credentials", "ca", "profile"])?;
-    Ok(place)
 }
 
 /// What follows a `?`: names with values.
@@ -56,7 +24,7 @@ pub fn split(rest: &str) -> Result<(&str, Options), String> {
     Ok((place, Options(options.collect())))
 }
 
-fn refuse_password(place: &str) -> Result<(), String> {
+pub(crate) fn refuse_password(place: &str) -> Result<(), String> {
     match place.contains('@') {
         false => Ok(()),
         true => {
@@ -72,7 +40,7 @@ pub fn name_and_key<'a>(place: &'a str, form: &str) -> Result<(&'a str, &'a str)
 }
 
 impl Options {
-    fn take(&mut self, name: &str) -> Option<String> {
+    pub(crate) fn take(&mut self, name: &str) -> Option<String> {
         let at = self.0.iter().position(|(known, _)| known == name)?;
         Some(self.0.remove(at).1)
     }
@@ -82,6 +50,15 @@ impl Options {
             Some(path) if !path.is_absolute() => Err(format!("`{name}=` needs a path that begins with `/`")),
             path => Ok(path),
         }
+    }
+
+    /// The value of an option that must be one of `words`.
+    pub(crate) fn word(&mut self, name: &str, words: &[&'static str]) -> Result<Option<&'static str>, String> {
+        let known = |value: String| {
+            let word = words.iter().copied().find(|word| *word == value);
+            word.ok_or_else(|| format!("`{name}=` must be {}", words.join(" or ")))
+        };
+        self.take(name).map(known).transpose()
     }
 
     /// Refuses what is left.

@@ -1,20 +1,31 @@
-//! Stores outside the cluster: an S3 client, the small HTTP client below it, and the files with their credentials.
+//! Stores outside the cluster: S3, Google Cloud Storage and Azure Blob Storage.
 //!
-//! The witness keeps one object in such a store, and the continuous backup keeps many. Pods use the HTTP client for the
-//! API of Kubernetes.
+//! The witness keeps one `object` in such a store, and the continuous backup keeps a `folder`. Both go through `client`,
+//! which lets the crate `object_store` build and sign each request. `login` chooses the credentials, and `http` moves the
+//! bytes. Pods also use `http`, for the API of Kubernetes.
 
 #![forbid(unsafe_code)]
 
 pub mod address;
+mod client;
+mod connections;
 pub mod credentials;
+pub mod folder;
 pub mod http;
+mod listing;
+mod login;
+pub mod object;
+pub mod place;
 mod proxy;
-pub mod s3;
+mod refusal;
+pub mod tls;
 
 use core::time::Duration;
 
 use raftctl_system::threads::Threads;
 use tokio::time::timeout;
+
+pub use login::CredentialsCopy;
 
 /// Why a request to a store has failed. The text continues a sentence that names the store.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,6 +45,12 @@ pub enum StoreError {
     Misconfigured { because: String, fix: String },
 }
 
+impl StoreError {
+    pub(crate) fn misconfigured(because: impl Into<String>, fix: impl Into<String>) -> StoreError {
+        StoreError::Misconfigured { because: because.into(), fix: fix.into() }
+    }
+}
+
 /// What a store has under a name.
 #[derive(Clone, Debug)]
 pub struct ObjectVersion {
@@ -44,7 +61,7 @@ pub struct ObjectVersion {
 
 /// Does work on files that may take for ever, such as those on a share that has gone away.
 pub async fn on_own_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, StoreError> {
-    static THREADS: Threads = Threads::new("witness", 128);
+    static THREADS: Threads = Threads::new("store", 128);
     let outcome = THREADS.call(work).map_err(|error| StoreError::Unusable(error.to_string()))?;
     outcome.await.ok_or_else(|| StoreError::Unusable("a thread panicked".to_owned()))
 }

@@ -1,4 +1,4 @@
-//! The proxy of `HTTPS_PROXY`. It carries an encrypted connection, and so sees no requests.
+//! The proxy of `HTTPS_PROXY`, or of an address. It only opens a tunnel, and so cannot read encrypted requests.
 
 use std::io;
 
@@ -13,7 +13,7 @@ use crate::StoreError;
 
 const ANSWER_BYTES_MAX: usize = 16 * 1024;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Proxy {
     /// `HOST:PORT`
     pub place: String,
@@ -32,17 +32,20 @@ impl Proxy {
         if proxy.is_empty() || crate::address::is_loopback(host) || is_exception(exceptions, host) {
             return Ok(None);
         }
+        let fix = "set it to http://HOST:PORT, or add the store to NO_PROXY";
+        let invalid = || StoreError::misconfigured("HTTPS_PROXY is not the address of an HTTP proxy", fix);
+        Proxy::parse(proxy).map(Some).ok_or_else(invalid)
+    }
+
+    pub(crate) fn parse(proxy: &str) -> Option<Proxy> {
         let url = Url::parse(&if proxy.contains("://") { proxy.to_owned() } else { format!("http://{proxy}") });
-        let url = url.ok().filter(|url| url.scheme() == "http").ok_or_else(|| StoreError::Misconfigured {
-            because: "HTTPS_PROXY is not the address of an HTTP proxy".to_owned(),
-            fix: "set it to http://HOST:PORT, or add the store to NO_PROXY".to_owned(),
-        })?;
+        let url = url.ok().filter(|url| url.scheme() == "http")?;
         let login = url.password().map(|password| {
             let pair: Vec<u8> = percent_decode_str(&format!("{}:{password}", url.username())).collect();
             format!("Proxy-Authorization: Basic {}\r\n", BASE64_STANDARD.encode(pair))
         });
-        let place = format!("{}:{}", url.host_str().unwrap_or_default(), url.port().unwrap_or(80));
-        Ok(Some(Proxy { place, login: login.unwrap_or_default() }))
+        let place = format!("{}:{}", url.host_str()?, url.port().unwrap_or(80));
+        Some(Proxy { place, login: login.unwrap_or_default() })
     }
 
     pub(crate) async fn open_tunnel(

@@ -10,7 +10,8 @@ use std::time::Instant;
 
 use hyper::{Request, StatusCode, header};
 use raftctl_formation::ordinal;
-use raftctl_objects::http::{TlsFiles, send_within};
+use raftctl_objects::http::send_within;
+use raftctl_objects::tls::TlsFiles;
 use raftctl_transport::host_names;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
-use raftctl_archive::access::{Access, Trial, mounted_key, read_key};
+use raftctl_archive::access::{Access, Trial, key_files, mounted_key, read_keys};
 use raftctl_archive::download::Download;
 use raftctl_archive::folder::{Folder, FolderName};
 use raftctl_archive::rules::ArchiveError;
@@ -14,17 +14,21 @@ use raftctl_archive::rules::names::Name;
 use raftctl_archive::rules::restore::{Reader, Wanted};
 use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::quoting::quoted;
+use raftctl_cluster::spec;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{Numbering, Target};
 use raftctl_kv::api::OldestState;
+use raftctl_objects::place::is_in_cloud;
 use raftctl_raft::{ClusterId, Index};
 use raftctl_storage::layout::BackupConfig;
 use raftctl_transport::identity::Handover;
 
 use crate::Frontend;
+
+const MOUNTED_CLUSTER_FILE: &str = "/etc/raftctl/cluster.yaml";
 
 /// What the user has said about how to read an archive.
 #[derive(Clone, Copy, Debug, Default)]
@@ -57,7 +61,7 @@ pub struct Downloaded {
     _scratch: TemporaryDirectory,
 }
 
-/// Whether a place is an S3 address, the folder of an archive, or a directory with such folders.
+/// Whether a place is the address of a bucket, the folder of an archive, or a directory with such folders.
 pub fn is_archive(place: &Path) -> bool {
     let is_folder = |path: &Path| path.file_name().and_then(|name| FolderName::parse(name.to_str()?)).is_some();
     let has_objects = |path: &Path| {
@@ -65,7 +69,7 @@ pub fn is_archive(place: &Path) -> bool {
         // If this user may not read the folder, the error must say so.
         is_folder(path) && path.read_dir().map_or(path.is_dir(), |files| files.flatten().any(is_object))
     };
-    place.to_string_lossy().starts_with("s3://")
+    is_in_cloud(&place.to_string_lossy())
         || has_objects(place)
         || place.read_dir().into_iter().flatten().flatten().any(|entry| has_objects(&entry.path()))
 }
@@ -92,13 +96,53 @@ pub fn unusable(error: ArchiveError) -> Failure {
         ArchiveError::NoSnapshot | ArchiveError::EndsEarlier => Code::NotInLog,
         _ => Code::NotInArchive,
     };
-    Failure::new(code, "cannot use the archive").because(&error).fix(error.fix().to_owned())
+    let what = if error.is_unavailable() { "this machine cannot use the archive" } else { "cannot use the archive" };
+    Failure::new(code, what).because(&error).fix(error.fix().to_owned())
+}
+
+/// The store at an address, as this machine reaches it.
+pub struct StoreAccess {
+    pub access: Access,
+    /// The address without a folder and without options.
+    pub root: String,
+    options: String,
+    /// The folder in the address, if it has one.
+    pub named: Option<FolderName>,
+}
+
+impl StoreAccess {
+    /// `section` supplies the key, and the options of its own address. In a container, its cluster file does.
+    pub fn open(address: &str, key: ArchiveKey<'_>, section: Option<&BackupConfig>) -> Result<StoreAccess, Failure> {
+        let mounted = Some(spec::Source::File(MOUNTED_CLUSTER_FILE.into())).filter(|_| section.is_none());
+        let mounted = mounted.and_then(|file| spec::read(&file, None, &[]).ok()).map(|spec| spec.backup());
+        let section = section.or(mounted.as_ref());
+        let (place, options) = split_options(address);
+        let (above, last) = place.rsplit_once('/').unwrap_or((".", place));
+        let named = FolderName::parse(last);
+        let root = if named.is_some() { above } else { place };
+        let own = section.and_then(|section| section.to.as_deref()).map(split_options);
+        let options = match own.filter(|(own, _)| *own == root).map(|(_, options)| options) {
+            Some(own) if options.is_empty() => own.to_owned(),
+            Some(own) if options == "?deleted=true" && !own.is_empty() => format!("{own}&deleted=true"),
+            _ => options.to_owned(),
+        };
+        let of_section = section.map(key_files).unwrap_or_default();
+        let files = match (key.key_file, mounted_key()) {
+            (Some(file), _) => vec![file.to_path_buf()],
+            (None, Some(copy)) if !of_section.first().is_some_and(|file| file.exists()) => vec![copy],
+            _ => of_section,
+        };
+        let config = BackupConfig { to: Some(format!("{root}/{options}")), encrypt: false, ..BackupConfig::default() };
+        let mut access = Access::of(&config, None).map_err(unusable)?;
+        access.key = (!files.is_empty()).then(|| read_keys(&files)).transpose().map_err(unusable)?;
+        Ok(StoreAccess { access, root: root.to_owned(), options, named })
+    }
 }
 
 /// An address and its options, which begin with `?`.
 fn split_options(address: &str) -> (&str, &str) {
     let (place, options) =
-        address.split_at(address.find('?').filter(|_| address.starts_with("s3:")).unwrap_or(address.len()));
+        address.split_at(address.find('?').filter(|_| is_in_cloud(address)).unwrap_or(address.len()));
     (place.trim_end_matches('/'), options)
 }
 
@@ -122,26 +166,14 @@ impl Archive {
     }
 
     /// The archive of this cluster in the store of `section`.
-    pub(crate) fn of_cluster(section: &BackupConfig, cluster: &str, id: ClusterId) -> Result<Archive, Failure> {
+    pub fn of_cluster(section: &BackupConfig, cluster: &str, id: ClusterId) -> Result<Archive, Failure> {
         let (root, _) = split_options(section.to.as_deref().unwrap_or_default());
         Archive::open(&format!("{root}/{cluster}-{id}"), ArchiveKey::default(), Some(section))
     }
 
     fn open(address: &str, key: ArchiveKey<'_>, section: Option<&BackupConfig>) -> Result<Archive, Failure> {
-        let (place, options) = split_options(address);
-        let (above, last) = place.rsplit_once('/').unwrap_or((".", place));
-        let named = FolderName::parse(last);
-        let root = if named.is_some() { above } else { place };
-        let own = section.and_then(|section| section.to.as_deref()).map(split_options);
-        let options = own.filter(|(own, _)| *own == root && options.is_empty()).map_or(options, |(_, options)| options);
-        let key_file = key
-            .key_file
-            .map(Path::to_path_buf)
-            .or_else(|| section?.key_file.as_ref().map(PathBuf::from))
-            .or_else(mounted_key);
-        let config = BackupConfig { to: Some(format!("{root}/{options}")), encrypt: false, ..BackupConfig::default() };
-        let mut access = Access::of(&config, None).map_err(unusable)?;
-        access.key = key_file.as_deref().map(read_key).transpose().map_err(unusable)?;
+        let StoreAccess { access, root, options, named } = StoreAccess::open(address, key, section)?;
+        let (root, options) = (root.as_str(), options.as_str());
         let (name, newest) = match named {
             Some(name) => (name.clone(), name.id),
             None => {
@@ -158,6 +190,19 @@ impl Archive {
 
     pub fn cluster(&self) -> &str {
         &self.folder.name.cluster
+    }
+
+    /// Fails unless a restore from the address of the store would choose this folder.
+    pub fn check_chosen(&self) -> Result<(), Failure> {
+        let folders = self.access.folders().map_err(unusable)?;
+        let (root, _) = self.shown.rsplit_once('/').unwrap_or_default();
+        let chosen = choose_folder(&folders, root, "", Some(self.cluster()))?;
+        if chosen.id == self.folder.name.id {
+            return Ok(());
+        }
+        Err(Failure::new(Code::SeveralArchives, format!("a restore from {root} would choose another cluster"))
+            .cause(describe_folder(chosen, root, ""))
+            .fix("if that is not the cluster in use, move its folder out of the store"))
     }
 
     /// All folders at the address. The credentials may allow only this one.
@@ -218,7 +263,7 @@ impl Archive {
         };
         open().map_err(|error| match error {
             ArchiveError::WrongKey(..) => self.failure(error, &[]).fix((
-                "name the key of an encrypted archive with --key-file\nto use one that has no key, first save it as a file: ",
+                "name its key with --key-file or `backup.key_file`; `snapshot list` shows the id of that key\nto use one that has no key, first save it as a file: ",
                 raftctl("snapshot save").with("FILE --from ADDRESS"),
             )),
             _ => self.failure(error, &[]),
@@ -284,7 +329,7 @@ impl Archive {
         };
         let (cause, newest) = (format!("{error}{}", spans.iter().map(describe).collect::<String>()), spans.last());
         let mut failure = unusable(error.clone());
-        failure.what = format!("cannot use the archive {}", self.shown);
+        failure.what = format!("{} {}", failure.what, self.shown);
         match (&error, newest) {
             (ArchiveError::Forked(fork), _) => {
                 let histories: String = fork.histories.iter().map(describe_history).collect();
@@ -295,13 +340,35 @@ impl Archive {
                     format!("\nonly if the store has lost this object for good, use --at index:{}", span.last)
                 };
                 let lossy = newest.map(lossy).unwrap_or_default();
-                failure.fix(format!("try again later: the store may be busy, or deny access to this object{lossy}"))
+                failure.fix(format!(
+                    "try again later if the store is busy, and thaw the object if it is in cold storage; the store may \
+                     also deny access to it{lossy}"
+                ))
             }
-            (ArchiveError::Unavailable { .. } | ArchiveError::Newer(_), _) | (_, None) => failure,
+            (ArchiveError::Unavailable { .. } | ArchiveError::Newer(_), _) | (ArchiveError::WrongKey(..), None) => {
+                failure
+            }
+            (_, None) => failure.fix(format!("{}{}", error.fix(), undelete_advice(&self.shown))),
+            (ArchiveError::WrongKey(..), _) => {
+                failure.fix("add the former key: a key file may have one key on each line")
+            }
             (_, Some(span)) => {
-                failure.cause(cause).fix(format!("restore one of these states; the last is --at index:{}", span.last))
+                let undelete = if error == ArchiveError::EndsEarlier { "" } else { undelete_advice(&self.shown) };
+                failure
+                    .cause(cause)
+                    .fix(format!("restore one of these states; the last is --at index:{}{undelete}", span.last))
             }
         }
+    }
+}
+
+fn undelete_advice(address: &str) -> &'static str {
+    match address.split_once(':') {
+        Some(("s3", _)) => {
+            "\nif objects were deleted from a versioned bucket, add the option `deleted=true` to the address"
+        }
+        Some(("gs" | "az", _)) => "\nif objects were deleted, first undelete them with the tool of your cloud",
+        _ => "",
     }
 }
 
@@ -317,7 +384,7 @@ fn advice_for_fork(fork: &Fork) -> Advice {
     ("choose one with --history ID; to see its keys, run `", show, format!("`{}", shared.unwrap_or_default())).into()
 }
 
-fn name_of(folder: &FolderFacts) -> FolderName {
+pub fn name_of(folder: &FolderFacts) -> FolderName {
     FolderName { cluster: folder.cluster.clone(), id: folder.id }
 }
 
@@ -331,18 +398,23 @@ fn choose_folder<'a>(
         (_, [only]) | (Choice::One(only), _) => return Ok(only),
         (_, []) => {
             return Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))
-                .fix("use the address in `backup.to`"));
+                .fix(format!("use the address in `backup.to`{}", undelete_advice(root))));
         }
         (Choice::Several(candidates), _) => candidates,
         (Choice::None, _) => folders.iter().collect(),
     };
-    let lines: Vec<String> = candidates.iter().map(|folder| describe_folder(folder, root, options)).collect();
+    let describe = |folder: &&FolderFacts| {
+        let successor = folders.iter().find(|next| next.has_data && next.continues(folder));
+        let replaced = successor.map(|next| format!("; {} has replaced it, but it went on", next.id));
+        describe_folder(folder, root, options) + &replaced.unwrap_or_default()
+    };
+    let lines: Vec<String> = candidates.iter().map(describe).collect();
     Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", candidates.len()))
         .cause(lines.join("\n"))
         .fix((
-            "use one of these addresses; the newest comes first, and ",
-            raftctl("snapshot show").with("ADDRESS"),
-            " counts its keys",
+            "use one of these addresses, which ",
+            raftctl("snapshot list").with("FILE"),
+            " compares; to settle this for good, move the other folders out of the store",
         )))
 }
 
@@ -404,7 +476,7 @@ impl ArchiveEnd {
                 "writes-lost",
                 format!(
                     "the continuous backup has later entries, up to {last}, which the new cluster will lack; to keep \
-                     them, restore {address}"
+                     them, stop the old cluster if it runs, and restore {address}"
                 ),
             )),
             ArchiveEnd::Unreadable(cause) => {

@@ -64,7 +64,8 @@ impl Cluster {
 
     fn write(&mut self, now_ms: u64) {
         self.last += 1;
-        self.folder.state = Some((self.last, self.last));
+        self.folder.last = self.last;
+        self.folder.digest = Some(self.last);
         self.folder.has_data = true;
         self.folder.until_ms = now_ms;
     }
@@ -133,12 +134,13 @@ impl World {
     }
 
     fn step(&mut self) {
-        match self.random.random_range(0..12) {
+        match self.random.random_range(0..13) {
             0..=2 => self.issue(),
             3 => self.revoke(),
             4..=6 => self.lose_production(),
             7 | 8 => self.drill(),
             9 => self.rotate(),
+            10 => self.expire(),
             _ => self.boot_old_nodes(),
         }
         self.tell("a write");
@@ -156,6 +158,7 @@ impl World {
         self.tell(format!("{name} gets a certificate"));
         let identity = self.production().authority.issue_client(ClientRole::Client, &name).unwrap();
         let mut known = KnownClient::default();
+        known.role = "client".to_owned();
         known.issuer = signing_ca(&self.production().authority);
         self.production().issued.push(known);
         self.clients.push(Client { identity, is_revoked: false, is_outdated: false });
@@ -228,6 +231,7 @@ impl World {
         // A recovery by hand changes the name.
         let name = if self.random.random_ratio(1, 4) { "prod-recovered" } else { NAME };
         self.production = self.restore(name, Wishes::default());
+        self.is_ambiguous = false;
         for client in 0..self.clients.len() {
             self.check_client(client);
         }
@@ -245,6 +249,23 @@ impl World {
         let tester = tester.trusting(&production.authority.certificates()).unwrap();
         self.assert(!production.serves(Caller::Program, &tester), "production refuses the clients of a drill");
         self.assert(!production.retires_at(drill), "a drill cannot stop production");
+    }
+
+    /// Production deletes the archive of its oldest predecessor.
+    fn expire(&mut self) {
+        let folders: Vec<FolderFacts> = self.clusters.iter().map(|cluster| cluster.folder.clone()).collect();
+        let keep_ms = self.random.random_range(0..20);
+        for drill in self.clusters.iter().filter(|cluster| cluster.is_drill) {
+            self.assert(lineage::expired(&folders, drill.id(), u64::MAX).is_empty(), "a drill deletes no archive");
+        }
+        let production = &self.clusters[self.production];
+        let expired = lineage::expired(&folders, production.id(), self.now_ms - keep_ms);
+        // The last archive with the old name would take that name with it.
+        let Some(oldest) = expired.first().filter(|_| production.folder.cluster == NAME) else { return };
+        self.assert(oldest.until_ms < self.now_ms - keep_ms, "only expired states are deleted");
+        self.tell(format!("the archive of {} expires", oldest.id));
+        self.clusters.retain(|cluster| cluster.id() != oldest.id);
+        self.production = self.clusters.iter().rposition(|one| !one.is_drill && one.folder.has_data).unwrap();
     }
 
     fn boot_old_nodes(&mut self) {
@@ -284,6 +305,17 @@ impl World {
         }
     }
 
+    /// Whether a drill remains whose source no folder knows any more.
+    fn has_forgotten(&self) -> bool {
+        let is_known = |id| {
+            let origins = self.clusters.iter().filter(|one| one.folder.has_data).flat_map(|one| &one.folder.origin);
+            let predecessors = origins.flat_map(|origin| &origin.predecessors).map(|one| one.cluster_id);
+            self.clusters.iter().map(Cluster::id).chain(predecessors).any(|known| known == id)
+        };
+        let drills = self.clusters.iter().filter(|cluster| cluster.is_drill);
+        drills.flat_map(|drill| &drill.folder.origin).any(|origin| !is_known(origin.source))
+    }
+
     fn check_archive(&self) {
         let folders: Vec<FolderFacts> = self.clusters.iter().map(|cluster| cluster.folder.clone()).collect();
         let production = &folders[self.production];
@@ -292,10 +324,11 @@ impl World {
                 self.assert(chosen == production, "a restore finds production");
                 self.assert(!self.is_ambiguous, "a restore asks if the chain has forked");
             }
-            Choice::Several(all) => self.assert(self.is_ambiguous && all.contains(&production), "it asks only then"),
+            Choice::Several(all) => self
+                .assert((self.is_ambiguous || self.has_forgotten()) && all.contains(&production), "it asks only then"),
             Choice::None => self.assert(false, "a restore finds an archive"),
         }
-        let first = &folders[0];
+        let first = &folders[self.clusters.iter().position(|one| !one.is_drill && one.folder.has_data).unwrap()];
         self.assert(lineage::last_successor(&folders, first) == production, "production decides who may use old data");
         self.assert(lineage::history(&folders, NAME).contains(&production), "no empty cluster starts beside it");
         let purged = |folder: &FolderFacts| FolderFacts { is_deleted: true, ..folder.clone() };
@@ -306,15 +339,22 @@ impl World {
             .map(|one| if is_running(one) { purged(&one.folder) } else { one.folder.clone() })
             .collect();
         let may_start = lineage::history(&after_purge, NAME).is_empty();
-        self.assert(may_start != self.is_ambiguous, "after a purge, an empty cluster may start");
+        self.assert(
+            may_start != self.is_ambiguous || self.has_forgotten(),
+            "after a purge, an empty cluster may start",
+        );
     }
 }
 
 #[test]
 fn a_restore_asks_if_a_copy_may_have_become_the_real_cluster() {
-    for (is_requested, source_writes, outlived_ms, asks) in
-        [(true, false, 5, true), (false, false, 5, true), (true, true, 5, false), (true, true, 7_200_000, true)]
-    {
+    for (is_requested, source_writes, outlived_ms, asks) in [
+        (true, false, 5, false),
+        (true, false, 90_000, true),
+        (false, false, 90_000, true),
+        (true, true, 90_000, false),
+        (true, true, 7_200_000, true),
+    ] {
         let mut world = World::new(0);
         let copy = world.restore(NAME, Wishes { copy: is_requested, external_ca: true, other_name: false });
         let later_ms = world.now_ms + 10;

@@ -5,9 +5,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use raftctl_objects::address::{is_loopback, name_and_key, s3, split};
-use raftctl_objects::http::TlsFiles;
-use raftctl_objects::s3::S3Place;
+use raftctl_objects::address::{is_loopback, name_and_key, split};
+use raftctl_objects::place::{self, is_in_cloud};
+use raftctl_objects::tls::TlsFiles;
 
 use crate::directory;
 use crate::etcd::EtcdPlace;
@@ -22,7 +22,7 @@ pub struct WitnessAddress {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Place {
     Directory(PathBuf),
-    S3(S3Place),
+    Cloud(Box<place::Place>),
     Etcd(EtcdPlace),
 }
 
@@ -34,7 +34,7 @@ pub struct WitnessAddressError(String);
 impl WitnessAddressError {
     /// The next step that an error offers: examples of addresses.
     pub const FIX: &str = "specify a directory on a share that both machines mount, such as `/mnt/share/raft`, an \
-        object in an S3 store, `s3://BUCKET/KEY?endpoint=https://HOST`, or a key in another cluster, \
+        object in a bucket, `s3://BUCKET/KEY?endpoint=https://HOST`, or a key in another cluster, \
         `etcd://HOST:PORT/KEY`";
 }
 
@@ -44,7 +44,7 @@ impl FromStr for WitnessAddress {
     fn from_str(given: &str) -> Result<WitnessAddress, WitnessAddressError> {
         let place = match given.split_once(':') {
             Some(("file", path)) => in_directory(path.strip_prefix("//").unwrap_or(path)),
-            Some(("s3", rest)) => s3(rest).map(Place::S3),
+            _ if is_in_cloud(given) => in_cloud(given),
             Some(("etcd", rest)) => etcd(rest, false),
             Some(("etcds", rest)) => etcd(rest, true),
             Some((scheme, _)) if !scheme.contains('/') => Err(format!("`{scheme}:` is unknown")),
@@ -53,7 +53,7 @@ impl FromStr for WitnessAddress {
         let place = place.map_err(WitnessAddressError)?;
         let text = match &place {
             Place::Directory(path) => path.display().to_string(),
-            Place::S3(_) | Place::Etcd(_) => given.to_owned(),
+            Place::Cloud(_) | Place::Etcd(_) => given.to_owned(),
         };
         Ok(WitnessAddress { text, place })
     }
@@ -64,7 +64,7 @@ impl WitnessAddress {
     pub fn writable_place(&self) -> Option<&Path> {
         match &self.place {
             Place::Directory(path) => Some(directory::writable_place(path)),
-            Place::S3(_) | Place::Etcd(_) => None,
+            Place::Cloud(_) | Place::Etcd(_) => None,
         }
     }
 
@@ -72,7 +72,7 @@ impl WitnessAddress {
     pub fn files(&self) -> Vec<&Path> {
         let (credentials, tls) = match &self.place {
             Place::Directory(_) => return Vec::new(),
-            Place::S3(place) => (&place.credentials, Some(&place.tls)),
+            Place::Cloud(place) => return place.credentials.iter().chain(&place.ca).map(PathBuf::as_path).collect(),
             Place::Etcd(place) => (&place.credentials, place.tls.as_ref()),
         };
         let client = tls.iter().flat_map(|tls| &tls.client).flat_map(|(certificate, key)| [certificate, key]);
@@ -83,7 +83,7 @@ impl WitnessAddress {
     pub(crate) fn is_on_this_machine(&self) -> bool {
         match &self.place {
             Place::Directory(path) => directory::is_on_this_machine(path),
-            Place::S3(place) => place.bucket.base_url().host_str().is_some_and(is_loopback),
+            Place::Cloud(place) => place.is_on_this_machine(),
             Place::Etcd(place) => {
                 place.nodes.iter().all(|node| is_loopback(node.rsplit_once(':').map_or(node, |(host, _)| host)))
             }
@@ -104,6 +104,14 @@ fn in_directory(path: &str) -> Result<Place, String> {
     }
     // Without `.` and a slash at the end, which say nothing.
     Ok(Place::Directory(path.components().collect()))
+}
+
+fn in_cloud(address: &str) -> Result<Place, String> {
+    let place = place::Place::parse(address)?;
+    if place.reads_deleted() {
+        return Err("`deleted=true` is only for reading an archive".to_owned());
+    }
+    Ok(Place::Cloud(Box::new(place)))
 }
 
 fn etcd(rest: &str, is_encrypted: bool) -> Result<Place, String> {
@@ -173,12 +181,15 @@ mod tests {
             ("s3://bucket/key?endpoint=127.0.0.1:9000", "endpoint=127.0.0.1:9000"),
             (
                 "s3://bucket/key?secret=SESAME",
-                "`secret` is unknown here; the options are endpoint, region, credentials, ca",
+                "`secret` is unknown here; the options are endpoint, credentials, auth, ca",
             ),
             ("s3://me:SESAME@bucket/key", "credentials=FILE"),
             ("s3://bucket/key?endpoint=http://me:SESAME@host", "credentials=FILE"),
             ("s3://bucket/key?credentials=keys", "`credentials=` needs a path that begins with `/`"),
-            ("s3://bucket/key?endpoint=http://127.0.0.1:9&profile=shop", "needs `credentials=FILE`"),
+            ("s3://bucket/key?auth=role&credentials=/keys", "remove one"),
+            ("s3://bucket/key?proxy=me:SESAME@host:3128", "HTTPS_PROXY"),
+            ("az://container/key?account=a&endpoint=https://host?sig=SESAME", "cannot have a query"),
+            ("az://container/key", "account=ACCOUNT"),
             ("etcd://host/key", "`host` must be HOST:PORT"),
             ("etcd://host:1/", "form etcd://HOST:PORT/KEY"),
             ("etcd://host:1/key?ca=/a", "`ca` is unknown here"),

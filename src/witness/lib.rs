@@ -7,7 +7,7 @@ use core::time::Duration;
 use std::time::SystemTime;
 
 use raftctl_diagnostic::advice::{Advice, raftctl};
-use raftctl_objects::s3::S3;
+use raftctl_objects::object::CloudObject;
 use raftctl_objects::{ObjectVersion, StoreError, within};
 use raftctl_raft::{ClusterId, WitnessAnswer, WitnessDefect, WitnessRequest, WitnessState};
 
@@ -156,7 +156,7 @@ impl WitnessStore {
     pub fn open(address: &WitnessAddress, cluster: ClusterId) -> Result<WitnessStore, WitnessError> {
         let store = match &address.place {
             Place::Directory(path) => Ok(Store::Directory(Directory::new(path))),
-            Place::S3(place) => S3::open(place).map(Store::S3).map_err(Cause::from),
+            Place::Cloud(place) => CloudObject::open(place).map(Store::Cloud).map_err(Cause::from),
             Place::Etcd(place) => Etcd::open(place, cluster).map(Store::Etcd),
         };
         let store = store.map_err(|cause| WitnessError { address: address.to_string(), cause })?;
@@ -278,7 +278,7 @@ const NO_SUFFIX: &str = "";
 #[derive(Clone, Debug)]
 enum Store {
     Directory(Directory),
-    S3(S3),
+    Cloud(CloudObject),
     Etcd(Etcd),
 }
 
@@ -286,7 +286,7 @@ impl Store {
     async fn read(&self, suffix: &str) -> Result<Option<ObjectVersion>, Cause> {
         match self {
             Store::Directory(directory) => directory.read(suffix).await,
-            Store::S3(bucket) => Ok(bucket.read(suffix).await?),
+            Store::Cloud(bucket) => Ok(bucket.read(suffix).await?),
             Store::Etcd(cluster) => cluster.read(suffix).await,
         }
     }
@@ -296,7 +296,7 @@ impl Store {
     async fn swap(&self, suffix: &str, old: Option<&str>, text: &str) -> Result<bool, Cause> {
         match self {
             Store::Directory(directory) => directory.swap(suffix, old, text).await,
-            Store::S3(bucket) => Ok(bucket.swap(suffix, old, text).await?),
+            Store::Cloud(bucket) => Ok(bucket.swap(suffix, old, text).await?),
             Store::Etcd(cluster) => cluster.swap(suffix, old, text).await,
         }
     }
@@ -304,7 +304,7 @@ impl Store {
     async fn remove(&self, suffix: &str) -> Result<(), Cause> {
         match self {
             Store::Directory(directory) => directory.remove(suffix).await,
-            Store::S3(bucket) => Ok(bucket.remove(suffix).await?),
+            Store::Cloud(bucket) => Ok(bucket.remove(suffix).await?),
             Store::Etcd(cluster) => cluster.remove(suffix).await,
         }
     }

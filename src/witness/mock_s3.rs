@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper::header::{ETAG, IF_MATCH, IF_NONE_MATCH};
+use hyper::header::{AUTHORIZATION, ETAG, IF_MATCH, IF_NONE_MATCH};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
@@ -91,10 +91,10 @@ impl MockS3 {
     async fn carry_out(&self, request: Request<Incoming>) -> Response<Full<Bytes>> {
         let (head, body) = request.into_parts();
         let name = head.uri.path().to_owned();
-        let query = head.uri.query().unwrap_or_default();
+        let signature = head.headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let condition = [IF_MATCH, IF_NONE_MATCH].into_iter().find(|condition| head.headers.contains_key(condition));
-        let is_signed = condition.as_ref().is_none_or(|condition| query.contains(&format!("%3B{condition}&")));
-        if !(query.contains("X-Amz-Signature=") && query.contains("X-Amz-Credential=ID%2F") && is_signed) {
+        let is_signed = condition.as_ref().is_none_or(|condition| signature.contains(&format!(";{condition};")));
+        if !(signature.contains("Signature=") && signature.contains("Credential=ID/") && is_signed) {
             return response(StatusCode::FORBIDDEN, "<Error><Code>AccessDenied</Code><Message>No.</Message></Error>");
         }
         match head.method {
@@ -104,7 +104,9 @@ impl MockS3 {
                     found.headers_mut().insert(ETAG, tag(text.as_bytes()).parse().expect("it has plain letters"));
                     found
                 }
-                None if self.habits().hides_absence => response(StatusCode::FORBIDDEN, "<Code>AccessDenied</Code>"),
+                None if self.habits().hides_absence => {
+                    response(StatusCode::FORBIDDEN, "<Error><Code>AccessDenied</Code></Error>")
+                }
                 None => response(StatusCode::NOT_FOUND, "<Error><Code>NoSuchKey</Code></Error>"),
             },
             Method::PUT => {
@@ -132,8 +134,10 @@ impl MockS3 {
                 if !is_free.unwrap_or_else(|| is_met(objects.get(&name))) {
                     return response(StatusCode::PRECONDITION_FAILED, "<Error><Code>PreconditionFailed</Code></Error>");
                 }
+                let mut written = response(StatusCode::OK, "");
+                written.headers_mut().insert(ETAG, tag(&text).parse().expect("it has plain letters"));
                 objects.insert(name, text);
-                response(StatusCode::OK, "")
+                written
             }
             _ => {
                 self.objects.lock().expect("no test panics here").remove(&name);

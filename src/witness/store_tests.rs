@@ -93,12 +93,12 @@ async fn refusals_of_s3_name_their_fix() {
 }
 
 #[tokio::test]
-async fn the_default_profile_is_tried_when_the_first_one_is_refused() {
+async fn the_first_profile_is_tried_when_the_default_one_is_refused() {
     let (folder, _mock, address) = s3().await;
-    let keys = "[work]\naws_access_key_id=X\naws_secret_access_key=X\n[default]\naws_access_key_id=ID\naws_secret_access_key=Y";
+    let keys = "[work]\naws_access_key_id=ID\naws_secret_access_key=X\n[default]\naws_access_key_id=X\naws_secret_access_key=Y";
     std::fs::write(folder.path().join("keys"), keys).expect("there is room");
     assert_eq!(write(&open(&address), "one").await, Ok(true));
-    assert!(refusal(&format!("{address}&profile=work")).await.contains("[work] of /"));
+    assert!(refusal(&format!("{address}&profile=default")).await.contains("[default] of /"));
 }
 
 /// The JSON gateway of an etcd with one key.

@@ -195,8 +195,8 @@ fn every_key_of_the_schema_can_be_changed_on_a_cluster_that_runs() {
         ("nodes.n3.name", json!("n5")),
     ];
     // `hosts::over_ssh` has the keys that a local cluster cannot have, and `declared` has those about clients.
-    // `backup.restore` concerns only a new cluster.
-    let elsewhere = ["cluster", "nodes.host", "nodes.data_dir", "client_ca", "backup.restore"];
+    // `successors` and `stores` have two keys of the backup.
+    let elsewhere = ["cluster", "nodes.host", "nodes.data_dir", "client_ca", "backup.restore", "backup.old_key_file"];
     let mut changed = BTreeSet::from(elsewhere.map(str::to_owned));
     for changes in [&first[..], &second[..]] {
         changes.iter().for_each(|(key, value)| file.set(key, value));

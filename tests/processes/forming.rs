@@ -130,7 +130,9 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
         let listen = &peers.addresses[at];
         said(
             at,
-            &format!("snapshot restore - --new-cluster demo --name {name} --data-dir n{at}/node --listen {listen}"),
+            &format!(
+                "snapshot restore - --copy --new-cluster demo --name {name} --data-dir n{at}/node --listen {listen}"
+            ),
         )
     };
     wait_until("n0 waits", || said(0, "status --cluster demo").contains("n0 of demo has no data"));

@@ -76,6 +76,7 @@ mod sharing;
 mod shell;
 mod snapshots;
 mod stop_permit;
+mod stores;
 mod successors;
 mod survival;
 mod texts;

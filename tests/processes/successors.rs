@@ -148,6 +148,24 @@ fn old_nodes_retire_at_their_successor_and_name_the_writes_that_it_lacks() {
 }
 
 #[test]
+#[ignore = "thorough"]
+fn a_restore_asks_if_the_old_cluster_has_uploaded_a_write_just_before_it_was_killed() {
+    let mut site = Site::new(1);
+    site.lose("first");
+    site.shell.ok("sed '/^nodes/c nodes: 1' demo.yaml >new.yaml; raftctl cluster up -d new.yaml --restore store");
+    site.wait_for_archive();
+    site.shell
+        .ok("old=$(ls -dtr store/demo-* | head -1); raftctl node --data-dir first/nodes/n1 2>/dev/null & node=$!");
+    let is_archived = "raftctl snapshot show $old --key-file key --items | grep shop/late";
+    // The first upload of a leader also writes the head.
+    wait_until("the old cluster runs", || site.shell.run("as shop get shop/a && test $old/head -nt new.yaml").1 == 0);
+    site.shell.ok("as shop put shop/late 1");
+    wait_until("its archive has the write", || site.shell.run(is_archived).1 == 0);
+    site.shell.ok("kill -9 $node");
+    assert_prints(&mut site.shell, "raftctl snapshot show store --key-file key", "E0446");
+}
+
+#[test]
 fn the_stored_archive_of_a_successor_restores_the_next_one() {
     let home = Home::new();
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/formats/archive-1-successor");

@@ -1,4 +1,5 @@
 //! What a leader does to its archive. `upload` copies new entries, and `maintain` does a small step of all other work.
+//! The objects for `maintain` may answer `Pending`, so that entries never wait behind its transfers.
 //!
 //! It keeps no queue: entries wait in the node's log, which never waits for them. A former leader may continue for a
 //! while without harm, because only committed entries are uploaded, and only what another object replaces is deleted.
@@ -13,7 +14,7 @@ use super::catalog::{Catalog, Span};
 use super::chain::{Chain, Point, records};
 use super::names::{Log, Name, Snapshot, Split};
 use super::verification::Verification;
-use super::{ArchiveError, HEAD_INTERVAL_MS, Head, Objects, Result};
+use super::{ArchiveError, FormerKey, HEAD_INTERVAL_MS, Head, Objects, Result};
 
 /// Time without new entries after which a cluster counts as idle.
 const IDLE_AFTER_MS: u64 = 600_000;
@@ -56,6 +57,7 @@ pub trait Node {
 pub struct Committed {
     pub last: u64,
     pub digest: u64,
+    pub key_count: u64,
     /// When the linearizable read began that has found it.
     pub read_ms: u64,
 }
@@ -123,12 +125,14 @@ pub struct Archiver {
     garbage: VecDeque<Name>,
     /// Why the last deletion failed.
     pub undeleted: Option<ArchiveError>,
+    /// The key of the head in the store if this leader encrypts with another one, and since when it does.
+    pub replaced_key: Option<(String, u64)>,
 }
 
 enum Job {
     List { found: Catalog, token: Option<String>, began_ms: u64 },
     Verify(Verification),
-    Merge { group: Vec<Log>, chain: Chain, content: Vec<u8> },
+    Merge { group: Vec<Log>, chain: Chain, content: Vec<u8>, is_stored: bool },
 }
 
 impl Archiver {
@@ -165,6 +169,7 @@ impl Archiver {
             spare: Vec::new(),
             garbage: VecDeque::new(),
             undeleted: None,
+            replaced_key: None,
         }
     }
 
@@ -198,14 +203,14 @@ impl Archiver {
     fn has_news(&self) -> bool {
         let news = |head: &Head| {
             let firsts: Vec<u64> = head.spans.iter().map(|(first, _)| *first).collect();
-            (firsts, head.checked_ms, head.damage_ms, head.until_ms == 0)
+            (firsts, head.checked_ms, head.damage_ms, head.until_ms == 0, head.former_keys.len())
         };
-        self.published.as_ref().map(news) != Some(news(&self.head))
+        self.published.as_ref().map(news) != Some(news(&self.head)) || self.replaced_key.is_some()
     }
 
     /// Uploads one object, and returns whether more entries wait.
     pub fn upload(&mut self, objects: &impl Objects, node: &mut impl Node, state: Committed) -> Result<bool> {
-        let Committed { last, digest, read_ms } = state;
+        let Committed { last, digest, key_count, read_ms } = state;
         self.committed = last;
         let has_failed = core::mem::replace(&mut self.is_upload_failing, true);
         if has_failed || self.is_due(self.head_read_ms, read_ms) {
@@ -230,6 +235,7 @@ impl Archiver {
             }
             if self.head.last == last {
                 (self.head.until_ms, self.head.state) = (read_ms, Some((last, digest)));
+                self.head.key_count = Some(key_count);
             }
             self.head.is_busy = read_ms.abs_diff(active_ms) < IDLE_AFTER_MS;
             self.publish(objects)?;
@@ -360,6 +366,9 @@ impl Archiver {
     }
 
     fn publish(&mut self, objects: &impl Objects) -> Result<()> {
+        if let Some((id, until_ms)) = self.replaced_key.take() {
+            self.head.former_keys.push(FormerKey { id, until_ms, last: self.head.last });
+        }
         objects.put(Name::Head, &serde_json::to_vec(&self.head).expect("a head is plain data"))?;
         (self.published, self.unpublished_bytes) = (Some(self.head.clone()), 0);
         self.expects_head = true;
@@ -416,6 +425,8 @@ impl Archiver {
             return self.await_removal(objects, name, now_ms);
         }
         let uploaded = if self.is_upload_failing { Ok(false) } else { self.upload_part(objects, node, now_ms) };
+        // The audit must go on while a part is on its way.
+        let uploaded = if uploaded == Err(ArchiveError::Pending) { Ok(false) } else { uploaded };
         // Nothing is merged or deleted before the audit has shown whose objects these are.
         if self.step_audit(objects, node, now_ms)? {
             return uploaded.map(|_| true);
@@ -430,7 +441,7 @@ impl Archiver {
             Ok(false) => self.job = Some(job),
             Err(error) if error.is_unavailable() => {
                 // The token of a list may expire, and a merge may have to wait for the room that a verification makes.
-                self.job = Some(job).filter(|job| matches!(job, Job::Verify(_)));
+                self.job = Some(job).filter(|job| matches!(job, Job::Verify(_)) || error == ArchiveError::Pending);
                 return Err(error);
             }
             Err(error) if self.failure.as_ref() == Some(&error) || matches!(error, ArchiveError::Damaged(..)) => {
@@ -460,7 +471,10 @@ impl Archiver {
         let Some(audit) = &mut self.audit else { return Ok(false) };
         let finding = audit.step(objects, node, &self.catalog, &mut self.own);
         // The token of a list may expire, and an old audit proves nothing.
-        let finding = finding.inspect_err(|_| *audit = Audit::new(&self.catalog, now_ms))?;
+        if finding.as_ref().is_err_and(|error| *error != ArchiveError::Pending) {
+            *audit = Audit::new(&self.catalog, now_ms);
+        }
+        let finding = finding?;
         let Some((finding, audit)) = finding.zip(self.audit.take_if(|_| finding.is_some())) else { return Ok(true) };
         let is_kept = self.catalog.require(&self.promised(now_ms)).is_ok();
         let is_complete = finding == Finding::Complete && is_kept;
@@ -562,7 +576,12 @@ impl Archiver {
         }
         let (first, _) = self.head.spans.last().filter(|_| can_write && !awaits_snapshot)?;
         let group = self.catalog.mergeable(*first, self.policy.merge_count, self.policy.object_bytes)?;
-        Some(Job::Merge { chain: Chain { last: group[0].first - 1, check: None }, group, content: Vec::new() })
+        Some(Job::Merge {
+            chain: Chain { last: group[0].first - 1, check: None },
+            group,
+            content: Vec::new(),
+            is_stored: false,
+        })
     }
 
     /// Opens a snapshot of the node if the archive should get one.
@@ -570,7 +589,10 @@ impl Archiver {
         if !self.needs_snapshot() && self.requested.is_none() {
             let newest = self.catalog.snapshots().next_back();
             let Some(newest) = newest.filter(|_| self.audited.is_some()) else { return Ok(None) };
-            if self.is_outdated(&newest, now_ms) {
+            // The present key alone should restore the newest state.
+            let needs_former_key =
+                self.head.former_keys.iter().any(|key| key.until_ms < now_ms && key.may_open(&newest));
+            if needs_former_key || self.is_outdated(&newest, now_ms) {
                 return self.open_snapshot(node);
             }
             if newest.last >= self.head.last || self.job.is_some() {
@@ -670,12 +692,12 @@ impl Archiver {
                 }
                 Ok(is_done)
             }
-            Job::Merge { group, chain, content } => match group.iter().find(|log| log.last > chain.last) {
+            Job::Merge { group, chain, content, is_stored } => match group.iter().find(|log| log.last > chain.last) {
                 Some(log) => {
                     content.extend_from_slice(chain.extend(*log, &objects.get(Name::Log(*log))?, log.last)?);
                     Ok(false)
                 }
-                None => self.replace(objects, group, content).map(|()| true),
+                None => self.replace(objects, group, content, is_stored).map(|()| true),
             },
         }
     }
@@ -689,11 +711,14 @@ impl Archiver {
         self.spare.truncate(SPARE_MAX);
     }
 
-    fn replace(&mut self, objects: &impl Objects, group: &[Log], content: &[u8]) -> Result<()> {
+    fn replace(&mut self, objects: &impl Objects, group: &[Log], content: &[u8], is_stored: &mut bool) -> Result<()> {
         let level = group.iter().map(|log| log.level + 1).max().unwrap_or(0);
         let merged =
             Name::Log(Log { first: group[0].first, bytes: content.len() as u64, level, ..group[group.len() - 1] });
-        objects.put(merged, content)?;
+        if !*is_stored {
+            objects.put(merged, content)?;
+            *is_stored = true;
+        }
         objects.get(merged)?;
         self.catalog.insert(merged);
         // The checksum of the last entry covers all others.
@@ -723,6 +748,7 @@ impl Archiver {
                 self.catalog.names().chain(self.spare.drain(..)).filter(|name| name.is_replaced_by(kept)).collect();
             self.discard(expired);
         }
+        self.head.former_keys.retain(|former| self.catalog.snapshots().any(|snapshot| former.may_open(&snapshot)));
     }
 
     fn discard(&mut self, names: Vec<Name>) {

@@ -139,7 +139,10 @@ impl Audit {
                 Ok(Some(true)) => own.insert(name),
                 Ok(Some(false)) => return Ok(Some(Finding::Foreign(name))),
                 Ok(None) => self.is_undecided = true,
-                Err(error) if error.is_unavailable() => return Err(error),
+                Err(error) if error.is_unavailable() => {
+                    self.unknown.push(name);
+                    return Err(error);
+                }
                 Err(ArchiveError::Missing(_)) => return Ok(Some(Finding::Changed)),
                 // A damaged object has no history. The verification reports it.
                 Err(_) => own.insert(name),

@@ -3,6 +3,8 @@
 //! A restore follows the chain of clusters that continue each other, to its end. It asks whenever two folders may both
 //! have writes that the user wants.
 
+use super::HEARTBEAT_MS;
+
 use raftctl_raft::ClusterId;
 use raftctl_transport::identity::{Origin, as_text};
 use serde::{Deserialize, Serialize};
@@ -18,9 +20,13 @@ pub struct FolderFacts {
     /// False until the first snapshot is complete.
     pub has_data: bool,
     pub is_deleted: bool,
-    /// `until_ms` and `state` of the head.
+    /// The time until which it is complete.
     pub until_ms: u64,
-    pub state: Option<(u64, u64)>,
+    /// Its last entry, and the digest of the keys after that, if the head has it.
+    pub last: u64,
+    pub digest: Option<u64>,
+    /// Whether a leader has found another history in it.
+    pub is_split: bool,
     pub origin: Option<Origin>,
     /// Why its head or its origin cannot be read. The folder may then have anything.
     pub problem: Option<String>,
@@ -30,7 +36,7 @@ pub struct FolderFacts {
 pub enum Choice<'a> {
     None,
     One(&'a FolderFacts),
-    /// Only the user can choose. The newest comes first.
+    /// Only the user can choose. The newest comes first, and clusters that have been replaced come last.
     Several(Vec<&'a FolderFacts>),
 }
 
@@ -43,14 +49,16 @@ impl FolderFacts {
             has_data: false,
             is_deleted: false,
             until_ms: 0,
-            state: None,
+            last: 0,
+            digest: None,
+            is_split: false,
             origin: None,
             problem: None,
         }
     }
 
-    fn succeeds(&self, earlier: &FolderFacts) -> bool {
-        self.origin.iter().flat_map(|origin| &origin.predecessors).any(|one| one.cluster_id == earlier.id)
+    fn succeeds(&self, earlier: ClusterId) -> bool {
+        self.origin.iter().flat_map(|origin| &origin.predecessors).any(|one| one.cluster_id == earlier)
     }
 
     /// Whether this cluster has taken the place of `earlier`. Without a spare CA, only its name and its time show that.
@@ -59,20 +67,24 @@ impl FolderFacts {
             let has_same_name = self.cluster == earlier.cluster && origin.source == earlier.id;
             has_same_name && !origin.is_requested_copy && earlier.until_ms <= origin.began_ms
         };
-        self.succeeds(earlier) || self.origin.as_ref().is_some_and(is_replacement)
+        self.succeeds(earlier.id) || self.origin.as_ref().is_some_and(is_replacement)
     }
 
-    /// Whether this copy may have become the real cluster, as after a theft.
+    /// Whether this copy may have become the real cluster, as after a theft. An idle source is a heartbeat behind.
     fn may_replace(&self, source: &FolderFacts) -> bool {
         let outlived_ms = self.until_ms.saturating_sub(source.until_ms);
-        let outlived_min_ms = if self.has_forked_from(source) { DRILL_OUTLIVES_MAX_MS } else { 0 };
-        self.cluster == source.cluster && (source.until_ms <= self.began_ms() || outlived_ms > outlived_min_ms)
+        let outlived_min_ms = if self.has_forked_from(source) { DRILL_OUTLIVES_MAX_MS } else { HEARTBEAT_MS };
+        self.cluster == source.cluster && outlived_ms > outlived_min_ms
     }
 
     /// Whether this is a copy of a cluster in the store, which has not taken its place.
     fn is_drill(&self, all: &[&FolderFacts]) -> bool {
         let Some(origin) = self.origin.as_ref().filter(|origin| origin.predecessors.is_empty()) else { return false };
-        all.iter().any(|source| source.id == origin.source && !self.continues(source))
+        match all.iter().find(|source| source.id == origin.source) {
+            Some(source) => !self.continues(source),
+            // The successor of its source has deleted that archive.
+            None => all.iter().any(|other| other.succeeds(origin.source)),
+        }
     }
 
     /// Whether `earlier` has changed keys after this cluster began with its data.
@@ -85,7 +97,7 @@ impl FolderFacts {
             return origin.predecessors.last().is_some_and(|replaced| replaced.cluster_id == earlier.id);
         }
         // Old nodes that return for a moment only add the entry of an election.
-        earlier.state.is_some_and(|(index, digest)| index > origin.last && digest != origin.digest)
+        earlier.last > origin.last && earlier.digest != Some(origin.digest)
     }
 
     fn began_ms(&self) -> u64 {
@@ -110,7 +122,8 @@ pub fn newest<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> 
     if ends.iter().any(|folder| !folder.is_deleted) {
         ends.retain(|folder| !folder.is_deleted);
     }
-    ends.sort_by_key(|folder| core::cmp::Reverse(folder.until_ms));
+    let is_replaced = |old: &FolderFacts| all.iter().any(|next| next.continues(old));
+    ends.sort_by_key(|folder| (is_replaced(folder), core::cmp::Reverse(folder.until_ms)));
     match ends[..] {
         [] => Choice::None,
         [only] => Choice::One(only),
@@ -138,10 +151,30 @@ pub fn later<'a>(folders: &'a [FolderFacts], id: ClusterId) -> Vec<&'a FolderFac
 /// The last successor of this cluster, or the cluster itself. It says who may use a restore of any earlier state.
 pub fn last_successor<'a>(folders: &'a [FolderFacts], first: &'a FolderFacts) -> &'a FolderFacts {
     let next = |earlier: &&'a FolderFacts| {
-        let successors = folders.iter().filter(|folder| folder.has_data && folder.succeeds(earlier));
+        let successors = folders.iter().filter(|folder| folder.has_data && folder.succeeds(earlier.id));
         successors.max_by_key(|folder| folder.began_ms())
     };
     core::iter::successors(Some(first), next).take(folders.len()).last().unwrap_or(first)
+}
+
+/// The folders of the clusters that the one with this id continues, directly or not. The oldest comes first.
+pub fn earlier(folders: &[FolderFacts], id: ClusterId) -> Vec<&FolderFacts> {
+    let is_continued = |old: &&FolderFacts| later(folders, old.id).iter().any(|one| one.id == id && one.has_data);
+    let mut earlier: Vec<&FolderFacts> = folders.iter().filter(is_continued).collect();
+    earlier.sort_by_key(|folder| folder.began_ms());
+    earlier
+}
+
+/// Those of `earlier` that have been replaced since before `expiry_ms`. One that may have writes which its successor lacks
+/// stays, and so do all later ones, which lead to it.
+pub fn expired(folders: &[FolderFacts], id: ClusterId, expiry_ms: u64) -> Vec<&FolderFacts> {
+    let has_expired = |old: &&FolderFacts| {
+        let continuing = || folders.iter().filter(|folder| folder.continues(old));
+        let is_replaced = continuing().any(|next| next.has_data && next.began_ms() < expiry_ms);
+        let may_have_more = old.problem.is_some() || old.is_split || continuing().any(|next| next.has_forked_from(old));
+        is_replaced && old.until_ms < expiry_ms && !may_have_more
+    };
+    earlier(folders, id).into_iter().take_while(has_expired).collect()
 }
 
 /// The folders beside which a cluster with this name must not start empty, the newest first.
@@ -170,7 +203,12 @@ fn with_continuations<'a>(all: &[&'a FolderFacts], mut found: Vec<&'a FolderFact
 fn ends_among<'a>(folders: &[&'a FolderFacts]) -> Vec<&'a FolderFacts> {
     let is_end = |earlier: &&FolderFacts| {
         let mut later = folders.iter().filter(|later| later.continues(earlier)).peekable();
-        later.peek().is_none() || later.any(|later| later.has_forked_from(earlier))
+        // Somebody has chosen between the two if a later restore began after the old cluster had ended.
+        let is_settled = || {
+            let mut chain = with_continuations(folders, vec![*earlier]).into_iter();
+            chain.any(|one| one.id != earlier.id && one.began_ms() >= earlier.until_ms)
+        };
+        later.peek().is_none() || later.any(|later| later.has_forked_from(earlier)) && !is_settled()
     };
     folders.iter().copied().filter(is_end).collect()
 }

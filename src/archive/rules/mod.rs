@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use self::chain::Point;
 use self::histories::Fork;
-use self::names::{Name, Place};
+use self::names::{Name, Place, Snapshot};
 
 /// Maximum number of overlapping log objects whose history a restore or an audit compares. The newest ones count.
 const COMPARED_MAX: usize = 128;
@@ -28,6 +28,9 @@ pub enum ArchiveError {
     /// The store or a local file cannot be used now. This says nothing about the archive.
     #[error("{cause}")]
     Unavailable { cause: String, fix: String },
+    /// The transfer of an object continues in the background. The same request gets its result later.
+    #[error("a transfer is under way")]
+    Pending,
     #[error("{0} is missing")]
     Missing(Name),
     #[error("{0} is damaged: {1}")]
@@ -107,6 +110,27 @@ pub struct Head {
     /// Whether the cluster has had new entries in the last minutes.
     #[serde(default)]
     pub is_busy: bool,
+    /// The number of keys in `state`.
+    #[serde(default)]
+    pub key_count: Option<u64>,
+    /// The backup keys that older objects still need.
+    #[serde(default)]
+    pub former_keys: Vec<FormerKey>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerKey {
+    pub id: String,
+    /// When a leader began to use the next key, and the last entry until then.
+    pub until_ms: u64,
+    pub last: u64,
+}
+
+impl FormerKey {
+    /// Whether this snapshot, or an entry after it, may be encrypted with this key.
+    fn may_open(&self, snapshot: &Snapshot) -> bool {
+        snapshot.since_ms <= self.until_ms || snapshot.last < self.last
+    }
 }
 
 impl Head {
@@ -163,14 +187,17 @@ impl ArchiveError {
 
     /// Whether this is an error of the environment, which says nothing about the archive.
     pub fn is_unavailable(&self) -> bool {
-        matches!(self, ArchiveError::Unavailable { .. } | ArchiveError::Unreadable(..))
+        matches!(self, ArchiveError::Unavailable { .. } | ArchiveError::Unreadable(..) | ArchiveError::Pending)
     }
 
     /// The next step for a user.
     pub fn fix(&self) -> &str {
         match self {
             Self::Unavailable { fix, .. } => fix,
-            Self::WrongKey(..) => "use the key with which this archive was begun; a new key needs a new address",
+            Self::WrongKey(..) => {
+                "use the key of this archive; to replace it, name the new key in `backup.key_file`, and the old one in \
+                 `backup.old_key_file`"
+            }
             Self::Newer(_) => "upgrade raftctl on this machine",
             Self::Unreadable(..) => {
                 "wait if the store is busy, and thaw the object if it is in cold storage; delete it only if the store has \

@@ -61,6 +61,8 @@ struct Store {
     is_busy: bool,
     /// As a directory, it accepts other objects only beside a head.
     needs_head: bool,
+    /// How often a transfer of the maintenance is not finished yet.
+    pending_percent: u64,
     /// The number of writes and deletions.
     writes: Cell<u64>,
 }
@@ -96,6 +98,39 @@ impl Store {
         let mut objects = self.objects.borrow_mut();
         let Some(name) = objects.keys().nth(self.below(objects.len() as u64 + 1) as usize).copied() else { return };
         _ = if self.below(2) == 0 { objects.remove(&name) } else { objects.insert(name, None) };
+    }
+}
+
+/// The store as the maintenance sees it.
+struct Slow<'a>(&'a Store);
+
+impl Slow<'_> {
+    fn await_transfer(&self, name: Name) -> Result<()> {
+        let Store { pending_percent, .. } = *self.0;
+        let is_pending = pending_percent > 0 && name.bytes() > 0 && self.0.below(100) < pending_percent;
+        if is_pending { Err(ArchiveError::Pending) } else { Ok(()) }
+    }
+}
+
+impl Objects for Slow<'_> {
+    fn get(&self, name: Name) -> Result<Vec<u8>> {
+        self.await_transfer(name).and_then(|()| self.0.get(name))
+    }
+
+    fn put(&self, name: Name, content: &[u8]) -> Result<()> {
+        self.0.put(name, content).and_then(|()| self.await_transfer(name))
+    }
+
+    fn delete(&self, name: Name) -> Result<()> {
+        self.0.delete(name)
+    }
+
+    fn list(&self, token: Option<&str>) -> Result<Page<Name>> {
+        self.0.list(token)
+    }
+
+    fn list_from(&self, place: Place) -> Result<Page<Name>> {
+        self.0.list_from(place)
     }
 }
 
@@ -228,13 +263,16 @@ impl Sink for Vec<u8> {
 }
 
 fn round(archiver: &mut Archiver, store: &Store, cluster: &mut Cluster, steps: u64) -> Result<()> {
-    let (state, mut uploaded) = (Committed { last: cluster.last(), digest: 0, read_ms: cluster.clock_ms() }, Ok(true));
+    let (state, mut uploaded) =
+        (Committed { last: cluster.last(), digest: 0, key_count: 0, read_ms: cluster.clock_ms() }, Ok(true));
     while uploaded == Ok(true) {
         uploaded = archiver.upload(store, cluster, state);
     }
     for _ in 0..steps {
-        if !archiver.maintain(store, cluster, state.read_ms)? {
-            break;
+        match archiver.maintain(&Slow(store), cluster, state.read_ms) {
+            Ok(true) => {}
+            Ok(false) | Err(ArchiveError::Pending) => break,
+            Err(error) => return Err(error),
         }
     }
     uploaded.map(drop)
@@ -343,6 +381,30 @@ fn run_steadily(policy: Policy, busy: u64, idle: u64) -> Store {
         assert_eq!(archiver.head().damage, None);
     }
     store
+}
+
+#[test]
+fn a_replaced_key_is_remembered_by_a_leader_that_stops_and_the_next_one_uploads_a_snapshot() {
+    let (store, mut cluster) = (Store::default(), Cluster::default());
+    let mut first = Archiver::new(DEFAULTS, false, 0);
+    let run = |archiver: &mut Archiver, cluster: &mut Cluster| {
+        for _ in 0..3 {
+            cluster.now_ms += 1_000;
+            round(archiver, &store, cluster, 100).unwrap();
+        }
+    };
+    cluster.write();
+    run(&mut first, &mut cluster);
+    cluster.write();
+    let mut stopping = Archiver::new(DEFAULTS, true, cluster.now_ms);
+    stopping.replaced_key = Some(("old".to_owned(), cluster.now_ms));
+    let last = cluster.last();
+    stopping.finish(&store, &mut cluster, last, 0).unwrap();
+
+    let mut next = Archiver::new(DEFAULTS, true, cluster.now_ms);
+    run(&mut next, &mut cluster);
+    assert_eq!(next.head().former_keys.len(), 1);
+    assert!(store.objects.borrow().keys().any(|name| matches!(name, Name::Part(snapshot, _) if snapshot.last == last)));
 }
 
 #[test]

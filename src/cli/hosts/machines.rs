@@ -376,6 +376,12 @@ impl<'a> HostMachines<'a> {
         handovers
     }
 
+    fn warn_of_credentials(&self) {
+        if let Some(message) = self.options.file.and_then(|file| raftctl_hosts::backup::warning(&file.backup())) {
+            self.findings.add(self.context, Finding::warning("temporary-credentials", message));
+        }
+    }
+
     fn backup_section(&self) -> BackupConfig {
         self.options.file.expect("only a cluster file has such a section").backup()
     }
@@ -430,6 +436,7 @@ impl Backend for HostMachines<'_> {
             Check::BackupFile { .. } if self.options.only_looks => Ok(()),
             Check::BackupFile { is_repeated } => self.choose_backup_file(*is_repeated),
             Check::Store { routes, continues } => {
+                self.warn_of_credentials();
                 Ok(raftctl_hosts::backup::check(&self.fleet(), &self.backup_section(), routes, *continues)?)
             }
             Check::ArchiveNotNewer { cluster_id, last, refuses } => self.compare_archive(*cluster_id, *last, *refuses),
@@ -460,6 +467,9 @@ impl Backend for HostMachines<'_> {
             SiteAction::SaveSurvivor { .. } => self.save_backup(|path| self.save_from_host(action, path))?,
             SiteAction::SaveOldData { route, .. } => self.save_old_data(action, route),
             _ => {
+                if matches!(action, SiteAction::DeliverSecrets(_)) {
+                    self.warn_of_credentials();
+                }
                 let backup = self.backup.borrow();
                 let archive = self.options.file.map(Spec::backup);
                 self.on_hosts(

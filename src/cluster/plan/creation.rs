@@ -88,7 +88,7 @@ fn check_of_takeover(hosts: &Observed, is_fresh: bool, release: &Release) -> Che
     Check::Takeover(TakeoverCheck {
         survivors: Vec::new(),
         ended: deleted.map(|log| (log.cluster_id, log.node)).collect(),
-        has_old_binary: !hosts.policy().shares_machine && !release.knows_successors(),
+        has_old_binary: !hosts.policy().shares_machine && release.predates_successors(),
     })
 }
 

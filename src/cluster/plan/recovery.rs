@@ -190,7 +190,7 @@ fn recover(
 
 fn check_of_takeover(hosts: &Observed, source: &Log, release: &Release) -> Check {
     let survivors = hosts.remains.logs_of(source.cluster_id).map(|log| (log.route.clone(), log.directory.clone()));
-    let has_old_binary = !release.knows_successors();
+    let has_old_binary = release.predates_successors();
     Check::Takeover(TakeoverCheck { survivors: survivors.collect(), ended: Vec::new(), has_old_binary })
 }
 

@@ -65,11 +65,17 @@ impl Document {
         Document { origin, text, written, variables: Vec::new(), overridden: Vec::new() }
     }
 
-    /// Makes the path of the key file absolute.
+    /// Makes the paths of the key files absolute.
     pub(super) fn with_key_path(&self, backup: &BackupConfig) -> BackupConfig {
-        let at = ["backup", "key_file"].map(|key| Step::Key(key.to_owned()));
-        let key_file = backup.key_file.as_ref().map(|file| self.path_at(&at, file).display().to_string());
-        BackupConfig { key_file, ..backup.clone() }
+        let absolute = |key: &str, file: &Option<String>| {
+            let at = ["backup", key].map(|key| Step::Key(key.to_owned()));
+            file.as_ref().map(|file| self.path_at(&at, file).display().to_string())
+        };
+        BackupConfig {
+            key_file: absolute("key_file", &backup.key_file),
+            old_key_file: absolute("old_key_file", &backup.old_key_file),
+            ..backup.clone()
+        }
     }
 
     /// The path that the value at `at` means. One in the cluster file begins in the directory of that file.

@@ -72,8 +72,8 @@ pub struct Spec {
     /// For a restore from an archive: its settings, except those that the file overrides.
     pub inherited: Option<Settings>,
     pub restore: RestorePolicy,
-    /// The key of the archive, also if `backup.to` is off.
-    key_file: Option<String>,
+    /// The section `backup:`, also if `backup.to` is off.
+    written_backup: Box<BackupConfig>,
     document: Arc<document::Document>,
 }
 
@@ -182,7 +182,10 @@ impl NodeConfig {
 
     /// The settings that apply to it. Older versions do not know those of the backup, so they are left out while it is off.
     pub fn settings(&self) -> impl Iterator<Item = &'static Setting<NodeConfig>> {
-        OF_NODE.iter().filter(|setting| self.backup.to.is_some() || !is_of_backup(setting.key))
+        let is_used = |key| {
+            if key == "backup.old_key_file" { self.backup.old_key_file.is_some() } else { self.backup.to.is_some() }
+        };
+        OF_NODE.iter().filter(move |setting| !is_of_backup(setting.key) || is_used(setting.key))
     }
 
     /// Writes the settings that are not in a `NodeFile`.
@@ -349,7 +352,7 @@ impl Spec {
 
     /// As `backup`, for reading an archive. A trial may turn its own backup off, and still needs the key.
     pub fn backup_for_reading(&self) -> BackupConfig {
-        self.document.with_key_path(&BackupConfig { key_file: self.key_file.clone(), ..(*self.common.backup).clone() })
+        self.document.with_key_path(&self.written_backup)
     }
 
     /// Whether a new, empty cluster must first look for an archive of its name.

@@ -176,12 +176,17 @@ pub const OF_NODE: &[Setting<NodeConfig>] = &[
     setting(
         "backup.to",
         |own| Slot::Store(&mut own.backup.to),
-        "Directory or S3 address to which the cluster copies its snapshots and entries continuously, or `off`",
+        "Directory, or address with s3://, gs:// or az://, to which the cluster copies its snapshots and entries continuously, or `off`",
     ),
     setting(
         "backup.key_file",
         |own| Slot::File(&mut own.backup.key_file),
         "File with the key that encrypts the archive: 64 hexadecimal digits",
+    ),
+    setting(
+        "backup.old_key_file",
+        |own| Slot::File(&mut own.backup.old_key_file),
+        "File with the keys that `key_file` has replaced, one on each line; they only open older objects",
     ),
     setting(
         "backup.encrypt",

@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use raftctl_kv::codec::settings::{Settings, parse_drift_ppm, parse_duration, parse_size};
-use raftctl_objects::s3::S3Folder;
+use raftctl_objects::place::{Place, is_in_cloud};
 use raftctl_storage::layout::{BackupConfig, EtcdAddressError, ProgramCommand};
 use raftctl_transport::host_names::is_loopback;
 use raftctl_witness::{WitnessAddress, WitnessAddressError};
@@ -105,7 +105,7 @@ impl Walk {
         let mut given = given_keys(top, TOP_KEYS, "");
         let mut restore = RestorePolicy::default();
         self.settings(top, &[], &[table::RESTORE], &mut restore)?;
-        let key_file = common.backup.key_file.clone();
+        let written_backup = common.backup.clone();
         *common.backup = self.backup(&common.backup, &given)?;
         // Hosts get a copy of the key. Its path differs between their operators, which must not count as an edit.
         if nodes.iter().all(|node| node.host.is_none()) {
@@ -134,7 +134,7 @@ impl Walk {
             given,
             inherited: None,
             restore,
-            key_file,
+            written_backup,
             document: Arc::clone(&self.document),
         })
     }
@@ -443,12 +443,14 @@ impl Walk {
 
     /// Reads the address of an archive; none for `off`.
     fn store(&self, value: &Value, at: &[Step]) -> Checked<Option<String>> {
-        const HINT: &str = "for example /mnt/backups, or s3://BUCKET/FOLDER?region=REGION&credentials=FILE";
+        const HINT: &str = "for example /mnt/backups, s3://BUCKET/FOLDER?region=REGION&credentials=FILE, \
+            gs://BUCKET/FOLDER?auth=role, or az://CONTAINER/FOLDER?account=ACCOUNT&auth=role";
         let Some(text) = self.service(value, at).map_err(|error| error.hint(HINT))? else { return Ok(None) };
-        let checked = match text.strip_prefix("s3:") {
-            Some(rest) => S3Folder::parse(rest).map(drop),
-            None if text.starts_with('/') => Ok(()),
-            None => Err("it must begin with `/` or `s3://`".to_owned()),
+        let checked = match Place::parse(&text) {
+            _ if text.starts_with('/') => Ok(()),
+            _ if !is_in_cloud(&text) => Err("it must begin with `/`, `s3://`, `gs://` or `az://`".to_owned()),
+            Ok(place) if place.reads_deleted() => Err("`deleted=true` is only for reading an archive".to_owned()),
+            parsed => parsed.map(drop),
         };
         checked.map(|()| Some(text)).map_err(|cause| self.error_at(at, format!("invalid address: {cause}")).hint(HINT))
     }
@@ -456,18 +458,22 @@ impl Walk {
     /// Checks the conditions between the values of `backup:`. While it is off, all of them have their defaults.
     fn backup(&self, backup: &BackupConfig, given: &BTreeSet<String>) -> Checked<BackupConfig> {
         let refused = |what: &str, hint: &str| Err(self.document.key_error(&path(&["backup"]), what).hint(hint));
+        let is_key = |file: &str| file.len() == 64 && file.bytes().all(|byte| byte.is_ascii_hexdigit());
         match (&backup.to, &backup.key_file, backup.encrypt) {
             (None, ..) if given.contains("backup.to") || *backup == BackupConfig::default() => {
                 Ok(BackupConfig::default())
             }
-            (None, ..) => refused("`backup.to` is missing", "add a directory or an S3 address, or `to: off`"),
+            (None, ..) => refused("`backup.to` is missing", "add a directory or a bucket, or `to: off`"),
             (_, None, true) => refused(
                 "`backup.key_file` is missing",
                 "create a key with `openssl rand -hex 32`, or set `encrypt: false` for an unencrypted archive",
             ),
             (_, Some(_), false) => refused("the backup has a key, but `encrypt` is false", "remove one of the two"),
-            (_, Some(file), _) if file.len() == 64 && file.bytes().all(|byte| byte.is_ascii_hexdigit()) => {
-                refused("`backup.key_file` contains a key", "save the key in a file, and name that file")
+            (_, None, false) if backup.old_key_file.is_some() => {
+                refused("an encrypted archive cannot continue without a key", "give `backup.to` a new address")
+            }
+            (_, Some(file), _) if is_key(file) || backup.old_key_file.as_deref().is_some_and(is_key) => {
+                refused("the section contains a key instead of a path", "save the key in a file, and name that file")
             }
             _ => Ok(backup.clone()),
         }

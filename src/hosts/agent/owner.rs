@@ -25,12 +25,14 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::former_nodes::running_old_nodes;
 use raftctl_storage::layout::{self, NodeFile, OldNode};
 use raftctl_transport::identity::{Authority, ClientRole, Handover, LEAF_VALID_DAYS, RENEWABLE, Subject};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::trust;
 use super::wire::{failed, failed_at, output_of};
 use crate::backup::archive_failure;
 use crate::old_witness;
+use crate::protocol::Refusal;
 use crate::protocol::{Examined, Signed, StoreTrial};
 
 /// The user who runs new nodes.
@@ -200,6 +202,13 @@ impl User {
         })
     }
 
+    /// As `work`, but keeps the advice, because the cause may be the address or the key, and not this host.
+    fn use_store<T: DeserializeOwned>(&self, agent: &Path, job: &Job) -> Result<T, Failure> {
+        let answer: Result<T, Refusal> =
+            serde_json::from_str(&self.work(agent, job)?).map_err(failed("cannot read the answer of the store"))?;
+        Ok(answer?)
+    }
+
     /// Takes an open file, because a path may lead elsewhere by now.
     pub(super) fn give(&self, file: &File) -> io::Result<()> {
         std::os::unix::fs::fchown(file, Some(self.uid), Some(self.gid))
@@ -231,14 +240,13 @@ fn node_user(directory: Option<&Path>) -> Result<User, Failure> {
 }
 
 pub(super) fn try_store(agent: &Path, directory: Option<&Path>, trial: Box<StoreTrial>) -> Result<(), Failure> {
-    let tried = node_user(directory)?.work(agent, &Job::TryStore(trial));
-    tried.map(drop).map_err(|error| Failure { what: "the check of the backup has failed".to_owned(), ..error })
+    let tried = node_user(directory)?.use_store(agent, &Job::TryStore(trial));
+    tried.map_err(|error| Failure { what: "the check of the backup has failed".to_owned(), ..error })
 }
 
 pub(super) fn list_archives(agent: &Path, trial: Box<StoreTrial>) -> Result<Vec<FolderFacts>, Failure> {
-    let answer = node_user(None)?.work(agent, &Job::ListArchives(trial));
-    let answer = answer.map_err(|error| Failure { what: "cannot list the archives".to_owned(), ..error })?;
-    serde_json::from_str(&answer).map_err(failed("cannot read the list of archives"))
+    let listed = node_user(None)?.use_store(agent, &Job::ListArchives(trial));
+    listed.map_err(|error| Failure { what: "cannot list the archives".to_owned(), ..error })
 }
 
 pub(super) fn mark_archive(agent: &Path, data_dir: PathBuf) -> Result<(), Failure> {
@@ -299,8 +307,8 @@ pub fn serve() -> Result<(), Failure> {
             let signed = Signed { chain: chain.map_err(failed("cannot sign"))?, authorities: authority.certificates() };
             serde_json::to_writer(io::stdout().lock(), &signed).map_err(failed("cannot send the certificate"))
         }
-        Job::TryStore(store) => with_store(&store, |access| access.try_out(&store.trial)),
-        Job::ListArchives(store) => print_answer(&with_store(&store, Access::folders)?),
+        Job::TryStore(store) => print_answer(&with_store(&store, |access| access.try_out(&store.trial))),
+        Job::ListArchives(store) => print_answer(&with_store(&store, Access::folders)),
         Job::MarkArchive { data_dir } => mark_deleted(&data_dir).map_err(archive_failure),
         Job::ReadHandover { data_dir } => print_answer(&handover_in(&data_dir).map_err(failed("cannot use the CA"))?),
         Job::SaveSecrets { data_dir, secrets } => secrets.deliver(&data_dir).map_err(archive_failure),
@@ -340,10 +348,10 @@ pub fn serve() -> Result<(), Failure> {
     }
 }
 
-fn with_store<T>(store: &StoreTrial, work: impl FnOnce(&Access) -> Result<T, ArchiveError>) -> Result<T, Failure> {
+fn with_store<T>(store: &StoreTrial, work: impl FnOnce(&Access) -> Result<T, ArchiveError>) -> Result<T, Refusal> {
     let scratch = crate::scratch_directory()?;
     store.secrets.save(scratch.path()).map_err(archive_failure)?;
-    Access::of(&store.config, Some(scratch.path())).and_then(|access| work(&access)).map_err(archive_failure)
+    Ok(Access::of(&store.config, Some(scratch.path())).and_then(|access| work(&access)).map_err(archive_failure)?)
 }
 
 fn print_answer(answer: &impl Serialize) -> Result<(), Failure> {

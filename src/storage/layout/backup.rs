@@ -20,6 +20,9 @@ pub struct BackupConfig {
     /// The address of the store; none if the backup is off.
     pub to: Option<String>,
     pub key_file: Option<String>,
+    /// Older versions refuse this field, so it is left out while it is not used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_key_file: Option<String>,
     pub encrypt: bool,
     pub keep: Duration,
     pub verify_every: Duration,
@@ -28,7 +31,7 @@ pub struct BackupConfig {
 impl Default for BackupConfig {
     fn default() -> BackupConfig {
         let (keep, verify_every) = (Duration::from_hours(7 * 24), Duration::from_hours(6));
-        BackupConfig { to: None, key_file: None, encrypt: true, keep, verify_every }
+        BackupConfig { to: None, key_file: None, old_key_file: None, encrypt: true, keep, verify_every }
     }
 }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::authority::Authority;
 use super::client_rules::ClientRules;
 use super::facts::{authority_hash, authority_text};
-use super::names::{LOCAL_ADMIN, NODE_ADMIN};
+use super::names::ClientRole;
 use super::origin::Origin;
 use super::spare::SpareCa;
 use super::{AUTHORITY_KEY_FILE, IdentityError, KNOWN_CLIENTS_FILE, as_text};
@@ -97,8 +97,9 @@ impl Handover {
         self.applications().filter(|client| begins_anew && is_issuer(&earlier, client)).collect()
     }
 
+    /// The known clients without the admins, who get new certificates from the command, or over SSH.
     fn applications(&self) -> impl Iterator<Item = &KnownClient> {
-        self.known.iter().filter(|client| ![LOCAL_ADMIN, NODE_ADMIN].contains(&client.name.as_str()))
+        self.known.iter().filter(|client| client.role != ClientRole::Admin.to_string())
     }
 
     pub fn add_revocations(&mut self, other: &Handover) {

@@ -59,7 +59,7 @@
 
   {{- $backup := $file.backup | default dict -}}
   {{- $store := $backup.to | default "off" | toString -}}
-  {{- $needsSecret := or (ne (toString $backup.encrypt) "false") (hasPrefix "s3:" $store) -}}
+  {{- $needsSecret := or (ne (toString $backup.encrypt) "false") (and (regexMatch "^(s3|gs|az):" $store) (not (contains "auth=role" $store))) -}}
   {{- if and (ne $store "off") $needsSecret (not .Values.backupSecret) -}}
     {{- fail "clusterFile has `backup:`: create a Secret with `backup-key` and `backup-credentials`, and add --set backupSecret=NAME" -}}
   {{- end -}}

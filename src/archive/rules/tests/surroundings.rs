@@ -109,7 +109,8 @@ impl Objects for Proxy {
 fn a_proxy_that_finds_nothing_leaves_no_damage() {
     let mut archiver = Archiver::new(POLICY, true, 0);
     for read_ms in [1, 1 + POLICY.absence_ms, 1 + 2 * POLICY.absence_ms] {
-        let uploaded = archiver.upload(&Proxy, &mut Cluster::default(), Committed { last: 0, digest: 0, read_ms });
+        let uploaded =
+            archiver.upload(&Proxy, &mut Cluster::default(), Committed { last: 0, digest: 0, key_count: 0, read_ms });
         assert!(uploaded.is_err_and(|error| error.is_unavailable()));
     }
     assert_eq!(archiver.head().damage, None);
@@ -120,6 +121,7 @@ fn simulate(seed: u64, faults: &[Fault]) {
         seed: Cell::new(seed),
         forbids_deletion: seed.is_multiple_of(7),
         ignores_places: seed.is_multiple_of(5),
+        pending_percent: if seed % 4 == 1 { 10 } else { 0 },
         needs_head: faults == [Fault::Unmounted],
         ..Store::default()
     };
@@ -329,6 +331,7 @@ impl World {
     /// The faults end, and the clone is stopped. The leader then repairs the archive, or says what it cannot repair.
     fn calm_down(&mut self) {
         self.store.failing_percent = 0;
+        self.store.pending_percent = 0;
         self.store.is_busy = false;
         if self.settle() {
             let restored = self.restore(Wanted::Newest, None);

@@ -359,7 +359,7 @@ impl Backend for ThisMachine<'_> {
                 keep_running::forget(directory).map_err(|error| unusable(directory, &error))?;
                 clusters::stop_cluster(self.context, self.cluster)?;
             }
-            SiteAction::MarkArchive(_) => mark_archive(self.context, self.cluster),
+            SiteAction::MarkArchive(_) => mark_archive(self.context, self.cluster)?,
             SiteAction::Create(new) => self.create(new)?,
             SiteAction::SaveFiles { files, .. } => {
                 applied::save(directory, files).map_err(|error| record_failure(&error))?;

@@ -64,7 +64,10 @@ fn checksum(text: &str) -> String {
 
 pub(super) fn needs_backup_secret(spec: &Spec) -> bool {
     let backup = &spec.common.backup;
-    backup.to.as_ref().is_some_and(|address| backup.encrypt || address.starts_with("s3:"))
+    backup
+        .to
+        .as_ref()
+        .is_some_and(|address| backup.encrypt || !address.starts_with('/') && !address.contains("auth=role"))
 }
 
 fn serves_etcd(spec: &Spec) -> bool {
@@ -86,6 +89,8 @@ fn node_settings(own: &raftctl_cluster::spec::NodeConfig) -> BTreeMap<&'static s
     // An image of an older version does not know this key.
     let settings = settings.filter(|setting| setting.key != "etcd_name" || !own.etcd_names.is_empty());
     let mut settings: BTreeMap<_, _> = settings.map(|setting| (setting.key, setting.text(own))).collect();
+    // The mounted file has all keys.
+    settings.remove("backup.old_key_file");
     settings.extend(own.backup.key_file.as_ref().map(|_| ("backup.key_file", "/etc/raftctl/backup-key".to_owned())));
     settings
 }

@@ -117,6 +117,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Compose(ComposeArgs { file, no_create, out }) => {
             let spec = read(context, &file, "in compose.override.yaml")?;
             let secrets = Secrets::read(&spec.backup()).map_err(unusable)?;
+            secrets.warning.iter().for_each(|warning| context.printer.alert(warning));
             let backup_files = &secrets.files().collect::<Vec<_>>();
             let options =
                 containers::Options { secret: &secret(&out, containers::COMPOSE_FILE), no_create, backup_files };
@@ -189,6 +190,7 @@ fn notes(spec: &Spec, how: &str) -> Vec<String> {
     };
     let addresses: Vec<&str> = spec.given.iter().map(String::as_str).filter(is_address).collect();
     let is_usual = |address: EtcdAddress| address.is_encrypted() && address.socket().port() == containers::ETCD_PORT;
+    let names_login = |address: &str| address.contains("credentials=") || address.contains("auth=role");
     let notes = [
         (!addresses.is_empty())
             .then(|| format!("containers have fixed addresses and paths, without {}", addresses.join(", "))),
@@ -202,8 +204,10 @@ fn notes(spec: &Spec, how: &str) -> Vec<String> {
             .as_ref()
             .filter(|address| address.starts_with('/'))
             .map(|directory| format!("all containers must share the directory {directory}: add its mount {how}")),
-        spec.common.backup.to.as_ref().filter(|to| to.starts_with("s3:") && !to.contains("credentials=")).map(|_| {
-            "`backup.to` has no `credentials=FILE`: containers need /etc/raftctl/backup-credentials or the AWS variables".to_owned()
+        spec.common.backup.to.as_ref().filter(|to| !to.starts_with('/') && !names_login(to)).map(|_| {
+            "`backup.to` has neither `credentials=FILE` nor `auth=role`: containers need /etc/raftctl/backup-credentials \
+             or the variables of their cloud"
+                .to_owned()
         }),
         spec.witness.as_ref().map(|witness| {
             format!("each container needs access to the witness {witness}: add its mount or its credentials {how}")

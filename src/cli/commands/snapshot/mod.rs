@@ -1,9 +1,11 @@
-//! `raftctl snapshot`: saves, shows, checks and restores backups. Only `save` needs a cluster.
+//! `raftctl snapshot`: saves, shows, checks and restores backups. Only `save` and `check` need a cluster.
 
 mod archive;
+mod check;
 mod earlier;
 mod from;
 mod keep;
+mod list;
 mod restore;
 mod save;
 
@@ -43,7 +45,9 @@ Examples:
   raftctl snapshot show backup.snap
   raftctl snapshot verify backup.snap
   # on a server, with your own hosts and paths:
-  raftctl snapshot save /var/backups/raftctl --keep 7")]
+  raftctl snapshot save /var/backups/raftctl --keep 7
+  raftctl snapshot list prod.yaml
+  raftctl snapshot check prod.yaml")]
 pub enum Command {
     /// Save a backup of a running cluster, or rescue the data of a broken etcd cluster
     Save(save::SaveArgs),
@@ -53,6 +57,10 @@ pub enum Command {
     Show(ShowArgs),
     /// Check the integrity of snapshot files; exits with 7 if one is damaged
     Verify(VerifyArgs),
+    /// List the archives of a continuous backup
+    List(list::ListArgs),
+    /// Check that the continuous backup can restore the writes up to now
+    Check(check::CheckArgs),
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -184,6 +192,8 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Restore(arguments) => restore::run(context, &arguments),
         Command::Show(arguments) => show(context, &arguments),
         Command::Verify(arguments) => verify(context, &arguments),
+        Command::List(arguments) => list::run(context, &arguments),
+        Command::Check(arguments) => check::run(context, &arguments),
     }
 }
 
@@ -240,7 +250,7 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
 }
 
 /// Checks a snapshot without unpacking it, or a backup of etcd with everything in it.
-fn check(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Failure> {
+fn check_file(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Failure> {
     if open_etcd(file)?.is_some() {
         return Ok((read_any(context, file)?.loaded.meta, LabelView::default()));
     }
@@ -251,7 +261,7 @@ fn check(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Fa
 
 fn check_any(context: &Context, place: &Path, key: &KeyArgs, path: String) -> Result<Verified, Failure> {
     let Some(archive) = key.archive_among(&[place.to_owned()], None)? else {
-        return check(context, place).map(|(meta, label)| Verified::intact(path, &meta, label));
+        return check_file(context, place).map(|(meta, label)| Verified::intact(path, &meta, label));
     };
     let (found, bytes) = archive::verify(context, &archive)?;
     Ok(Verified {
@@ -393,7 +403,7 @@ mod tests {
         let context = Context::new(GlobalArguments::default(), Environment::default());
         let packed = tempfile::NamedTempFile::new().expect("a file can be made");
         std::fs::write(packed.path(), b"\x1f\x8b\x08").expect("it can be written");
-        let failure = check(&context, packed.path()).map(drop).expect_err("it is compressed");
+        let failure = check_file(&context, packed.path()).map(drop).expect_err("it is compressed");
         assert!(failure.code == Code::UnknownFormat && failure.exit != Exit::Corrupt, "{failure:?}");
         assert!(failure.what.ends_with("is compressed"), "{failure:?}");
     }

@@ -125,7 +125,7 @@ impl Words<'_> {
         if !lost.is_empty() {
             text.push_str(&format!("\n    {}", losses::only_on(lost)));
         }
-        text + "\n    every application needs a new certificate"
+        text
     }
 
     fn deletion(&self, route: &Route) -> String {

@@ -38,7 +38,8 @@ fn wait_for_applications(machines: &Machines) {
 
 fn bring_back(machines: &Machines, shell: &mut Reader, command: &str) {
     let began = Instant::now();
-    assert_has(&machines.ok(command).stderr, &["prod is the successor"]);
+    let said = machines.ok(command).stderr;
+    assert!(said.contains("prod is the successor") && !said.contains("is a copy"), "{said}");
     wait_for_applications(machines);
     println!("all applications work {:.1?} after the start of `{command}`", began.elapsed());
     // Other beds share the cores.

@@ -1,0 +1,216 @@
+//! Gives the archiver the log, the snapshots and the configuration of the node in this process.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+use std::{io, thread};
+
+use raftctl_kv::api::{Answer, Consistency};
+use raftctl_node::{ArchiverSetup, wall_ms};
+use raftctl_observe::Level;
+use raftctl_raft::{Config, ENTRY_VERSION_OF_DECLARATIONS, Index, SnapshotMeta};
+use raftctl_storage::log_tail::LogTail;
+use raftctl_storage::snapshot_file::comparison::Comparison;
+use raftctl_storage::{layout, snapshot_file};
+use raftctl_transport::identity::Handover;
+use tokio::runtime::Runtime;
+use tokio::task::JoinHandle;
+
+use crate::background::Task;
+use crate::folder::Folder;
+use crate::rules::archiver::Node;
+use crate::rules::chain::{Point, records};
+use crate::rules::names::Snapshot;
+use crate::rules::{ArchiveError, Result};
+use crate::store::unusable;
+
+pub(super) const OBJECT_BYTES: u64 = 4 << 20;
+
+pub(super) const NO_LEADER_FIX: &str = "wait until the cluster accepts writes";
+
+/// Longest wait for a snapshot in one round.
+const SNAPSHOT_WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// Pause before the log is read again.
+const READ_PAUSE: Duration = Duration::from_millis(100);
+
+/// Interval at which the leader writes the object `access` although nothing has changed, in case the store has lost it.
+const HANDOVER_INTERVAL: Duration = Duration::from_mins(10);
+
+/// The index of the configuration, and the time of the last change in the identity directory.
+type HandoverSources = (Index, Option<SystemTime>);
+
+/// The last entry of a snapshot, and its check, which takes seconds for a large one.
+type Opening = (u64, Task<(File, SnapshotMeta)>);
+
+pub(super) struct LocalNode<'a> {
+    setup: &'a ArchiverSetup,
+    runtime: &'a Runtime,
+    data_dir: PathBuf,
+    tail: LogTail,
+    /// An entry that is known to be committed.
+    pub committed: u64,
+    /// The request for a snapshot, which ends with whether one was taken.
+    request: Option<JoinHandle<bool>>,
+    opening: Option<Opening>,
+    /// The open snapshot, and its size.
+    snapshot: Option<(File, u64)>,
+    comparison: Option<Comparison>,
+    /// When the object `access` was written, and from which sources.
+    handed_over: Option<(Instant, HandoverSources)>,
+}
+
+impl<'a> LocalNode<'a> {
+    pub(super) fn new(setup: &'a ArchiverSetup, runtime: &'a Runtime) -> LocalNode<'a> {
+        LocalNode {
+            setup,
+            runtime,
+            data_dir: layout::data_dir(&setup.dir),
+            tail: LogTail::default(),
+            committed: 0,
+            request: None,
+            opening: None,
+            snapshot: None,
+            comparison: None,
+            handed_over: None,
+        }
+    }
+
+    /// Writes the object `access`, unless it is current. `stopped` is the configuration of a node that no longer answers.
+    pub(super) fn hand_over(
+        &mut self,
+        folder: &Folder,
+        config_index: Index,
+        stopped: Option<Arc<Config>>,
+    ) -> Result<()> {
+        let directory = layout::identity_dir(&self.setup.dir);
+        let sources = (config_index, fs::metadata(&directory).and_then(|facts| facts.modified()).ok());
+        if self.handed_over.is_some_and(|(at, known)| known == sources && at.elapsed() < HANDOVER_INTERVAL) {
+            return Ok(());
+        }
+        let read = || {
+            self.runtime.block_on(self.setup.turn.config(Consistency::Linearizable)).map(|view| Arc::from(view.content))
+        };
+        let config = stopped.map_or_else(read, Ok).map_err(|error| ArchiveError::unavailable(error, NO_LEADER_FIX))?;
+        let handover = Handover::of_node(&directory, self.setup.file.cluster_id, config_index, &config);
+        let mut handover =
+            handover.map_err(|error| ArchiveError::unavailable(error, "check the disk of the leader"))?;
+        // An older member would accept a peer that the spare CA has signed.
+        handover.spare.take_if(|_| config.entry_version < ENTRY_VERSION_OF_DECLARATIONS);
+        folder.put_handover(handover)?;
+        self.handed_over = Some((Instant::now(), sources));
+        Ok(())
+    }
+
+    /// None unless the newest snapshot covers `at_least`.
+    fn begin_opening(&self, at_least: u64) -> Result<Option<Opening>> {
+        let folder = layout::snapshot_dir(&self.data_dir);
+        let files = fs::read_dir(&folder).map_err(unusable(&folder))?.flatten();
+        let newest = files.filter_map(|file| layout::parse_snapshot_name(file.file_name().to_str()?)).max();
+        let Some(last) = newest.filter(|last| last.index.0 >= at_least) else { return Ok(None) };
+        let path = folder.join(layout::snapshot_name(last));
+        let file = File::open(&path).map_err(unusable(&path))?;
+        let damaged = |error| ArchiveError::unavailable(error, "check the disk of the leader");
+        let check = move || Ok((file, snapshot_file::verify(&path).map_err(damaged)?.1));
+        Ok(Some((last.index.0, Task::start(check)?)))
+    }
+
+    /// Waits only briefly, because entries must be uploaded while a large snapshot is taken.
+    fn request_snapshot(&mut self, at_least: u64) -> Result<()> {
+        let turn = self.setup.turn.clone();
+        let ask = async move {
+            turn.snapshot(Index(at_least)).await.is_ok_and(|view| matches!(view.content, Answer::Snapshot(_)))
+        };
+        let mut request = self.request.take().unwrap_or_else(|| self.runtime.spawn(ask));
+        match self.runtime.block_on(async { tokio::time::timeout(SNAPSHOT_WAIT_MAX, &mut request).await }) {
+            Err(_) => self.request = Some(request),
+            Ok(Ok(true)) => {}
+            Ok(_) => return Err(ArchiveError::unavailable("the leader cannot take a snapshot", "its log shows why")),
+        }
+        Ok(())
+    }
+}
+
+impl Node for LocalNode<'_> {
+    fn entries(&mut self, first: u64, last: u64) -> Result<Option<Vec<u8>>> {
+        let mut read = || self.tail.read(&self.data_dir, Index(first), Index(last), OBJECT_BYTES as usize);
+        // The node may be moving the segment to its kept logs.
+        for _ in 0..2 {
+            if let Ok(Some(records)) = read() {
+                return Ok(Some(records));
+            }
+            thread::sleep(READ_PAUSE);
+        }
+        let cause = match read() {
+            Ok(None) => format!("the log no longer has entry {first}"),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => error.to_string(),
+            result => return result.map_err(unusable(&self.data_dir)),
+        };
+        self.setup.log.line(Level::Warn, &format!("the archive has a gap, and continues from a new snapshot: {cause}"));
+        Ok(None)
+    }
+
+    fn has_entry(&mut self, (index, check): Point) -> Result<Option<bool>> {
+        if index > self.committed {
+            // Another leader may have uploaded this entry. Only a read that begins now must find it.
+            let read = self.runtime.block_on(self.setup.turn.position(Consistency::Linearizable, Index(0)));
+            self.committed = read.map_err(|error| ArchiveError::unavailable(error, NO_LEADER_FIX))?.at.0;
+        }
+        if index > self.committed {
+            return Ok(Some(false));
+        }
+        let header = |index: u64| match LogTail::default().read(&self.data_dir, Index(index), Index(index), 1) {
+            Ok(content) => Ok(content.and_then(|content| Some(records(&content, index).next()?.0))),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
+            Err(error) => Err(unusable(&self.data_dir)(error)),
+        };
+        let found = match header(index)? {
+            None if index < self.committed => header(index + 1)?.map(|next| next.link),
+            header => header.map(|header| header.check),
+        };
+        Ok(found.map(|found| found == check))
+    }
+
+    fn open_snapshot(&mut self, at_least: u64, take: bool) -> Result<Option<Snapshot>> {
+        self.opening.take_if(|(last, _)| *last < at_least);
+        if self.opening.is_none() {
+            if take {
+                self.request_snapshot(at_least)?;
+            }
+            self.opening = self.begin_opening(at_least)?;
+        }
+        let Some((last, task)) = self.opening.take() else { return Ok(None) };
+        let (file, meta) = match task.wait(Instant::now() + SNAPSHOT_WAIT_MAX) {
+            Err(ArchiveError::Pending) => {
+                self.opening = Some((last, task));
+                return Ok(None);
+            }
+            opened => opened?,
+        };
+        let (bytes, parts) = (meta.size_bytes, meta.size_bytes.div_ceil(OBJECT_BYTES));
+        self.snapshot = Some((file, bytes));
+        Ok(Some(Snapshot { last, since_ms: wall_ms(), check: meta.link, digest: meta.digest, bytes, parts }))
+    }
+
+    fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>> {
+        let (file, bytes) = self.snapshot.as_ref().expect("the archiver has opened a snapshot");
+        let mut content = vec![0; (bytes - part * OBJECT_BYTES).min(OBJECT_BYTES) as usize];
+        file.read_exact_at(&mut content, part * OBJECT_BYTES).map_err(unusable(&self.data_dir))?;
+        Ok(content)
+    }
+
+    fn matches_state(&mut self, snapshot: &Snapshot, part: u64, content: &[u8]) -> Result<bool> {
+        let begun = self.comparison.take().filter(|_| part > 0);
+        let mut comparison = begun.map_or_else(Comparison::new, Ok).map_err(unusable(&self.data_dir))?;
+        let is_last = part + 1 == snapshot.parts;
+        let matches = comparison.feed(content).is_some() && (!is_last || comparison.matches(snapshot.digest));
+        self.comparison = (!is_last).then_some(comparison);
+        Ok(matches)
+    }
+
+    fn close_snapshot(&mut self) {
+        self.snapshot = None;
+    }
+}
