@@ -29,7 +29,10 @@ pub(super) fn plan(goal: &FileGoal, observed: &Observed, done: &[Action]) -> Res
     // Clients may have written to the new cluster since, so a repeated `--fresh` must not delete it.
     let files = observed.files();
     let has_same_backup = files.restored.as_ref() == goal.backup.as_ref().map(|backup| &backup.digest);
-    let is_resumed = observed.has_cluster() && files.is_creating && has_same_backup;
+    // The address of an archive leads to the new cluster as soon as that has uploaded its first snapshot.
+    let is_own_backup = files.restored.is_some()
+        && goal.backup.as_ref().is_some_and(|backup| Some(backup.cluster_id) == observed.cluster_id());
+    let is_resumed = observed.has_cluster() && files.is_creating && (has_same_backup || is_own_backup);
     if !is_resumed && (goal.description.is_fresh || !observed.has_cluster()) {
         return creation::plan(goal, &spec, observed, done);
     }

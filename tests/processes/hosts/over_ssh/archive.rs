@@ -1,6 +1,7 @@
 //! The continuous backup of a cluster on hosts, in a real SeaweedFS on the laptop of the bed.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -15,11 +16,17 @@ pub const WEED: &str = "/opt/raftctl-beds/seaweedfs/bin/weed";
 pub const ENDPOINT: &str = "http://10.0.0.254:8333";
 const GUIDE: &str = "docs/operate/backups.md";
 
-pub struct Store(Child);
+pub struct Store {
+    server: Child,
+    _turn: fs::File,
+}
 
 impl Store {
     /// Creates the bucket `backups`, and the file `credentials`.
     pub fn start(machines: &Machines) -> Store {
+        // SeaweedFS has sockets with fixed names in /tmp, so only one runs at a time.
+        let turn = fs::File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("seaweedfs.lock")).unwrap();
+        turn.lock().unwrap();
         let identity =
             r#"{"name": "test", "credentials": [{"accessKey": "id", "secretKey": "sesame"}], "actions": ["Admin"]}"#;
         machines.write("s3.json", &format!(r#"{{"identities": [{identity}]}}"#));
@@ -31,7 +38,8 @@ impl Store {
         let options = "server -dir=weed -ip=10.0.0.254 -s3 -s3.config=s3.json -master.telemetry=false \
             -master.volumeSizeLimitMB=64 -volume.max=32";
         let mut server = machines.bed.command("run", &["--", WEED]);
-        let store = Store(server.args(options.split(' ')).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+        let server = server.args(options.split(' ')).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let store = Store { server, _turn: turn };
         let put = "curl -sf -m 20 --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u id:sesame -X PUT \
             -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'";
         let script = format!("{put} {ENDPOINT}/backups; {put} -T s3.json {ENDPOINT}/backups/ready");
@@ -45,7 +53,7 @@ impl Store {
 impl Drop for Store {
     fn drop(&mut self) {
         // It may have ended already.
-        let _ = self.0.kill().and_then(|()| self.0.wait());
+        let _ = self.server.kill().and_then(|()| self.server.wait());
     }
 }
 
@@ -115,6 +123,37 @@ fn one_command_restores_a_cluster_after_all_machines_are_lost_under_load() {
     let (_, advice) = refusal.split_once("restore it instead: raftctl ").expect(&refusal);
     machines.ok(&format!("{} --yes", advice.lines().next().unwrap().replace("FILE", "prod.yaml")));
     assert_eq!(machines.ok("get late --cluster prod").stdout, "1\n");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn an_interrupted_restore_is_resumed_although_the_new_cluster_has_an_archive_already() {
+    if !is_given(Path::new(WEED).exists(), "SeaweedFS is not installed") {
+        return;
+    }
+    let Some(machines) = Machines::with_agents(2, "") else { return };
+    let _store = Store::start(&machines);
+    let store =
+        format!("s3://backups/raftctl?endpoint={ENDPOINT}&credentials={}", machines.path("credentials").display());
+    let section = format!("backup: {{to: '{store}', encrypt: false}}\n");
+    machines.write("prod.yaml", &format!("{}{section}", super::ONE));
+    machines.ok("cluster up prod.yaml");
+    machines.ok("snapshot check prod.yaml");
+    machines.wipe(1);
+    fs::remove_dir_all(machines.path("ann")).unwrap();
+
+    machines.write("prod.yaml", &format!("{WITH_LEARNER}{section}"));
+    let restore = "cluster up prod.yaml --restore s3://backups/raftctl";
+    let mut first = machines.command("ann", restore).stderr(Stdio::piped()).spawn().unwrap();
+    let mut notes = BufReader::new(first.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(notes.any(|note| note.contains("n1") && note.contains("started")));
+    first.kill().and_then(|()| first.wait()).unwrap();
+    wait_until("a restore chooses the archive of the new cluster", || {
+        let list = machines.ok("snapshot list prod.yaml").stdout;
+        list.lines().any(|line| line.starts_with('*') && line.contains("copy of"))
+    });
+    machines.ok(restore);
+    assert_eq!(machines.status()["members"].as_array().unwrap().len(), 2);
 }
 
 #[test]
