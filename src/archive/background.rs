@@ -20,10 +20,16 @@ const ROUNDS_KEPT: u64 = 30;
 /// Work on another thread.
 pub(crate) struct Task<T>(Receiver<Result<T>>);
 
+struct Transfer {
+    task: Task<Vec<u8>>,
+    /// The last round that has asked for it.
+    asked: u64,
+}
+
 pub(crate) struct Background {
     folder: Folder,
-    /// By the name and by whether it is an upload; each with the last round that has asked for it.
-    transfers: RefCell<BTreeMap<(Name, bool), (Task<Vec<u8>>, u64)>>,
+    /// By the name, and by whether it is an upload.
+    transfers: RefCell<BTreeMap<(Name, bool), Transfer>>,
     round: Cell<u64>,
     deadline: Cell<Instant>,
 }
@@ -60,7 +66,7 @@ impl Background {
     pub(crate) fn begin_round(&self, deadline: Instant) {
         self.round.set(self.round.get() + 1);
         self.deadline.set(deadline);
-        self.transfers.borrow_mut().retain(|_, (_, asked)| self.round.get() - *asked <= ROUNDS_KEPT);
+        self.transfers.borrow_mut().retain(|_, transfer| self.round.get() - transfer.asked <= ROUNDS_KEPT);
     }
 
     /// Uploads `content`, or downloads the object without it.
@@ -68,7 +74,7 @@ impl Background {
         let key = (name, content.is_some());
         let running = self.transfers.borrow_mut().remove(&key);
         let task = match running {
-            Some((task, _)) => task,
+            Some(transfer) => transfer.task,
             None => {
                 let (folder, content) = (self.folder.clone(), content.map(<[u8]>::to_vec));
                 Task::start(move || match content {
@@ -79,7 +85,7 @@ impl Background {
         };
         let result = task.wait(self.deadline.get());
         if matches!(result, Err(ArchiveError::Pending)) {
-            self.transfers.borrow_mut().insert(key, (task, self.round.get()));
+            self.transfers.borrow_mut().insert(key, Transfer { task, asked: self.round.get() });
         }
         result
     }

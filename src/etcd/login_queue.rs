@@ -28,13 +28,15 @@ pub struct LoginQueue {
     sources: Mutex<BTreeMap<Option<IpAddr>, Weak<Source>>>,
 }
 
+type Turns<K> = Mutex<BTreeMap<K, Weak<Turn<()>>>>;
+
 /// The logins from one address.
 struct Source {
     room: Arc<Semaphore>,
     turn: Arc<Turn<()>>,
-    users: Mutex<BTreeMap<String, Weak<Turn<()>>>>,
+    users: Turns<String>,
     /// By the user and the password.
-    attempts: Mutex<BTreeMap<(String, String), Weak<Turn<()>>>>,
+    attempts: Turns<(String, String)>,
 }
 
 /// The place of one login among those that wait.

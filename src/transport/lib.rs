@@ -750,7 +750,9 @@ fn callers(events: &mpsc::Sender<TransportEvent>, other_cas: &OtherCas) -> Calle
     let events = events.downgrade();
     let report = move |client, because| {
         let refused = TransportEvent::ClientRefused { client, address: None, because };
-        let _ = events.upgrade().map(|events| events.try_send(refused));
+        if let Some(events) = events.upgrade() {
+            let _ = events.try_send(refused);
+        }
     };
     Callers { other_cas: other_cas.clone(), may_be_anonymous: false, report: Some(Arc::new(report)) }
 }

@@ -141,7 +141,7 @@ pub fn at_time<'a>(folders: &'a [FolderFacts], newest: &'a FolderFacts, wall_ms:
 }
 
 /// The folders of the clusters that continue the one with this id, directly or not.
-pub fn later<'a>(folders: &'a [FolderFacts], id: ClusterId) -> Vec<&'a FolderFacts> {
+pub fn later(folders: &[FolderFacts], id: ClusterId) -> Vec<&FolderFacts> {
     let all: Vec<&FolderFacts> = folders.iter().collect();
     let mut found = with_continuations(&all, all.iter().copied().filter(|folder| folder.id == id).collect());
     found.retain(|folder| folder.id != id);

@@ -24,6 +24,12 @@ fn named(common_name: &str) -> CertificateParams {
     params
 }
 
+impl Default for Company {
+    fn default() -> Company {
+        Company::new()
+    }
+}
+
 impl Company {
     pub fn new() -> Company {
         Company::with(|_| {}, |_| {})
