@@ -63,8 +63,8 @@ fn create(machines: &Machines, shell: &mut Reader) {
     shell.ok("first=${RELEASED_RAFTCTL:-raftctl}; $first cluster up prod.yaml");
     shell.ok("$first cert issue --cluster prod --name shop --role client --prefix shop/ --out shop");
     if std::env::var_os("RELEASED_RAFTCTL").is_some() {
-        machines.ok("cluster upgrade prod --yes");
-        machines.ok("cluster upgrade prod --finish --yes");
+        machines.ok("cluster upgrade prod.yaml --yes");
+        machines.ok("cluster upgrade prod.yaml --finish --yes");
     }
 }
 
