@@ -251,8 +251,9 @@ fn inherit(new_cluster: &NewCluster<'_>, backup: &Backup, cluster_id: ClusterId)
     if spec.declarations.is_some() {
         takeover = takeover.without_undeclared();
     }
-    let (last, digest) = (backup.loaded.meta.last, backup.loaded.image.map().sum());
-    let beginning = Beginning { source: backup.cluster_id, last, digest, wall_ms };
+    let image = &backup.loaded.image;
+    let digest = image.program().is_none().then(|| image.map().sum());
+    let beginning = Beginning { source: backup.cluster_id, last: backup.loaded.meta.last, digest, wall_ms };
     Ok(takeover.found(&spec.cluster, cluster_id, &backup.handover(), beginning)?)
 }
 

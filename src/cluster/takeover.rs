@@ -55,8 +55,8 @@ pub struct Takeover {
 pub struct Beginning {
     pub source: ClusterId,
     pub last: LogId,
-    /// The digest of its keys.
-    pub digest: u64,
+    /// As in `Origin`.
+    pub digest: Option<u64>,
     pub wall_ms: u64,
 }
 

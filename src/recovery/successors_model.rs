@@ -201,7 +201,7 @@ impl World {
         let source = &self.clusters[self.production];
         let takeover = Takeover::decide(Some(source.handover()), wishes);
         let last = LogId::new(source.last, 1);
-        let beginning = Beginning { source: source.id(), last, digest: source.last, wall_ms: self.now_ms };
+        let beginning = Beginning { source: source.id(), last, digest: Some(source.last), wall_ms: self.now_ms };
         // The state may be older than every revocation.
         let of_data = Handover::of_config(source.id(), Index(1), &first_config());
         let founding = takeover.found(name, id, &of_data, beginning).unwrap();

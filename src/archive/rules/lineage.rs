@@ -70,11 +70,20 @@ impl FolderFacts {
         self.succeeds(earlier.id) || self.origin.as_ref().is_some_and(is_replacement)
     }
 
-    /// Whether this copy may have become the real cluster, as after a theft. An idle source is a heartbeat behind.
-    fn may_replace(&self, source: &FolderFacts) -> bool {
-        let outlived_ms = self.until_ms.saturating_sub(source.until_ms);
-        let outlived_min_ms = if self.has_forked_from(source) { DRILL_OUTLIVES_MAX_MS } else { HEARTBEAT_MS };
-        self.cluster == source.cluster && outlived_ms > outlived_min_ms
+    /// Whether this copy may have become the real cluster, as after a theft. It must have outlived its source, and all
+    /// clusters that continue that.
+    fn may_be_real(&self, all: &[&FolderFacts]) -> bool {
+        let Some(origin) = &self.origin else { return false };
+        let first = all.iter().copied().filter(|other| other.id == origin.source || other.succeeds(origin.source));
+        let rivals = with_continuations(all, first.collect());
+        let has_outlived = |rival: &&FolderFacts| {
+            let was_in_use_beside =
+                if rival.id == origin.source { self.has_forked_from(rival) } else { rival.until_ms > origin.began_ms };
+            // The archive of an idle cluster is a heartbeat behind.
+            let outlived_min_ms = if was_in_use_beside { DRILL_OUTLIVES_MAX_MS } else { HEARTBEAT_MS };
+            self.until_ms.saturating_sub(rival.until_ms) > outlived_min_ms
+        };
+        rivals.iter().any(|rival| rival.cluster == self.cluster) && rivals.iter().all(has_outlived)
     }
 
     /// Whether this is a copy of a cluster in the store, which has not taken its place.
@@ -87,7 +96,7 @@ impl FolderFacts {
         }
     }
 
-    /// Whether `earlier` has changed keys after this cluster began with its data.
+    /// Whether `earlier` may have accepted writes after this cluster began with its data.
     fn has_forked_from(&self, earlier: &FolderFacts) -> bool {
         let Some(origin) = self.origin.as_ref().filter(|origin| earlier.until_ms > origin.began_ms) else {
             return false;
@@ -97,7 +106,7 @@ impl FolderFacts {
             return origin.predecessors.last().is_some_and(|replaced| replaced.cluster_id == earlier.id);
         }
         // Old nodes that return for a moment only add the entry of an election.
-        earlier.last > origin.last && earlier.digest != Some(origin.digest)
+        earlier.last > origin.last && (origin.digest.is_none() || earlier.digest != origin.digest)
     }
 
     fn began_ms(&self) -> u64 {
@@ -113,15 +122,12 @@ pub fn newest<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> 
     let is_only_drills = named.iter().all(|folder| folder.is_drill(&all));
     let mut ends = ends_among(if is_only_drills { &all } else { &named });
     ends.retain(|folder| {
-        let source = folder.origin.as_ref().and_then(|origin| all.iter().find(|other| other.id == origin.source));
-        let may_be_real =
-            source.is_some_and(|source| folder.may_replace(source) && !all.iter().any(|other| other.continues(source)));
         let is_wanted = is_only_drills && Some(folder.cluster.as_str()) == name;
-        !folder.is_drill(&all) || !folder.is_deleted && (may_be_real || is_wanted)
+        !folder.is_drill(&all) || !folder.is_deleted && (folder.may_be_real(&all) || is_wanted)
     });
-    if ends.iter().any(|folder| !folder.is_deleted) {
-        ends.retain(|folder| !folder.is_deleted);
-    }
+    // A cluster may have been deleted by mistake, so only a later one takes its place.
+    let kept_until_ms = ends.iter().filter(|folder| !folder.is_deleted).map(|folder| folder.until_ms).max();
+    ends.retain(|folder| !folder.is_deleted || kept_until_ms.is_none_or(|until_ms| folder.until_ms > until_ms));
     let is_replaced = |old: &FolderFacts| all.iter().any(|next| next.continues(old));
     ends.sort_by_key(|folder| (is_replaced(folder), core::cmp::Reverse(folder.until_ms)));
     match ends[..] {
@@ -134,8 +140,11 @@ pub fn newest<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> 
 /// The folder in the chain up to `newest` that has the state at this time.
 pub fn at_time<'a>(folders: &'a [FolderFacts], newest: &'a FolderFacts, wall_ms: u64) -> &'a FolderFacts {
     let earlier = |later: &&'a FolderFacts| {
-        let source = later.origin.as_ref().filter(|origin| origin.began_ms > wall_ms)?.source;
-        folders.iter().find(|folder| folder.id == source && folder.has_data)
+        let origin = later.origin.as_ref().filter(|origin| origin.began_ms > wall_ms)?;
+        // A cluster that has gone back to older data has replaced another one than its source.
+        let replaced = origin.predecessors.last().map(|replaced| replaced.cluster_id);
+        let with_id = |id| folders.iter().find(|folder| folder.id == id && folder.has_data);
+        replaced.and_then(with_id).or_else(|| with_id(origin.source))
     };
     core::iter::successors(Some(newest), earlier).take(folders.len()).last().unwrap_or(newest)
 }
@@ -171,10 +180,15 @@ pub fn expired(folders: &[FolderFacts], id: ClusterId, expiry_ms: u64) -> Vec<&F
     let has_expired = |old: &&FolderFacts| {
         let continuing = || folders.iter().filter(|folder| folder.continues(old));
         let is_replaced = continuing().any(|next| next.has_data && next.began_ms() < expiry_ms);
-        let may_have_more = old.problem.is_some() || old.is_split || continuing().any(|next| next.has_forked_from(old));
+        let may_have_more = old.is_split || continuing().any(|next| next.has_forked_from(old));
         is_replaced && old.until_ms < expiry_ms && !may_have_more
     };
-    earlier(folders, id).into_iter().take_while(has_expired).collect()
+    let earlier = earlier(folders, id);
+    // Only the origin of a folder shows whether the one before it has forked.
+    if earlier.iter().any(|old| old.problem.is_some()) {
+        return Vec::new();
+    }
+    earlier.into_iter().take_while(has_expired).collect()
 }
 
 /// The folders beside which a cluster with this name must not start empty, the newest first.
@@ -211,4 +225,76 @@ fn ends_among<'a>(folders: &[&'a FolderFacts]) -> Vec<&'a FolderFacts> {
         later.peek().is_none() || later.any(|later| later.has_forked_from(earlier)) && !is_settled()
     };
     folders.iter().copied().filter(is_end).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_transport::identity::Predecessor;
+
+    use super::*;
+
+    const DAY_MS: u64 = 86_400_000;
+
+    /// A cluster that began empty, and had no write after its tenth entry.
+    fn original(id: u128, until_day: u64) -> FolderFacts {
+        let folder = FolderFacts::new("prod", ClusterId(id));
+        FolderFacts { has_data: true, until_ms: until_day * DAY_MS, last: 10, digest: Some(7), ..folder }
+    }
+
+    fn restored(id: u128, source: u128, predecessors: &[u128], days: core::ops::Range<u64>) -> FolderFacts {
+        let mut origin = Origin::new(ClusterId(source), 10, Some(7), days.start * DAY_MS);
+        origin.predecessors = predecessors.iter().map(|id| Predecessor::new(ClusterId(*id), Vec::new(), 0)).collect();
+        FolderFacts { origin: Some(origin), ..original(id, days.end) }
+    }
+
+    fn deleted(folder: FolderFacts) -> FolderFacts {
+        FolderFacts { is_deleted: true, ..folder }
+    }
+
+    fn candidates(folders: &[FolderFacts]) -> Vec<u128> {
+        match newest(folders, Some("prod")) {
+            Choice::None => Vec::new(),
+            Choice::One(folder) => vec![folder.id.0],
+            Choice::Several(folders) => folders.iter().map(|folder| folder.id.0).collect(),
+        }
+    }
+
+    #[test]
+    fn a_copy_that_has_outlived_the_successor_of_its_source_is_no_drill() {
+        let successor = restored(2, 1, &[1], 1..2);
+        assert_eq!(candidates(&[deleted(successor.clone()), restored(3, 1, &[], 2..30)]), [3]);
+        let mut copy = restored(3, 1, &[], 2..30);
+        copy.origin.as_mut().unwrap().is_requested_copy = true;
+        assert_eq!(candidates(&[original(1, 1), successor, copy.clone()]), [3, 2]);
+        assert_eq!(candidates(&[original(1, 1), restored(2, 1, &[1], 1..30), copy]), [2]);
+    }
+
+    #[test]
+    fn an_older_cluster_does_not_win_because_a_later_one_was_deleted() {
+        assert_eq!(candidates(&[original(1, 1), deleted(original(2, 90))]), [2, 1]);
+        assert_eq!(candidates(&[deleted(original(1, 1)), original(2, 90)]), [2]);
+    }
+
+    #[test]
+    fn any_later_entry_of_a_cluster_with_a_program_is_a_fork() {
+        let mut folders = [FolderFacts { last: 11, ..original(1, 2) }, restored(2, 1, &[1], 1..30)];
+        assert_eq!(expired(&folders, ClusterId(2), 20 * DAY_MS), [&folders[0]]);
+        folders[1].origin.as_mut().unwrap().digest = None;
+        assert!(expired(&folders, ClusterId(2), 20 * DAY_MS).is_empty());
+        assert_eq!(candidates(&folders), [2, 1]);
+    }
+
+    #[test]
+    fn nothing_expires_while_a_folder_of_the_chain_is_unreadable() {
+        let unreadable = FolderFacts { problem: Some("no answer".to_owned()), ..original(2, 0) };
+        let folders = [original(1, 2), unreadable, restored(3, 2, &[1, 2], 5..30)];
+        assert!(expired(&folders, ClusterId(3), 20 * DAY_MS).is_empty());
+    }
+
+    #[test]
+    fn a_time_leads_to_the_cluster_that_ran_then_also_after_a_restore_of_older_data() {
+        let folders = [original(1, 2), restored(2, 1, &[1], 2..4), restored(3, 1, &[1, 2], 4..6)];
+        let found = [1, 3, 5].map(|day| at_time(&folders, &folders[2], day * DAY_MS).id.0);
+        assert_eq!(found, [1, 2, 3]);
+    }
 }

@@ -253,7 +253,7 @@ fn earlier_state(
 ) -> Result<ChosenState, Failure> {
     let places = arguments.from.as_slice();
     let moment = arguments.moment.moment();
-    if let Some(archive) = arguments.archive.archive_among(places, None)? {
+    if let Some(archive) = arguments.archive.archive_among(places, moment)? {
         return in_archive(context, &archive, moment, ProgramUse::Ignored);
     }
     let Some(first) = places.first() else {

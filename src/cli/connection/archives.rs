@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use raftctl_diagnostic::Failure;
+use raftctl_inspect::moment::Target;
 use raftctl_recovery::archives::{Archive, ArchiveKey};
-use raftctl_storage::layout::BackupConfig;
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct KeyArgs {
@@ -19,16 +19,14 @@ pub struct KeyArgs {
 
 impl KeyArgs {
     /// None unless one of the places is an archive.
-    pub fn archive_among(
-        &self,
-        places: &[PathBuf],
-        section: Option<&BackupConfig>,
-    ) -> Result<Option<Archive>, Failure> {
-        Archive::among(places, self.archive_key(), section)
+    pub fn archive_among(&self, places: &[PathBuf], moment: Option<Target>) -> Result<Option<Archive>, Failure> {
+        Archive::among(places, self.archive_key(moment), None)
     }
 
-    pub fn archive_key(&self) -> ArchiveKey<'_> {
-        ArchiveKey { key_file: self.key_file.as_deref(), history: self.history, ..ArchiveKey::default() }
+    /// A time may lead to the folder of a predecessor.
+    pub fn archive_key(&self, moment: Option<Target>) -> ArchiveKey<'_> {
+        let at_ms = if let Some(Target::Time { wall_ms }) = moment { Some(wall_ms) } else { None };
+        ArchiveKey { key_file: self.key_file.as_deref(), history: self.history, at_ms, ..ArchiveKey::default() }
     }
 }
 

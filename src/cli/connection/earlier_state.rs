@@ -100,8 +100,7 @@ pub fn backup_for_new(
         let other_name = old_name.is_some_and(|old_name| old_name != name);
         Takeover::decide(handover, Wishes { copy: wanted.is_copy, other_name, external_ca: wanted.has_external_ca })
     };
-    let at_ms = if let Some(Target::Time { wall_ms }) = moment { Some(wall_ms) } else { None };
-    let key = ArchiveKey { cluster: Some(name), at_ms, ..earlier.key.archive_key() };
+    let key = ArchiveKey { cluster: Some(name), ..earlier.key.archive_key(moment) };
     let mut lookout = Lookout::default();
     let (backup, takeover) =
         if let Some(archive) = Archive::among(&places, key, file.map(Spec::backup_for_reading).as_ref())? {

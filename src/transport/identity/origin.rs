@@ -12,9 +12,10 @@ pub struct Origin {
     /// The cluster whose data this one began with.
     #[serde(with = "as_text::display")]
     pub source: ClusterId,
-    /// The last entry of that data, and the digest of its keys.
+    /// The last entry of that data.
     pub last: u64,
-    pub digest: u64,
+    /// The digest of its keys. None if it has the state of a program, which changes without the keys.
+    pub digest: Option<u64>,
     /// Milliseconds since 1970.
     pub began_ms: u64,
     /// Whether the user has asked for a copy.
@@ -42,7 +43,7 @@ pub struct Predecessor {
 
 impl Origin {
     /// The origin of a copy.
-    pub fn new(source: ClusterId, last: u64, digest: u64, began_ms: u64) -> Origin {
+    pub fn new(source: ClusterId, last: u64, digest: Option<u64>, began_ms: u64) -> Origin {
         let authority = String::new();
         Origin { source, last, digest, began_ms, is_requested_copy: false, authority, predecessors: Vec::new() }
     }

@@ -33,7 +33,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let program = ProgramUse::RunsCalls(arguments.program.as_deref());
     let found = match arguments.from.as_slice() {
         [] => in_cluster(context, arguments.node.as_deref(), moment, program)?,
-        places => match arguments.archive.archive_among(places, None)? {
+        places => match arguments.archive.archive_among(places, Some(moment))? {
             Some(archive) => in_archive(context, &archive, Some(moment), program)?,
             None => in_directories(context, places, Some(moment), program)?,
         },
