@@ -1,69 +1,51 @@
-{{/* What the objects need to know about the cluster file, as JSON. The pods check the rest of it. */}}
-{{- define "raftctl.cluster" -}}
-  {{- /* With a default, an upgrade that forgets the file would rename or shrink the cluster. */ -}}
-  {{- $file := required "add --set-file clusterFile=FILE" .Values.clusterFile | fromYaml -}}
-  {{- if $file.Error -}}
-    {{- fail (printf "clusterFile is not the text of a cluster file; use --set-file clusterFile=FILE: %s" $file.Error) -}}
-  {{- end -}}
-  {{- if not (and (kindIs "string" $file.cluster) (regexMatch "^[a-z]([a-z0-9-]{0,36}[a-z0-9])?$" (toString $file.cluster))) -}}
-    {{- fail "clusterFile: `cluster` must have up to 38 of a-z, 0-9 and -, begin with a letter, and not end with -; put a name such as `on` in quotes" -}}
-  {{- end -}}
-
-  {{- range $key, $size := pick .Values "memory" "storageSize" -}}
-    {{- $mebibytes := get (dict "M" 1 "G" 1024 "T" 1048576) (regexFind "[MGT]" $size) | mulf (regexFind "[0-9.]+" $size) -}}
-    {{- if and $size (lt $mebibytes 64.0) -}}
-      {{- fail (printf "%s: use at least 64Mi, such as 512Mi or 20Gi" $key) -}}
+{{/* The labels of an object, as JSON. Takes `root`, and optionally `component` and further `labels`. */}}
+{{- define "raftctl.labels" -}}
+  {{- $name := (include "raftctl.cluster" .root | fromJson).name -}}
+  {{- $own := dict "app.kubernetes.io/name" "raftctl" "app.kubernetes.io/instance" $name "app.kubernetes.io/component" (.component | default "node") -}}
+  {{- $labels := dict -}}
+  {{- range list (.root.Values.global).labels .root.Values.commonLabels .labels $own -}}
+    {{- range $key, $value := . -}}
+      {{- $_ := set $labels $key (toString $value) -}}
     {{- end -}}
   {{- end -}}
+  {{- toJson $labels -}}
+{{- end -}}
 
-  {{- $count := $file.nodes -}}
-  {{- $entries := list -}}
-  {{- if kindIs "slice" $file.nodes -}}
-    {{- $count = len $file.nodes -}}
-    {{- $entries = $file.nodes -}}
-  {{- end -}}
-  {{- if not (regexMatch "^[1-9]$" (toString $count)) -}}
-    {{- fail "clusterFile: `nodes` must be a number from 1 to 9 or a list of that many nodes, and no variable" -}}
-  {{- end -}}
+{{/* The metadata of an object. Takes the same, and `name`, and optionally `namespace` and `annotations`. */}}
+{{- define "raftctl.metadata" -}}
+metadata:
+  name: {{ quote .name }}
+  namespace: {{ .namespace | default .root.Release.Namespace | quote }}
+  labels: {{ set (include "raftctl.labels" . | fromJson) "app.kubernetes.io/managed-by" .root.Release.Service | toJson }}
+  {{- with .annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+{{- end -}}
 
-  {{- /* Changed settings restart the pods, but another number of equal nodes does not. */ -}}
-  {{- $settings := omit $file "nodes" -}}
-  {{- range $entries -}}
-    {{- if not (kindIs "map" .) -}}
-      {{- fail "clusterFile: write each node as {name: NAME}" -}}
-    {{- else if omit . "name" -}}
-      {{- $settings = $file -}}
+{{/* Selects the nodes of a cluster. */}}
+{{- define "raftctl.selector" -}}
+{app: {{ quote .name }}, app.kubernetes.io/name: raftctl}
+{{- end -}}
+
+{{/* A quantity as a plain number, because Kubernetes rewrites 1.5Gi as 1536Mi. */}}
+{{- define "raftctl.number" -}}
+  {{- $units := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
+  {{- $unit := get $units (regexFind "[mkKMGT]i?" (toString .)) | default 1 -}}
+  {{- mulf (regexFind "[0-9.]+" (toString .)) $unit | printf "%.3f" -}}
+{{- end -}}
+
+{{/* Who else has set a `field` of the live StatefulSet `set`. Helm 4 applies on the server, which protects such fields. */}}
+{{- define "raftctl.otherManager" -}}
+  {{- $isServerSide := false -}}
+  {{- $other := "" -}}
+  {{- range (.set.metadata).managedFields -}}
+    {{- if eq .manager "helm" -}}
+      {{- $isServerSide = or $isServerSide (eq .operation "Apply") -}}
+    {{- else if contains (printf "\"f:%s\"" $.field) (omit .fieldsV1 "f:status" | toJson) -}}
+      {{- $other = .manager -}}
     {{- end -}}
   {{- end -}}
-
-  {{- $servesEtcd := false -}}
-  {{- range append $entries $file -}}
-    {{- if and .etcd (ne (toString .etcd) "off") -}}
-      {{- $servesEtcd = true -}}
-    {{- end -}}
+  {{- if and $isServerSide (not (hasPrefix "v3." .root.Capabilities.HelmVersion.Version)) -}}
+    {{- $other -}}
   {{- end -}}
-  {{- $hosts := list -}}
-  {{- range list "" ".$(NAMESPACE)" ".$(NAMESPACE).svc" ".$(NAMESPACE).svc.cluster.local" -}}
-    {{- $hosts = append $hosts (printf "%s-client%s" $file.cluster .) -}}
-  {{- end -}}
-  {{- $ownHosts := $file.etcd_name | default list | join "," -}}
-  {{- if contains "$" $ownHosts -}}
-    {{- fail "clusterFile: `etcd_name` must have no variable" -}}
-  {{- end -}}
-  {{- $hosts = without (concat $hosts (list "localhost" "127.0.0.1") (regexSplit "[ ,]+" $ownHosts -1)) "" "off" -}}
-
-  {{- $clientCa := $file.client_ca | default "off" | toString -}}
-  {{- if not (or (eq $clientCa "off") (contains "-----BEGIN" $clientCa)) -}}
-    {{- fail "clusterFile: the pods have no file for `client_ca`; write the certificates themselves below `client_ca: |`" -}}
-  {{- end -}}
-
-  {{- $backup := $file.backup | default dict -}}
-  {{- $store := $backup.to | default "off" | toString -}}
-  {{- $needsSecret := or (ne (toString $backup.encrypt) "false") (and (regexMatch "^(s3|gs|az):" $store) (not (contains "auth=role" $store))) -}}
-  {{- if and (ne $store "off") $needsSecret (not .Values.backupSecret) -}}
-    {{- fail "clusterFile has `backup:`: create a Secret with `backup-key` and `backup-credentials`, and add --set backupSecret=NAME" -}}
-  {{- end -}}
-
-  {{- $checksum := toJson $settings | sha256sum | trunc 16 -}}
-  {{- dict "name" $file.cluster "count" $count "checksum" $checksum "servesEtcd" $servesEtcd "etcdNames" $hosts | toJson -}}
 {{- end -}}
