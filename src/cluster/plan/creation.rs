@@ -5,7 +5,7 @@
 //! once, which takes less time.
 
 use raftctl_kv::codec::settings::Settings;
-use raftctl_raft::{ClusterId, Config, Member, NodeId};
+use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Member, NodeId};
 
 use super::action::{
     Action, Change, Check, Condition, NewNode, Origin, SiteAction, Start, TakeoverCheck, WorkstationAction,
@@ -212,7 +212,10 @@ pub(super) fn create(
     let member =
         Member { id: node.id, name: node.name.clone(), address: node.address.clone(), storage: Default::default() };
     settings.insert(WITNESS.key.to_owned(), WITNESS.text(&None));
-    let entry_version = first.release.hold.unwrap_or(first.release.binary.understands());
+    // The version of a binary is unknown until it is on its host. The plan after that copy checks it.
+    let binary = &first.release.binary;
+    let understood = if binary.version.is_empty() { ENTRY_VERSION_NEWEST } else { binary.understands() };
+    let entry_version = first.release.hold.unwrap_or(understood);
     let config = Config { entry_version, ..Config::of(vec![member], Vec::new()) };
     hosts.leader = Ok(Leader { name: None, config, settings });
     if let Some(site) = hosts.sites.iter_mut().find(|site| site.route == first.route) {

@@ -57,7 +57,8 @@ fn create(machines: &Machines, shell: &mut Reader) {
         "prod.yaml",
         &format!("{head}nodes: [{{name: n1, host: h1}}, {{name: n2, host: h2}}, {{name: n3, host: h3}}]"),
     );
-    machines.write("new.yaml", &format!("{head}nodes: [{{name: n1, host: h1}}]"));
+    // The restore declares a client before its binary is on the wiped host.
+    machines.write("new.yaml", &format!("{head}nodes: [{{name: n1, host: h1}}]\nclients: {{new: {{role: reader}}}}"));
     let programs = BINARY.parent().unwrap().display();
     shell.ok(&format!("export PATH={programs}:$PATH USER=ann RAFTCTL_HOME=$PWD/ann; openssl rand -hex 32 >key"));
     shell.ok("first=${RELEASED_RAFTCTL:-raftctl}; $first cluster up prod.yaml");
