@@ -32,6 +32,9 @@ const TOKEN_BYTES_MAX: usize = 128 << 10;
 /// Time for a connection to a metadata service. Outside of its cloud, its address drops all packets.
 const METADATA_CONNECT_TIME_MAX: Duration = Duration::from_secs(2);
 
+/// Time for a token. All requests to the store wait for it.
+const LOGIN_TIME_MAX: Duration = Duration::from_secs(6);
+
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum Failure {
     #[error("{0}")]
@@ -102,7 +105,7 @@ impl Connections {
         let answer = if place == self.settings.store {
             self.ask_store(request).await
         } else {
-            self.ask_login_service(&place, is_encrypted, request).await
+            within(LOGIN_TIME_MAX, self.ask_login_service(&place, is_encrypted, request)).await
         };
         let answer = answer.map_err(Failure::NoAnswer)?;
         if answer.status.is_success() { Ok(answer) } else { Err(Failure::Refused(place, answer)) }

@@ -72,6 +72,12 @@ pub(crate) fn sections(text: &str) -> Vec<Section<'_>> {
 }
 
 impl<'a> Section<'a> {
+    /// The lines below `NAME =`, up to the next name without a value.
+    pub(crate) fn nested(&self, name: &'a str) -> Section<'a> {
+        let rest = self.lines.iter().skip_while(|line| line.strip_suffix('=').map(str::trim) != Some(name)).skip(1);
+        Section { name, lines: rest.take_while(|line| !line.ends_with('=')).copied().collect() }
+    }
+
     /// All that follows the name on its line.
     pub(crate) fn raw_value(&self, name: &str) -> Option<&'a str> {
         let mut pairs = self.lines.iter().filter_map(|line| line.trim_start_matches("export ").split_once(['=', ':']));

@@ -65,6 +65,13 @@ impl Profile {
         all.filter(|section| section.name == self.name).find_map(|section| section.value(key).map(str::to_owned))
     }
 
+    /// The endpoint of S3 in the `services` section that the profile names.
+    fn service_endpoint(&self) -> Option<String> {
+        let name = format!("services {}", self.value("services")?);
+        let section = self.texts.iter().flat_map(|text| sections(text)).find(|section| section.name == name)?;
+        section.nested("s3").value("endpoint_url").map(str::to_owned)
+    }
+
     fn login(&self) -> Option<Login> {
         let source = format!("the AWS profile {}", self.name);
         if OF_THE_TOOL.iter().any(|key| self.value(key).is_some()) {
@@ -86,13 +93,12 @@ pub(crate) fn defaults(place: &Place, named: Option<&str>, environment: &Environ
         return Ok(Defaults::default());
     }
     let profile = Profile::read(named, environment)?;
-    let first = |variables: &[&str], key: &str| {
-        variables.iter().find_map(|name| environment.get(name)).or_else(|| profile.value(key))
-    };
+    let first = |variables: &[&str], of_profile| variables.iter().find_map(|name| environment.get(name)).or(of_profile);
+    let endpoint = profile.service_endpoint().or_else(|| profile.value("endpoint_url"));
     Ok(Defaults {
-        region: first(&["AWS_REGION", "AWS_DEFAULT_REGION"], "region"),
-        endpoint: first(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"], "endpoint_url"),
-        ca: first(&["AWS_CA_BUNDLE"], "ca_bundle").map(PathBuf::from),
+        region: first(&["AWS_REGION", "AWS_DEFAULT_REGION"], profile.value("region")),
+        endpoint: first(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"], endpoint),
+        ca: first(&["AWS_CA_BUNDLE"], profile.value("ca_bundle")).map(PathBuf::from),
     })
 }
 
@@ -137,6 +143,10 @@ fn of_role(environment: &Environment) -> Option<Login> {
     if address.is_some() && token_file.is_some() {
         let options = [("container_credentials_full_uri", address), ("container_authorization_token_file", token_file)];
         return Some(Login::of("the role of this pod", options));
+    }
+    // The library needs a token file, and the role of the machine is not the one that was meant.
+    if address.is_some() {
+        return Some(Login::command(&["aws", "configure", "export-credentials", "--format=process"]));
     }
     let is_disabled =
         environment.get("AWS_EC2_METADATA_DISABLED").is_some_and(|word| word.eq_ignore_ascii_case("true"));

@@ -21,6 +21,7 @@ const PRINT_TOKEN: [&str; 6] = [
 pub(super) fn login(place: &Place, client_id: Option<String>, environment: &Environment) -> Result<Login, StoreError> {
     if let Some(file) = &place.credentials {
         let text = text_of(file)?;
+        refuse_other_endpoint(place, &text)?;
         let sections = sections(&text);
         let value = |name: &str| sections.first()?.value(name).map(str::to_owned);
         let source = file.display().to_string();
@@ -29,6 +30,7 @@ pub(super) fn login(place: &Place, client_id: Option<String>, environment: &Envi
         return login.ok_or_else(|| unreadable(file, &lacking));
     }
     let variable = |name: &str| environment.get(name);
+    refuse_other_endpoint(place, &variable("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default())?;
     let client_id = client_id.or_else(|| variable("AZURE_CLIENT_ID"));
     let of_workload = || {
         let options = [
@@ -50,6 +52,18 @@ pub(super) fn login(place: &Place, client_id: Option<String>, environment: &Envi
     };
     let login = of_secret("the AZURE_ variables", variable).or_else(of_workload).or_else(of_tool).or_else(of_role);
     login.ok_or_else(|| none_found("az login"))
+}
+
+/// Only the address chooses the server. Credentials for another one must not go to the public cloud.
+fn refuse_other_endpoint(place: &Place, connection_string: &str) -> Result<(), StoreError> {
+    let is_other = |part: &str| {
+        (part.contains("BlobEndpoint=") || part.contains("EndpointSuffix=")) && !part.contains("core.windows.net")
+    };
+    if place.endpoint.is_some() || !connection_string.split([';', '\n']).any(is_other) {
+        return Ok(());
+    }
+    let because = "the connection string is for another server than the public cloud of Azure".to_owned();
+    Err(StoreError::misconfigured(because, "add `endpoint=URL` to the address"))
 }
 
 /// `value` reads a variable, or a line of a file with the same name.

@@ -54,6 +54,7 @@ fn a_metadata_service_is_asked_only_if_the_address_says_so() {
     for (address, variables, role) in [
         ("s3://b/k?", &[][..], "the role of this machine"),
         ("s3://b/k?", &of_pod, "agent token"),
+        ("s3://b/k?", &of_pod[..1], "aws configure export-credentials --format=process"),
         ("gs://b/k?", &[], "the service account of this machine or pod"),
         ("az://b/k?account=a", &[], "the managed identity of this machine"),
         ("az://b/k?account=a&client_id=second", &[], "second"),
@@ -62,6 +63,20 @@ fn a_metadata_service_is_asked_only_if_the_address_says_so() {
         assert!(format!("{refusal:?}").contains("auth=role"), "{refusal:?}");
         assert_eq!(chosen(&format!("{address}&auth=role"), variables).unwrap(), [role]);
     }
+}
+
+#[test]
+fn an_endpoint_beside_the_credentials_is_not_ignored() {
+    let config = "[default]\nservices = own\n[services own]\nsts =\n  endpoint_url = a\ns3 =\n  endpoint_url = b\n";
+    let defaults = with_file(config.as_bytes(), |file| {
+        let environment = Environment([("AWS_CONFIG_FILE".to_owned(), file.display().to_string())].into());
+        aws::defaults(&Place::parse("s3://b/k").unwrap(), None, &environment).unwrap()
+    });
+    assert_eq!(defaults.endpoint.as_deref(), Some("b"));
+    let other = b"AccountKey=KEY;BlobEndpoint=http://127.0.0.1:10000/a";
+    in_file("az://b/k?account=a", other).expect_err("the address leads to the public cloud");
+    in_file("az://b/k?account=a&endpoint=http://127.0.0.1:10000/a", other).unwrap();
+    in_file("az://b/k?account=a", b"AccountKey=KEY;EndpointSuffix=core.windows.net").unwrap();
 }
 
 #[test]
