@@ -637,7 +637,11 @@ fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Probl
     let known = known.filter_map(|status| Some((status, evidence.facts.get(&status.id)?)));
     let (leading, others): (Vec<_>, Vec<_>) = known.partition(|(status, _)| status.is_leader());
     for problem in leading.into_iter().chain(others).flat_map(|(_, facts)| &facts.problems) {
-        let is_same = |one: &Problem| one.code == problem.code && one.node == problem.node;
+        // A retired node is no member, so only the message names it.
+        let is_same = |one: &Problem| match problem.code {
+            problems::RETIRED_NODES => one.message == problem.message,
+            code => one.code == code && one.node == problem.node,
+        };
         if !problems.iter().any(is_same) {
             let fix = evidence.wording.of_text(&problem.fix, raftctl("config set"));
             problems.push(Problem { fix, ..problem.clone() });

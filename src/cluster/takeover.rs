@@ -274,7 +274,13 @@ pub fn list_of_clients(handover: &Handover) -> String {
         let more = lines.split_off(NAMED_MAX).len();
         lines.push(format!("\n  and {more} more"));
     }
-    lines.extend(declarations.client_ca.facts().iter().map(|authority| format!("\n  client_ca: {authority}")));
+    lines.extend(
+        declarations
+            .client_ca
+            .facts()
+            .iter()
+            .map(|authority| format!("\n  client_ca, whose certificates keep working: {authority}")),
+    );
     lines.concat()
 }
 

@@ -41,7 +41,10 @@ pub struct CheckArgs {
 
 pub(super) fn run(context: &Context, arguments: &CheckArgs) -> Result<Exit, Failure> {
     let (cluster, section) = section_in(&arguments.file)?;
-    let (id, last) = last_entry(&context.with(context.global.for_cluster(&cluster, &context.environment)))?;
+    let (id, last) =
+        last_entry(&context.with(context.global.for_cluster(&cluster, &context.environment))).map_err(|failure| {
+            failure.also("this check needs the running cluster; without it, use `snapshot list` and `snapshot verify`")
+        })?;
     let archive = Archive::of_cluster(&section, &cluster, id)?;
     let deadline = Instant::now() + context.timeout_or(TIMEOUT);
     let reached = with_spinner(context, "waiting for the newest entries", || wait_for(&archive, last, deadline))?;

@@ -58,7 +58,8 @@ impl Words<'_> {
             Refusal::OtherCluster { found, known } => conflict(format!("the hosts have another cluster than the context {cluster}"))
                 .cause(format!("they have the one with ID {found}, and the context is for {known}"))
                 .fix((
-                    "check the hosts in the file: they may have an obsolete cluster. If theirs is the newer one: ",
+                    "if a host has a node of an obsolete cluster, leave it out of the file for this command, and add it again \
+                     afterwards\nif theirs is the newer cluster: ",
                     raftctl("context rm").with(cluster),
                     ", then ",
 raftctl("cluster status").with("FILE"),
@@ -101,7 +102,7 @@ raftctl("cluster status").with("FILE"),
                 Failure::new(Code::ClusterExists, what).fix((
                     "to restore keys in it: ",
                     raftctl("restore").with("--help"),
-                    "\nfor a second cluster, use a file with another name and other ports\n",
+                    "\nfor a drill or a second cluster, use a file with another name and other ports\n",
                     format!("with --fresh, the backup replaces all data of {cluster}"),
                 ))
             }
