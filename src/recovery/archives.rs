@@ -39,6 +39,8 @@ pub struct ArchiveKey<'a> {
     /// If the address has several folders: the name of the wanted cluster, and the time of the wanted state.
     pub cluster: Option<&'a str>,
     pub at_ms: Option<u64>,
+    /// Whether that cluster continues its own archive, so that the user cannot mean a copy of another one.
+    pub is_own: bool,
 }
 
 /// The archive of one cluster.
@@ -178,7 +180,7 @@ impl Archive {
             Some(name) => (name.clone(), name.id),
             None => {
                 let found = access.folders().map_err(unusable)?;
-                let newest = choose_folder(&found, root, options, key.cluster)?;
+                let newest = choose_folder(&found, root, options, key)?;
                 (name_of(key.at_ms.map_or(newest, |at_ms| lineage::at_time(&found, newest, at_ms))), newest.id)
             }
         };
@@ -196,7 +198,8 @@ impl Archive {
     pub fn check_chosen(&self) -> Result<(), Failure> {
         let folders = self.access.folders().map_err(unusable)?;
         let (root, _) = self.shown.rsplit_once('/').unwrap_or_default();
-        let chosen = choose_folder(&folders, root, "", Some(self.cluster()))?;
+        let key = ArchiveKey { cluster: Some(self.cluster()), is_own: true, ..ArchiveKey::default() };
+        let chosen = choose_folder(&folders, root, "", key)?;
         if chosen.id == self.folder.name.id {
             return Ok(());
         }
@@ -212,11 +215,12 @@ impl Archive {
                 Ok(folders) => (folders, Vec::new()),
                 Err(error) => (Vec::new(), vec![error.to_string()]),
             };
-            let namesakes = folders.iter().filter(|one| one.cluster == self.cluster() && one.id != self.folder.name.id);
-            problems.extend(namesakes.filter_map(|one| Some(format!("{}: {}", name_of(one), one.problem.as_ref()?))));
+            // A recovery by hand may have given the successor any name.
+let others = folders.iter().filter(|one| one.id != self.folder.name.id);
+            problems.extend(others.filter_map(|one| Some(format!("{}: {}", name_of(one), one.problem.as_ref()?))));
             for problem in problems {
                 frontend.alert(&format_args!(
-                    "a later cluster may have revoked clients, or may still run; that is unknown, because of {problem}"
+                    "a later cluster may have newer data, may have revoked clients, or may still run; that is unknown, because of {problem}"
                 ));
             }
             folders
@@ -392,9 +396,13 @@ fn choose_folder<'a>(
     folders: &'a [FolderFacts],
     root: &str,
     options: &str,
-    cluster: Option<&str>,
+    key: ArchiveKey<'_>,
 ) -> Result<&'a FolderFacts, Failure> {
-    let candidates = match (lineage::newest(folders, cluster), folders) {
+    let choice = match key.cluster {
+        Some(name) if key.is_own => lineage::newest_own(folders, name),
+        name => lineage::newest(folders, name),
+    };
+    let candidates = match (choice, folders) {
         (_, [only]) | (Choice::One(only), _) => return Ok(only),
         (_, []) => {
             return Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))

@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 /// Time for which a copy may outlive a source that was in use beside it, and still count as a drill.
 const DRILL_OUTLIVES_MAX_MS: u64 = 3_600_000;
 
+/// Time after which a copy that was deleted no longer counts as a finished drill.
+const DRILL_LASTS_MAX_MS: u64 = 24 * 3_600_000;
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FolderFacts {
     pub cluster: String,
@@ -38,6 +41,16 @@ pub enum Choice<'a> {
     One(&'a FolderFacts),
     /// Only the user can choose. The newest comes first, and clusters that have been replaced come last.
     Several(Vec<&'a FolderFacts>),
+}
+
+impl<'a> Choice<'a> {
+    fn among(candidates: Vec<&'a FolderFacts>) -> Choice<'a> {
+        match candidates[..] {
+            [] => Choice::None,
+            [only] => Choice::One(only),
+            _ => Choice::Several(candidates),
+        }
+    }
 }
 
 impl FolderFacts {
@@ -123,17 +136,25 @@ pub fn newest<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> 
     let mut ends = ends_among(if is_only_drills { &all } else { &named });
     ends.retain(|folder| {
         let is_wanted = is_only_drills && Some(folder.cluster.as_str()) == name;
-        !folder.is_drill(&all) || !folder.is_deleted && (folder.may_be_real(&all) || is_wanted)
+        // A copy that was in use for long may have been deleted by mistake.
+        let is_discarded = folder.is_deleted && folder.until_ms.saturating_sub(folder.began_ms()) < DRILL_LASTS_MAX_MS;
+        !folder.is_drill(&all) || !is_discarded && (folder.may_be_real(&all) || is_wanted)
     });
     // A cluster may have been deleted by mistake, so only a later one takes its place.
     let kept_until_ms = ends.iter().filter(|folder| !folder.is_deleted).map(|folder| folder.until_ms).max();
     ends.retain(|folder| !folder.is_deleted || kept_until_ms.is_none_or(|until_ms| folder.until_ms > until_ms));
     let is_replaced = |old: &FolderFacts| all.iter().any(|next| next.continues(old));
     ends.sort_by_key(|folder| (is_replaced(folder), core::cmp::Reverse(folder.until_ms)));
-    match ends[..] {
-        [] => Choice::None,
-        [only] => Choice::One(only),
-        _ => Choice::Several(ends),
+    Choice::among(ends)
+}
+
+/// As `newest`, for a cluster that continues its own archive. The cluster from which it was copied is no candidate.
+pub fn newest_own<'a>(folders: &'a [FolderFacts], name: &str) -> Choice<'a> {
+    let all: Vec<&FolderFacts> = folders.iter().collect();
+    let own = family(&all, name);
+    match newest(folders, Some(name)) {
+        Choice::Several(ends) => Choice::among(ends.into_iter().filter(|folder| own.contains(folder)).collect()),
+        choice => choice,
     }
 }
 
@@ -202,7 +223,12 @@ pub fn history<'a>(folders: &'a [FolderFacts], name: &str) -> Vec<&'a FolderFact
 
 /// The folders with this name, and those that continue them. A recovery by hand changes the name.
 fn family<'a>(all: &[&'a FolderFacts], name: &str) -> Vec<&'a FolderFacts> {
-    with_continuations(all, all.iter().copied().filter(|folder| folder.cluster == name).collect())
+    // Without its origin, only the default name shows that a folder is that of such a recovery.
+    let recovered = format!("{name}-recovered");
+    let is_named = |folder: &&FolderFacts| {
+        folder.cluster == name || folder.problem.is_some() && folder.cluster.starts_with(&recovered)
+    };
+    with_continuations(all, all.iter().copied().filter(is_named).collect())
 }
 
 fn with_continuations<'a>(all: &[&'a FolderFacts], mut found: Vec<&'a FolderFacts>) -> Vec<&'a FolderFacts> {
@@ -273,6 +299,24 @@ mod tests {
     fn an_older_cluster_does_not_win_because_a_later_one_was_deleted() {
         assert_eq!(candidates(&[original(1, 1), deleted(original(2, 90))]), [2, 1]);
         assert_eq!(candidates(&[deleted(original(1, 1)), original(2, 90)]), [2]);
+    }
+
+    #[test]
+    fn a_deleted_copy_that_was_in_use_and_an_unreadable_recovery_are_candidates() {
+        let mut copy = deleted(restored(2, 1, &[], 2..90));
+        copy.origin.as_mut().unwrap().is_requested_copy = true;
+        assert_eq!(candidates(&[original(1, 1), copy.clone()]), [2, 1]);
+        assert_eq!(candidates(&[original(1, 1), FolderFacts { until_ms: 2 * DAY_MS + 9, ..copy }]), [1]);
+        let problem = Some("no answer".to_owned());
+        let unreadable = FolderFacts { cluster: "prod-recovered".to_owned(), problem, ..original(2, 0) };
+        assert_eq!(candidates(&[original(1, 1), unreadable]), [1, 2]);
+    }
+
+    #[test]
+    fn a_copy_with_another_name_continues_its_own_archive() {
+        let folders = [original(1, 9), FolderFacts { cluster: "staging".to_owned(), ..restored(2, 1, &[], 2..8) }];
+        assert!(matches!(newest(&folders, Some("staging")), Choice::Several(_)));
+        assert_eq!(newest_own(&folders, "staging"), Choice::One(&folders[1]));
     }
 
     #[test]
