@@ -3568,7 +3568,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__generate__subcmd__kubernetes)
-            opts="-o -q -v -h --image --secret --storage-class --storage-size --memory --cpu --user --no-create --out --force --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --image --secret --storage-class --storage-size --memory --cpu --user --client-secret --no-create --out --force --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -3599,6 +3599,10 @@ _raftctl() {
                     return 0
                     ;;
                 --user)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --client-secret)
                     COMPREPLY=()
                     return 0
                     ;;
@@ -5633,7 +5637,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__node)
-            opts="-o -q -v -h --data-dir --config --name --bootstrap --external-ca --prepare --secret --no-create --stateful-set --pre-stop --listen --advertise --http --etcd --program --etcd-name --peer --die-with-parent --detached --speaks --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --data-dir --config --name --bootstrap --external-ca --prepare --secret --no-create --stateful-set --client-secret --client-secret-ttl --ca-secret --test --pre-stop --listen --advertise --http --etcd --program --etcd-name --peer --die-with-parent --detached --speaks --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -5681,6 +5685,18 @@ _raftctl() {
                     return 0
                     ;;
                 --stateful-set)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --client-secret)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --client-secret-ttl)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --ca-secret)
                     COMPREPLY=()
                     return 0
                     ;;

@@ -95,6 +95,9 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l config -d 'Clus
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l name -d 'Name of the node; must match the directory [default: the saved name; with --secret, the host name]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l secret -d 'File with a secret that all nodes share; with it, the nodes of --peer or --config form their cluster by themselves' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l stateful-set -d 'With --secret: the peers are the pods of this Kubernetes StatefulSet, and the members follow its replicas' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l client-secret -d 'With --stateful-set: keep the identity of a declared client in an existing Secret; repeatable' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l client-secret-ttl -d 'Validity period of these identities, from 5m to 365d [default: 90d]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l ca-secret -d 'With --stateful-set: keep the cluster\'s CA certificate in an existing Secret; repeatable' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l listen -d 'IP address and UDP port to listen on; port 0 picks a free port once [env: RAFTCTL_NODE_LISTEN]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l advertise -d 'Address for other nodes and clients, host:port [default: the listen address] [env: RAFTCTL_NODE_ADVERTISE]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l http -d 'IP address and TCP port for health checks and metrics, or `off` [env: RAFTCTL_NODE_HTTP]' -r
@@ -118,6 +121,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l bootstrap -d 'C
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l external-ca -d 'Keep the CA key off the nodes; sign certificates with `cert sign`'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l prepare -d 'Create the directory without starting the node'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l no-create -d 'With --secret: never create an empty cluster'
+complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l test -d 'Check that the pods are a healthy cluster, instead of running a node'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l pre-stop -d 'Wait until the pod may stop, instead of running its node'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l detached -d 'Detach from the caller\'s session'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s q -l quiet -d 'Print only errors to stderr'
@@ -181,6 +185,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l memory -d 'Memory request and limit of each pod, such as 2Gi [default: a request of 256Mi, and no limit]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l cpu -d 'CPU request of each pod, such as 500m or 2' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l user -d 'User and group id of the pods, or `assigned` if the platform chooses them, as OpenShift does' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l client-secret -d 'Keep the identity of this declared client in the Secret CLUSTER-CLIENT-identity; repeatable' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l out -d 'Write to this directory instead of stdout' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from kubernetes" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use raftctl_client::view::{ClusterReport, ClusterView};
 use raftctl_client::{ClientError, Endpoint};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::NodeStatus;
 use raftctl_kv::api::problems::Severity;
+use raftctl_kv::api::{NodeStatus, ProblemKind};
 
 use crate::{Admin, LocalFacts, WitnessCheck};
 
@@ -57,6 +57,20 @@ impl State {
         let cause = view.unfinished().unwrap_or_else(|| "it reached this state only for a moment".to_owned());
         failure.cause(cause).fix("wait a little")
     }
+}
+
+/// Fails for the problems in spite of which a cluster works, but which endanger its data.
+pub fn check_dangers(report: &ClusterReport) -> Result<(), Failure> {
+    let dangers = [ProblemKind::FormerNodes, ProblemKind::BackupStalled, ProblemKind::BackupDamaged];
+    if let Some(problem) = report.problems.iter().find(|problem| dangers.contains(&problem.kind())) {
+        return Err(problem.into());
+    }
+    if report.backup.as_ref().is_some_and(|backup| backup.complete_until.is_none()) {
+        return Err(Failure::new(Code::BackupStalled, "the backup has no known restorable state").fix(
+            "check again soon: a new leader must first list the archive, which takes longer the more objects it has",
+        ));
+    }
+    Ok(())
 }
 
 impl Admin<'_> {

@@ -29,6 +29,9 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 const KEY_FIX: &str =
     "get the key from whoever began the archive; only for a new one, create a key with `openssl rand -hex 32`";
 
+const MOUNTED_KEY_FIX: &str = "mount the key as /etc/raftctl/backup-key; on Kubernetes, that is the entry `backup-key` of \
+    the backup's Secret, as from `kubectl create secret generic NAME --from-file=backup-key=FILE`";
+
 #[derive(Clone)]
 pub struct Access {
     pub address: Address,
@@ -90,8 +93,10 @@ pub fn read_keys(files: &[PathBuf]) -> Result<Keys> {
 
 fn text_of_keys(files: &[PathBuf]) -> Result<String> {
     let read = |path: &PathBuf| {
+        let lacks_mount = Path::new(MOUNTED).join("cluster.yaml").exists() && !path.exists() && mounted_key().is_none();
+        let fix = if lacks_mount { MOUNTED_KEY_FIX } else { KEY_FIX };
         let refused =
-            |cause: String| ArchiveError::unavailable(format!("the key file {}: {cause}", path.display()), KEY_FIX);
+            |cause: String| ArchiveError::unavailable(format!("the key file {}: {cause}", path.display()), fix);
         let text = read_text(path).map_err(|error| refused(error.to_string()))?;
         let is_valid = Keys::parse(&text).is_some();
         is_valid.then_some(text).ok_or_else(|| refused("each key must have exactly 64 hexadecimal digits".to_owned()))

@@ -40,6 +40,8 @@ listed! {
         Declarations => "declared clients",
         /// The identities of applications and colleagues.
         Clients => "clients",
+        /// The Kubernetes Secrets in which pods keep such identities.
+        ClientSecrets => "Secrets of clients",
         /// The admin identity and the addresses with which the operator's own commands connect.
         Context => "your context",
         EtcdUsers => "etcd users",
@@ -130,6 +132,7 @@ const OF_ALL_SOURCES: Outcome = Fate::Kept.because("Also those that are newer th
 const OF_OLD_AUTHORITY: Outcome = Fate::Dropped.because("They belong to the old CA");
 const NEW_CERTIFICATES: Outcome = Fate::LockedOut.because("Each needs a certificate of the new CA");
 const NEW_ADMIN: Outcome = Fate::Replaced.because("The command saves a new admin identity");
+const INHERITED_SECRETS: Outcome = Fate::Kept.because("The leader fills those that are empty, or that it refuses");
 const SAME_SECRET: Outcome = Fate::Kept.because("Whoever has it can join the new cluster");
 
 fn archive_secrets(placement: Placement) -> Outcome {
@@ -147,6 +150,7 @@ fn create(part: Part, placement: Placement) -> Outcome {
         Part::Settings | Part::Members | Part::Declarations => Fate::Created.because("They come from the cluster file"),
         Part::Authority | Part::Context => Fate::Created.because("Each cluster has its own CA, and a first admin"),
         Part::Clients => Fate::LockedOut.because("Certificates of an earlier cluster with that name do not work"),
+        Part::ClientSecrets => Fate::Created.because("On Kubernetes, the leader fills them"),
         Part::SharedSecret => Fate::Created.because("`generate` writes one for containers"),
         Part::Witness => match placement {
             Placement::Hosts => Fate::Closed.because("`--fresh` closes the old one. The file names the new one"),
@@ -173,6 +177,7 @@ fn upgrade(part: Part, placement: Placement) -> Outcome {
         | Part::Revocations
         | Part::Declarations
         | Part::Clients
+        | Part::ClientSecrets
         | Part::Context
         | Part::EtcdUsers
         | Part::SharedSecret
@@ -208,11 +213,12 @@ fn recover(part: Part, placement: Placement) -> Outcome {
         Part::Revocations => OF_ALL_SOURCES,
         Part::JoinTokens => OF_OLD_AUTHORITY,
         Part::Clients => OF_SUCCESSOR,
+        Part::ClientSecrets => INHERITED_SECRETS,
         Part::Context => NEW_ADMIN,
         Part::SharedSecret => SAME_SECRET,
         Part::Witness => match placement {
             Placement::Local | Placement::Hosts => Fate::Closed.because("No old node can use it to continue alone"),
-            Placement::Pods => Fate::LeftToOperator.because("It stays open, so keep the old nodes off"),
+            Placement::Pods => Fate::Closed.because("On Kubernetes. With Compose, a recovery is a restore"),
         },
         Part::Archive => match placement {
             Placement::Local => {
@@ -221,7 +227,9 @@ fn recover(part: Part, placement: Placement) -> Outcome {
             Placement::Hosts => {
                 Fate::Replaced.because("A new folder begins. The command refuses if the old one is newer")
             }
-            Placement::Pods => Fate::LeftToOperator.because("A new folder begins. Check whether the old one is newer"),
+            Placement::Pods => {
+                Fate::Replaced.because("A new folder begins. The old one supplies the data if it is newer")
+            }
         },
         Part::ArchiveKey | Part::ArchiveCredentials => archive_secrets(placement),
         Part::Program => Fate::Kept.because("It runs the calls since the last snapshot again"),
@@ -250,6 +258,7 @@ fn restore(part: Part, placement: Placement) -> Outcome {
         Part::Revocations => OF_ALL_SOURCES,
         Part::JoinTokens => OF_OLD_AUTHORITY,
         Part::Clients => OF_SUCCESSOR,
+        Part::ClientSecrets => INHERITED_SECRETS,
         Part::Context => NEW_ADMIN,
         Part::SharedSecret => SAME_SECRET,
         Part::Witness => match placement {
@@ -281,6 +290,7 @@ fn lock_out_thief(part: Part) -> Outcome {
         Part::Members => Fate::LeftToOperator.because("Remove the stolen node first"),
         Part::Authority => Fate::Replaced.because("Every voter has the key of the old one"),
         Part::Clients => NEW_CERTIFICATES,
+        Part::ClientSecrets => Fate::Replaced.because("The leader fills them again. Restart their applications"),
         Part::Context => NEW_ADMIN,
         Part::EtcdUsers => Fate::LeftToOperator.because("Change their passwords, because the disk has the hashes"),
         Part::SharedSecret => Fate::LeftToOperator.because("Replace it first. The command checks that"),
@@ -308,6 +318,7 @@ fn delete(part: Part, placement: Placement) -> Outcome {
             Placement::Pods => Fate::LeftToOperator.because("Delete the volumes"),
         },
         Part::Clients => Fate::LeftToOperator.because("Their files stay where you have put them"),
+        Part::ClientSecrets => Fate::Dropped.because("They belong to the chart or the manifest"),
         Part::SharedSecret => Fate::LeftToOperator.because("Delete its file or its Secret"),
         Part::Witness => Fate::LeftToOperator.because("It stays open in its store"),
         Part::Archive => match placement {

@@ -81,7 +81,7 @@ fn describe(directory: &Path, file: &NodeFile, config: &Config, outline: Outline
 
 /// The witness in the newest configuration of the node in `directory`. Damage may hide a later configuration, so then
 /// the witness that the node has used last counts too.
-fn witnesses(directory: &Path, cluster_id: ClusterId, config: &Config, is_damaged: bool) -> Vec<NamedWitness> {
+pub fn witnesses(directory: &Path, cluster_id: ClusterId, config: &Config, is_damaged: bool) -> Vec<NamedWitness> {
     // A note that cannot be read must not prevent the recovery.
     let seen = witness_seen::read(&RealDisk, &layout::data_dir(directory)).ok();
     let hidden = seen.as_ref().filter(|seen| is_damaged && seen.version > 0 && config.witness() != Some(&seen.address));

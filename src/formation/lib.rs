@@ -5,6 +5,8 @@
 
 #![forbid(unsafe_code)]
 
+pub mod recovery;
+
 use raftctl_raft::{Config, Goal, NodeId};
 use serde::{Deserialize, Serialize};
 

@@ -31,7 +31,7 @@ use super::format::{Format, SNIFF_BYTES, begins_process_log, damaged_magic};
 use super::log::{Progress, Source};
 use super::picture::SegmentPicture;
 use super::recovery_plan::Plan;
-use super::survivor::{Scan, last_recoverable};
+use super::survivor::{Scan, recoverable};
 use super::{bundle, etcd_backup, snapshot};
 
 /// The facts with keys and values of users. Only the file that was named has them, and never a part of a directory:
@@ -279,7 +279,7 @@ fn data_directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) ->
         || !overview.damage.is_empty()
         || overview.stat.as_ref().is_some_and(|stat| stat.entries == 0)
     {
-        let last = last_recoverable(&source);
+        let last = recoverable(&source).ok().map(|found| found.last);
         finding =
             finding.fact("recoverable", json!({"index": last.map(|id| id.index.0), "term": last.map(|id| id.term.0)}));
     }

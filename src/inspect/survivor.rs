@@ -153,9 +153,22 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
     Ok(Survivor { scan, cluster_id: file.cluster_id, loaded, file })
 }
 
-/// The last entry of the state that `survivor` would build; none if that is unknown. It needs no memory for the state.
-pub(super) fn last_recoverable(source: &Source) -> Option<LogId> {
-    apply_furthest(Builds::Position, source, &|_| {}).ok().map(|(replay, ..)| replay.at())
+/// The end of the state that `survivor` would build.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Recoverable {
+    pub last: LogId,
+    pub config: Arc<Config>,
+    pub is_damaged: bool,
+}
+
+/// Needs no memory for the state, and the node may be running.
+///
+/// # Errors
+/// Not even the beginning of the log can be used.
+pub fn recoverable(source: &Source) -> Result<Recoverable, ReplayError> {
+    let (replay, found, damage) = apply_furthest(Builds::Position, source, &|_| {})?;
+    Ok(Recoverable { last: replay.at(), config: found.config, is_damaged: damage.is_some() })
 }
 
 /// A replay at its end, what it has passed, and the damage that ended it.

@@ -228,6 +228,7 @@ fn entry_of(certificate: &CertificateFacts) -> Option<KnownClient> {
     client.prefixes = certificate.prefix_list();
     client.backups = certificate.may_back_up;
     client.declared = certificate.follows_declaration;
+    client.managed = certificate.is_managed;
     (client.serial, client.issuer) = (certificate.serial.clone(), authority_text(&certificate.issuer));
     (client.issued_s, client.expires_s) = (certificate.issued_s(), certificate.not_after.as_second());
     client.renewable_since_s = certificate.renewable_since_s;

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use raftctl_admin::Admin;
 use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
+use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::stored_state;
 use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
 use raftctl_raft::NodeId;
 use raftctl_storage::layout::{self, NodeFile};
@@ -99,4 +101,16 @@ pub(crate) async fn status(admin: &mut Admin<'_>, node: NodeId) -> Option<Box<No
 /// Whether this node knows a leader; false if it cannot be asked.
 pub(crate) fn has_leader(pod: &Pod) -> bool {
     matches!(Session::with_leader(pod), Ok(Some(_)))
+}
+
+/// Whether this node has a leader, or is the only member, as it is right after a restore.
+pub(crate) fn is_alive(pod: &Pod) -> bool {
+    let directory = &pod.group.directory;
+    let is_alone = || stored_state::read(directory).config.is_some_and(|(_, config)| config.members.len() == 1);
+    !is_damaged(pod) && NodeFile::read(directory).is_ok() && (has_leader(pod) || is_alone())
+}
+
+/// Whether this node cannot start with its data.
+pub(crate) fn is_damaged(pod: &Pod) -> bool {
+    pod.home.as_ref().is_ok_and(|home| Waiting::refuse_damaged(home, &pod.group.cluster).is_err())
 }

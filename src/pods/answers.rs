@@ -11,19 +11,17 @@ use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::process;
 use raftctl_cluster::spec::MemberRole;
 use raftctl_cluster::takeover::handover_in;
-use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_formation::{Admission, Presence, admission};
-use raftctl_inspect::stored_state;
 use raftctl_kv::api::{MemberChange, RequestBody};
 use raftctl_raft::{NodeId, TrustChange};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_system::threads::Threads;
 
-use crate::admin::{ANSWER_TIMEOUT, Session, as_admin, has_leader, runtime, status};
+use crate::admin::{ANSWER_TIMEOUT, Session, as_admin, is_alive, runtime, status};
 use crate::directory::former;
 use crate::group::{Question, Reply, Request};
-use crate::{Pod, channel, describe, schedule};
+use crate::{Pod, channel, describe, lost_majority, release_test, schedule};
 
 /// Time for all steps of an invitation.
 const INVITATION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -105,10 +103,9 @@ fn reply(pod: &Pod, idle: &IdlePresence, request: &[u8]) -> Reply {
         Question::Presence => {}
         Question::Token(role) => return token_for(pod, &request.from, role),
         Question::Handover => return handover(&group.directory),
-        Question::IsAlive => {
-            let is_damaged = pod.home.as_ref().is_ok_and(|home| Waiting::refuse_damaged(home, &group.cluster).is_err());
-            return Reply::IsAlive(!is_damaged && is_alive(pod));
-        }
+        Question::IsAlive => return Reply::IsAlive(is_alive(pod)),
+        Question::Volume => return Reply::Volume(lost_majority::volume(pod)),
+        Question::Health => return release_test::health(pod),
         Question::WasRemoved { cluster, id } => {
             let is_own = NodeFile::read(&group.directory).is_ok_and(|file| file.cluster_id.to_string() == cluster);
             return Reply::WasRemoved(is_own && was_removed(pod, NodeId(id)));
@@ -134,13 +131,6 @@ fn handover(directory: &Path) -> Reply {
         Ok(None) => Reply::Refused("it has no data".to_owned()),
         Err(error) => Reply::Refused(error.to_string()),
     }
-}
-
-/// Whether this node has a leader, or is the only member, as it is right after a restore.
-fn is_alive(pod: &Pod) -> bool {
-    let directory = &pod.group.directory;
-    let is_alone = || stored_state::read(directory).config.is_some_and(|(_, config)| config.members.len() == 1);
-    NodeFile::read(directory).is_ok() && (has_leader(pod) || is_alone())
 }
 
 /// Whether the leader reports that the member with this id was removed; false if that is unknown.

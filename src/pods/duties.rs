@@ -1,7 +1,8 @@
-//! What a pod does beside its node, on three threads.
+//! What a pod does beside its node, on several threads.
 //!
 //! One reconciles the cluster. One asks other nodes, which may be slow. One looks only at files, so that neither a peer
-//! nor the Kubernetes API delays a new secret or a new CA.
+//! nor the Kubernetes API delays a new secret or a new CA. In a StatefulSet, one watches for a lost majority, and one
+//! fills the Secrets of clients.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,6 +18,8 @@ use raftctl_storage::layout;
 use raftctl_transport::identity::{Authority, Identity, Revocations};
 
 use crate::admin::{Session, as_admin};
+use crate::client_secrets::SecretKeeper;
+use crate::lost_majority::MajorityWatch;
 use crate::peer_watch::PeerWatch;
 use crate::schedule::{self, Duty, Outcome};
 use crate::{Pod, reconcile, secret};
@@ -27,6 +30,9 @@ pub(crate) const INTERVAL: Duration = Duration::from_secs(1);
 /// Interval of a duty that asks other nodes.
 const LONG_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Interval of the duty that fills the Secrets of clients.
+const SECRETS_INTERVAL: Duration = Duration::from_secs(3);
+
 /// The duties of a pod whose node does not run yet.
 pub struct Duties {
     pod: Arc<Pod>,
@@ -35,11 +41,16 @@ pub struct Duties {
 }
 
 impl Duties {
-    /// Begins to watch the secret. Fails if it is unusable now.
-    pub fn watch_secret(pod: &Arc<Pod>) -> Result<Duties, Failure> {
+    /// Begins the duties that need no data. Fails if the shared secret is unusable now.
+    pub fn start(pod: &Arc<Pod>) -> Result<Duties, Failure> {
         let (status, fingerprint) = tokio::sync::watch::channel(Some(secret::fingerprint(&pod.group)?));
         let check = move |pod: &Pod| secret::check(&pod.group, &status).map(|()| Outcome::Open);
         let file_thread = schedule::start(pod, vec![Duty::every(INTERVAL, check)])?;
+        if let Some(set) = pod.group.set.clone() {
+            let mut watch = MajorityWatch::default();
+            let check = move |pod: &Pod| watch.check(pod, &set).map(|()| Outcome::Open);
+            schedule::start(pod, vec![Duty::every(LONG_INTERVAL, check)])?;
+        }
         Ok(Duties { pod: Arc::clone(pod), file_thread, fingerprint })
     }
 
@@ -51,6 +62,11 @@ impl Duties {
         let watch_peers = Duty::every(LONG_INTERVAL, move |pod| peers.check(pod));
         schedule::start(&self.pod, vec![Duty::every(LONG_INTERVAL, replace_revoked_admin), watch_peers])?;
         schedule::start(&self.pod, reconcile::goals(&self.pod.group))?;
+        if let Some(set) = self.pod.group.set.clone().filter(|_| !self.pod.client_secrets.secrets.is_empty()) {
+            let mut keeper = SecretKeeper::default();
+            let check = move |pod: &Pod| keeper.check(pod, &set).map(|()| Outcome::Open);
+            schedule::start(&self.pod, vec![Duty::every(SECRETS_INTERVAL, check)])?;
+        }
         Ok(self.fingerprint)
     }
 }

@@ -1,5 +1,6 @@
 //! Gets a pod its data, by joining the cluster of its peers or by creating it.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_cluster::atomic_file::Temporary;
@@ -8,6 +9,7 @@ use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::waiting::{CONFLICT_FIX, Waiting};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
+pub use raftctl_formation::recovery::Plan;
 use raftctl_formation::{Decision, Formation, Presence};
 use raftctl_kv::codec::token::Token;
 use raftctl_node::wall_ms;
@@ -17,6 +19,7 @@ use raftctl_transport::identity::Handover;
 use crate::answers::IdlePresence;
 use crate::directory::{clear_former, forget_cluster, former, is_member, set_aside, why_unusable};
 use crate::group::{Group, Question, Reply, ask};
+use crate::lost_majority::recover_if_chosen;
 use crate::{Event, Pod, describe};
 
 /// Pause between two rounds: a tenth of the time that the node has waited, within these limits.
@@ -36,9 +39,15 @@ pub trait DataSource {
     /// Creates a cluster whose only member is this node, with the data that `prepare` has read.
     fn create(&self) -> Result<(), Failure>;
 
+    /// Creates such a cluster from the survivor in `directory`.
+    fn recover(&self, directory: &Path, plan: &Plan) -> Result<(), Failure>;
+
     fn join(&self, token: &Token) -> Result<(), Failure>;
 
-    /// Says why neither is possible yet.
+    /// Whether the cluster file has other, valid content than at the start.
+    fn has_new_settings(&self) -> bool;
+
+    /// Says why none of these is possible yet.
     fn report_wait(&self, reason: &str, advice: Option<Advice>);
 }
 
@@ -72,6 +81,10 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
     let mut reported: Option<(String, Instant)> = None;
     let mut note = WaitingNote::new(pod);
     while !has_joined(&group.directory) {
+        // Kubernetes does not replace a pod while its peers are not ready, and the new file may end their wait.
+        if group.set.is_some() && source.has_new_settings() {
+            return Err(waiting("the cluster file has changed", "the container restarts to read it".to_owned()));
+        }
         let mut has_other_cluster = true;
         let mut asked_ms = wall_ms();
         let reason = match next_step(group, &mut formation, is_founder)? {
@@ -93,6 +106,11 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
                 waiting("It could not join", format!("{}; {}", failure.what, failure.cause.unwrap_or_default()))
             }
             Step::Wait(reason) => {
+                let reason = match recover_if_chosen(pod, source) {
+                    Ok(true) => break,
+                    Ok(false) => reason,
+                    Err(failure) => failure,
+                };
                 has_other_cluster = false;
                 note.handovers = handovers(group)?;
                 reason

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use raftctl_cluster::spec::{MemberRole, NODES_MAX, Spec};
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_formation::recovery::Volume;
 use raftctl_formation::{Presence, ordinal};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::Authority;
@@ -18,9 +19,6 @@ use crate::admin::runtime;
 use crate::channel::Secret;
 use crate::kubernetes::StatefulSet;
 use crate::pod_file;
-
-/// Port of a pod: UDP for Raft, and TCP for its peers' questions.
-pub const POD_PORT: u16 = 7101;
 
 /// Time for a peer to say whether it has data.
 const PRESENCE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -52,6 +50,9 @@ pub(crate) enum Question {
     },
     /// What the successor of the peer's cluster needs, if a backup is restored in the sender.
     Handover,
+    /// What the peer can contribute to a recovery.
+    Volume,
+    Health,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -63,6 +64,11 @@ pub(crate) enum Reply {
     /// False if that is unknown.
     WasRemoved(bool),
     Handover(Box<Handover>),
+    Volume(Volume),
+    /// With the id of the peer's cluster.
+    Healthy {
+        cluster: String,
+    },
     /// The member cannot reach a leader.
     NoLeader,
     Refused(String),
@@ -133,10 +139,10 @@ impl Group {
             if self.is_surplus(replicas) {
                 return Err(std::io::Error::other(format!("the StatefulSet has only {replicas} replicas")));
             }
-            for (number, pod) in (0..NODES_MAX).map(|number| (number, set.pod(number))) {
+            for number in 0..NODES_MAX {
                 // The volume of a pod that was scaled away may be all that is left of a cluster, and the pod may still run.
-                if number < replicas || set.has_claim(&pod)? {
-                    all.push((pod.clone(), format!("{}:{POD_PORT}", set.host(&pod))));
+                if number < replicas || set.has_claim(&set.pod(number))? {
+                    all.push(set.peer(number));
                 }
             }
         }

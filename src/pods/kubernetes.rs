@@ -1,4 +1,5 @@
-//! Reads the StatefulSet of this pod from the Kubernetes API, with the pod's service account. It changes nothing there.
+//! Reads the StatefulSet of this pod from the Kubernetes API, with the pod's service account. It changes only the
+//! Secrets of clients.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -14,6 +15,14 @@ use raftctl_objects::http::send_within;
 use raftctl_objects::tls::TlsFiles;
 use raftctl_transport::host_names;
 use serde_json::Value;
+
+/// Port of a pod: UDP for Raft, and TCP for its peers' questions.
+pub const POD_PORT: u16 = 7101;
+
+/// The annotations of the StatefulSet with the id of an approved recovery plan. The chart has its own, because Helm 4
+/// cannot overwrite one that a person has set.
+pub(crate) const RECOVERY_ANNOTATION: &str = "raftctl/recover";
+const CHART_RECOVERY_ANNOTATION: &str = "raftctl/recover-helm";
 
 /// Directory in which Kubernetes mounts the files of the service account.
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -32,8 +41,8 @@ const ADDRESS_TTL: Duration = Duration::from_millis(500);
 /// Time for which DNS is used after the API has failed.
 const FAILURE_TTL: Duration = Duration::from_secs(10);
 
-/// Time for which `recent_replicas` reuses an answer.
-const REPLICAS_TTL: Duration = Duration::from_secs(10);
+/// Time for which callers that poll reuse the StatefulSet.
+const SET_TTL: Duration = Duration::from_secs(10);
 
 /// The StatefulSet of this pod. Its methods block, so they must not be called within a runtime.
 #[derive(Clone, Debug)]
@@ -42,11 +51,37 @@ pub struct StatefulSet {
     pub name: String,
     /// The name in the manifest, to which Kustomize may have added a prefix and a suffix.
     original_name: String,
-    namespace: String,
+    pub namespace: String,
     /// `host:port` of the API server.
     server: String,
-    /// The last result of `replicas`, and its time.
-    last_replicas: Arc<Mutex<Option<(usize, Instant)>>>,
+    last_read: Arc<Mutex<Option<(SetState, Instant)>>>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct SetState {
+    replicas: usize,
+    approved_plans: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SecretName {
+    /// None for the namespace of this pod.
+    namespace: Option<String>,
+    name: String,
+}
+
+impl SecretName {
+    /// Reads `NAME` or `NAMESPACE/NAME`. Both become parts of a URL.
+    pub fn parse(text: &str) -> Result<SecretName, &'static str> {
+        let (namespace, name) = text.split_once('/').map_or((None, text), |(namespace, name)| (Some(namespace), name));
+        let is_plain = |sign: char| sign.is_ascii_lowercase() || sign.is_ascii_digit();
+        let is_name =
+            |part: &str| part.starts_with(is_plain) && part.chars().all(|sign| is_plain(sign) || "-.".contains(sign));
+        if !is_name(name) || !namespace.is_none_or(is_name) {
+            return Err("use SECRET or NAMESPACE/SECRET, with only a-z, 0-9, `-` and `.`");
+        }
+        Ok(SecretName { namespace: namespace.map(str::to_owned), name: name.to_owned() })
+    }
 }
 
 impl StatefulSet {
@@ -65,7 +100,7 @@ impl StatefulSet {
     fn new(original_name: &str, pod: &str, namespace: String, server: String) -> StatefulSet {
         let of_pod = pod.rsplit_once('-').map(|(set, _)| set).filter(|set| set.contains(original_name));
         let (name, original_name) = (of_pod.unwrap_or(original_name).to_owned(), original_name.to_owned());
-        StatefulSet { name, original_name, namespace, server, last_replicas: Arc::default() }
+        StatefulSet { name, original_name, namespace, server, last_read: Arc::default() }
     }
 
     /// Gives a host name of the client Service the prefix and the suffix of the StatefulSet. Other hosts stay as they
@@ -88,14 +123,34 @@ impl StatefulSet {
         format!("{pod}.{}.{}.svc", self.name, self.namespace)
     }
 
+    /// The name and the address of a pod.
+    pub(crate) fn peer(&self, ordinal: usize) -> (String, String) {
+        let pod = self.pod(ordinal);
+        let address = format!("{}:{POD_PORT}", self.host(&pod));
+        (pod, address)
+    }
+
+    /// All names in DNS of this pod and of the two Services. `resolv_conf` reveals the domain of the Kubernetes cluster.
+    pub fn usual_hosts(&self, pod: &str, resolv_conf: &str) -> Vec<String> {
+        let searched =
+            resolv_conf.lines().filter_map(|line| line.strip_prefix("search")).flat_map(str::split_whitespace);
+        let mut domains = searched.filter_map(|domain| domain.trim_end_matches('.').strip_prefix("svc."));
+        let domain = domains.next().unwrap_or("cluster.local");
+        let namespace = &self.namespace;
+        let endings =
+            ["", &format!(".{namespace}"), &format!(".{namespace}.svc"), &format!(".{namespace}.svc.{domain}")];
+        let mut names = vec![format!("{pod}.{}", self.name), self.name.clone()];
+        names.extend(self.renamed_hosts(&format!("{}-client", self.original_name)));
+        let hosts = names.iter().flat_map(|name| endings.map(|ending| format!("{name}{ending}")));
+        hosts.chain([pod.to_owned()]).collect()
+    }
+
     /// The number of pods that are to run; zero if the StatefulSet is being deleted.
     ///
     /// # Errors
     /// The API does not answer, or refuses. The kind is `PermissionDenied` if the service account has no access.
     pub fn replicas(&self) -> io::Result<usize> {
-        let replicas = self.read_replicas()?;
-        *self.last_replicas.lock().unwrap_or_else(PoisonError::into_inner) = Some((replicas, Instant::now()));
-        Ok(replicas)
+        Ok(self.read()?.replicas)
     }
 
     /// `replicas` for callers that poll. The number may be some seconds old, so no member may be removed because of it.
@@ -103,18 +158,39 @@ impl StatefulSet {
     /// # Errors
     /// As `replicas`.
     pub fn recent_replicas(&self) -> io::Result<usize> {
-        let last = *self.last_replicas.lock().unwrap_or_else(PoisonError::into_inner);
-        last.filter(|(_, at)| at.elapsed() < REPLICAS_TTL).map_or_else(|| self.replicas(), |(replicas, _)| Ok(replicas))
+        Ok(self.recent()?.replicas)
     }
 
-    fn read_replicas(&self) -> io::Result<usize> {
+    /// The ids of the recovery plans that an operator has approved. They may be some seconds old.
+    pub(crate) fn approved_plans(&self) -> io::Result<Vec<String>> {
+        Ok(self.recent()?.approved_plans)
+    }
+
+    fn recent(&self) -> io::Result<SetState> {
+        let last = self.last_read.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        last.filter(|(_, at)| at.elapsed() < SET_TTL).map_or_else(|| self.read(), |(state, _)| Ok(state))
+    }
+
+    fn read(&self) -> io::Result<SetState> {
+        let state = self.fetch()?;
+        *self.last_read.lock().unwrap_or_else(PoisonError::into_inner) = Some((state.clone(), Instant::now()));
+        Ok(state)
+    }
+
+    fn fetch(&self) -> io::Result<SetState> {
         let set = self.get("apis/apps/v1", &format!("statefulsets/{}", self.name), REQUEST_TIMEOUT)?;
-        let Some(set) = set.filter(|set| set["metadata"]["deletionTimestamp"].is_null()) else { return Ok(0) };
+        let Some(set) = set.filter(|set| set["metadata"]["deletionTimestamp"].is_null()) else {
+            return Ok(SetState::default());
+        };
         if set["spec"]["ordinals"]["start"].as_u64().is_some_and(|start| start > 0) {
             return Err(io::Error::other("`ordinals.start` is not supported"));
         }
         let replicas = set["spec"]["replicas"].as_u64().and_then(|count| count.try_into().ok());
-        replicas.ok_or_else(|| io::Error::other("the StatefulSet has no `replicas`"))
+        let replicas = replicas.ok_or_else(|| io::Error::other("the StatefulSet has no `replicas`"))?;
+        let annotation = |key| Some(set["metadata"]["annotations"][key].as_str()?.trim().to_owned());
+        let approved_plans =
+            [RECOVERY_ANNOTATION, CHART_RECOVERY_ANNOTATION].into_iter().filter_map(annotation).collect();
+        Ok(SetState { replicas, approved_plans })
     }
 
     /// Whether the namespace is being deleted; false if that is unknown. Its pods go before all other objects.
@@ -186,17 +262,50 @@ impl StatefulSet {
         Ok(pod.and_then(|pod| pod["status"]["podIP"].as_str()?.parse().ok()))
     }
 
+    /// `NAMESPACE/NAME`. A Secret in this namespace gets the prefix and the suffix of the StatefulSet.
+    pub(crate) fn full_name(&self, secret: &SecretName) -> String {
+        let (prefix, suffix) = self.name.split_once(&self.original_name).unwrap_or_default();
+        match &secret.namespace {
+            Some(namespace) => format!("{namespace}/{}", secret.name),
+            None => format!("{}/{prefix}{}{suffix}", self.namespace, secret.name),
+        }
+    }
+
+    fn secret_path(&self, secret: &SecretName) -> String {
+        format!("/api/v1/namespaces/{}", self.full_name(secret).replace('/', "/secrets/"))
+    }
+
+    pub(crate) fn secret(&self, secret: &SecretName) -> io::Result<Option<Value>> {
+        self.send("that Secret", &self.secret_path(secret), None, REQUEST_TIMEOUT)
+    }
+
+    pub(crate) fn patch_secret(&self, secret: &SecretName, patch: &Value) -> io::Result<()> {
+        let path = format!("{}?fieldManager=raftctl", self.secret_path(secret));
+        let patched = self.send("a change of that Secret", &path, Some(patch), REQUEST_TIMEOUT)?;
+        patched.map(drop).ok_or_else(|| io::Error::other("it was deleted"))
+    }
+
     /// An object of this namespace, or the namespace itself if `object` is empty; none if it does not exist.
     fn get(&self, group: &str, object: &str, time: Duration) -> io::Result<Option<Value>> {
+        let path = format!("/{group}/namespaces/{}/{object}", self.namespace);
+        self.send(object, path.trim_end_matches('/'), None, time)
+    }
+
+    /// Reads an object, or applies a JSON merge patch to it. `object` is for errors.
+    fn send(&self, object: &str, path: &str, patch: Option<&Value>, time: Duration) -> io::Result<Option<Value>> {
         let failed = |because: &dyn std::fmt::Display| format!("the Kubernetes API, asked for {object}, {because}");
         let tls = TlsFiles { authorities: Some(PathBuf::from(ACCOUNT).join("ca.crt")), client: None }.load();
         let tls = tls.map_err(|cause| io::Error::other(failed(&cause)))?;
-        let request = Request::get(format!("/{group}/namespaces/{}/{object}", self.namespace).trim_end_matches('/'))
+        let request = match patch {
+            Some(_) => Request::patch(path).header(header::CONTENT_TYPE, "application/merge-patch+json"),
+            None => Request::get(path),
+        };
+        let request = request
             .header(header::HOST, &self.server)
             .header(header::ACCEPT, "application/json")
             // The kubelet replaces the token before it expires.
             .header(header::AUTHORIZATION, format!("Bearer {}", account_file("token")?))
-            .body(Default::default())
+            .body(patch.map(Value::to_string).unwrap_or_default().into())
             .map_err(io::Error::other)?;
         let sent = async {
             tokio::time::timeout(time, send_within(&self.server, Some(&tls), request, OBJECT_BYTES_MAX)).await
@@ -239,6 +348,18 @@ mod tests {
         }
         assert_eq!(set_of("db-db-0").renamed_hosts("db-client"), ["db-client-db", "db-db-client"]);
         assert_eq!(set_of("other-0").name, "db");
+        let path = |name| SecretName::parse(name).map(|name| set.secret_path(&name));
+        assert_eq!(path("db-shop").unwrap(), "/api/v1/namespaces/drill/secrets/eu-db-shop-2");
+        assert_eq!(path("apps/db-shop").unwrap(), "/api/v1/namespaces/apps/secrets/db-shop");
+        assert!(["", "../a", "a/b/c", "a?b", "/a"].into_iter().all(|name| path(name).is_err()));
+    }
+
+    #[test]
+    fn the_usual_hosts_have_the_domain_of_the_kubernetes_cluster() {
+        let hosts = set_of("db-1").usual_hosts("db-1", "nameserver 10.0.0.9\nsearch drill.svc.k8s.test svc.k8s.test\n");
+        for host in ["db-1", "db-1.db", "db-1.db.drill.svc.k8s.test", "db.drill", "db-client.drill.svc.k8s.test"] {
+            assert!(hosts.iter().any(|known| known == host), "{host} in {hosts:?}");
+        }
     }
 
     #[test]

@@ -2,7 +2,8 @@
 //!
 //! A pod knows its `group`, and talks to these peers over a `channel` that needs no certificates. It gets its data by
 //! `forming`, gives `answers` to its peers, and has `duties` while its node runs. One of them drives the planner of
-//! `raftctl_cluster`. `pre_stop` decides when the pod may end.
+//! `raftctl_cluster`. `pre_stop` decides when the pod may end. In a StatefulSet, pods also fill `client_secrets`, and
+//! recover from a `lost_majority`.
 
 #![forbid(unsafe_code)]
 
@@ -10,15 +11,18 @@ mod admin;
 pub mod answers;
 mod backend;
 pub mod channel;
+pub mod client_secrets;
 pub mod directory;
 pub mod duties;
 pub mod forming;
 pub mod group;
 pub mod kubernetes;
+mod lost_majority;
 mod peer_watch;
 mod pod_file;
 pub mod pre_stop;
 mod reconcile;
+pub mod release_test;
 mod schedule;
 mod secret;
 
@@ -28,12 +32,15 @@ use std::time::Duration;
 use raftctl_admin::LocalFacts;
 use raftctl_cluster::shared_settings::Difference;
 use raftctl_cluster::spec::MemberRole;
-use raftctl_diagnostic::Failure;
+use raftctl_diagnostic::{Code, Failure};
+use rustix::process::{Signal, getpid, kill_process};
 
+use crate::client_secrets::ClientSecrets;
 use crate::group::Group;
 
 pub struct Pod {
     pub group: Group,
+    pub client_secrets: ClientSecrets,
     /// The state directory, in which commands in the container find the cluster.
     pub home: Result<PathBuf, Failure>,
     /// The user's time limit, which replaces the default of each request.
@@ -77,6 +84,14 @@ pub enum Event<'a> {
     },
     /// A peer reports that this node was removed, so it stops.
     RemovalLearned,
+    /// The node stops for good, because the plan with this id was approved.
+    StopsForRecovery {
+        plan: &'a str,
+    },
+    SecretFilled {
+        name: &'a str,
+        reason: &'a str,
+    },
 }
 
 impl Pod {
@@ -88,6 +103,12 @@ impl Pod {
     fn cluster_directory(&self) -> Option<PathBuf> {
         self.home.as_ref().ok().map(|home| home.join(&self.group.cluster))
     }
+}
+
+/// Ends this process as Kubernetes would. Its container then restarts.
+fn stop_process() -> Result<(), Failure> {
+    kill_process(getpid(), Signal::TERM)
+        .map_err(|error| Failure::new(Code::WaitsForPeers, "it cannot stop").because(&error))
 }
 
 /// A failure as one line.

@@ -12,12 +12,12 @@ use raftctl_cluster::waiting::Conflict;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Presence, ordinal};
 use raftctl_storage::layout::{self, NodeFile};
-use rustix::process::{Signal, getpid, kill_process};
 
 use crate::admin::{as_admin, has_leader};
-use crate::group::{Group, POD_PORT, Question, Reply, ask};
+use crate::group::{Group, Question, Reply, ask};
+use crate::kubernetes::POD_PORT;
 use crate::schedule::Outcome;
-use crate::{Event, Pod};
+use crate::{Event, Pod, stop_process};
 
 /// Time for which a pod reuses the addresses of its peers while nothing is wrong.
 const PEERS_TTL: Duration = Duration::from_secs(600);
@@ -101,6 +101,5 @@ fn leave(pod: &Pod) -> Result<(), Failure> {
     let group = &pod.group;
     layout::note_removed(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
     pod.report(Event::RemovalLearned);
-    kill_process(getpid(), Signal::TERM)
-        .map_err(|error| Failure::new(Code::WaitsForPeers, "it cannot stop").because(&error))
+    stop_process()
 }

@@ -5,7 +5,7 @@
 //! state back, and `waiting_node` decides whether a container may begin a new cluster with it.
 //!
 //! `manual` recovers a cluster that has lost its majority, and is not managed over SSH. On hosts, the planner of
-//! `raftctl_cluster` does that. Both take their rules from its `Remains` and its `Replacement`.
+//! `raftctl_cluster` does that, and `of_pod` on Kubernetes. All take their rules from its `Remains` and its `Replacement`.
 
 #![forbid(unsafe_code)]
 
@@ -15,6 +15,7 @@ pub mod keys;
 pub mod log_failures;
 pub mod lookout;
 pub mod manual;
+pub mod of_pod;
 mod recent_keys;
 pub mod remote_log;
 pub mod running_nodes;

@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use raftctl_archive::folder::Folder;
 use raftctl_archive::rules::Head;
 use raftctl_cluster::make::Backup;
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::wall_ms;
 use raftctl_raft::quorum::majority;
@@ -30,6 +31,8 @@ pub struct Lookout {
     voters: Vec<Member>,
     /// The folders whose clusters may run, each with its head and the time at which that was read.
     heads: Vec<(Folder, Head, Instant)>,
+    /// Nobody has asked for the restore, so even a copy would be an unwanted second cluster.
+    pub is_automatic: bool,
 }
 
 impl Lookout {
@@ -55,6 +58,11 @@ impl Lookout {
         let config = &backup.loaded.meta.config;
         let voters = config.members.iter().filter(|member| config.is_voter(member.id)).cloned().collect();
         Lookout { cluster_id: backup.cluster_id, voters, ..self }
+    }
+
+    /// Whether the old cluster must have ended before this takeover.
+    pub fn applies_to(&self, takeover: &Takeover) -> bool {
+        self.is_automatic || takeover.is_successor()
     }
 
     /// `ended` are the nodes that the command itself stops.

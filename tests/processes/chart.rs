@@ -140,7 +140,7 @@ fn pods_get_the_whole_cluster_file_and_restart_only_for_its_settings() {
     assert_ne!(config_map(&plain), config_map(&pod(PLAIN, "image=x:2")));
     assert_eq!(config_map(&plain), config_map(&pod(PLAIN, "config.backup.restore=auto")));
     let recovering = objects(&template(PLAIN, "recover=demo-2.3f.3.12"));
-    assert_eq!(recovering["StatefulSet/demo"]["metadata"]["annotations"]["raftctl/recover"], "demo-2.3f.3.12");
+    assert_eq!(recovering["StatefulSet/demo"]["metadata"]["annotations"]["raftctl/recover-helm"], "demo-2.3f.3.12");
     assert_eq!(pod_of(&recovering), &plain);
     assert_ne!(plain, pod(&PLAIN.replace('3', "[{name: a}, {name: b}, {name: c, role: learner}]"), ""));
     let extras = "extraEnv[0].name=mine,extraVolumes[0].name=mine,extraVolumeMounts[0].name=mine,\

@@ -121,6 +121,17 @@ fn a_drill_with_the_file_of_production_stays_separate() {
 
 #[test]
 #[ignore = "thorough"]
+fn an_automatic_restore_does_not_copy_a_cluster_that_runs() {
+    let home = Home::new();
+    let mut shell = home.reader();
+    shell.ok(r#"mkdir store; echo "{cluster: demo, nodes: 1, backup: {to: $PWD/store, encrypt: false, restore: auto}}" >f.yaml"#);
+    shell.ok("raftctl cluster up -d f.yaml");
+    wait_until("the archive can be restored", || home.json(&["status"])["backup"]["verified"].is_string());
+    assert_prints(&mut shell, "RAFTCTL_HOME=$RAFTCTL_HOME/.second raftctl cluster up -d f.yaml", "E0448");
+}
+
+#[test]
+#[ignore = "thorough"]
 fn old_nodes_retire_at_their_successor_and_name_the_writes_that_it_lacks() {
     let mut site = Site::new(3);
     let identity = site.home.0.path().join(".work/shop");
@@ -143,7 +154,8 @@ fn old_nodes_retire_at_their_successor_and_name_the_writes_that_it_lacks() {
     let list = site.shell.ok("sed 's/.*to list them: //' lost/n2/superseded");
     let listed = site.shell.ok(&list);
     assert!(listed.contains("only-old") && !listed.contains("shop/count"), "{listed}");
-    wait_until("the successor reports the old node", || site.shell.ok("raftctl status").contains("stopped for good"));
+    assert_prints(&mut site.shell, "raftctl node --data-dir lost/n3", "E0610");
+    wait_until("the successor reports both", || site.shell.ok("raftctl status").matches("an old node at").count() == 2);
     wait_until("that fails no check", || site.shell.run("raftctl status --check").1 == 0);
 }
 

@@ -1,7 +1,7 @@
 //! `raftctl status`: shows the leader, the progress of all members, and problems.
 
-use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::ProblemKind;
+use raftctl_admin::status::check_dangers;
+use raftctl_diagnostic::{Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
@@ -52,15 +52,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if let Some(missed) = wanted.into_iter().flatten().find(|state| !state.is_met(&report)) {
         return Err(state_not_reached(missed, &report));
     }
-    // The cluster works in spite of these.
-    let dangers = [ProblemKind::FormerNodes, ProblemKind::BackupStalled, ProblemKind::BackupDamaged];
-    if let Some(problem) = report.problems.iter().find(|problem| arguments.check && dangers.contains(&problem.kind())) {
-        return Err(problem.into());
-    }
-    if arguments.check && report.backup.as_ref().is_some_and(|backup| backup.complete_until.is_none()) {
-        return Err(Failure::new(Code::BackupStalled, "the backup has no known restorable state").fix(
-            "check again soon: a new leader must first list the archive, which takes longer the more objects it has",
-        ));
+    if arguments.check {
+        check_dangers(&report)?;
     }
     if report.any_reachable() { Ok(Exit::Done) } else { Ok(Exit::Unavailable) }
 }

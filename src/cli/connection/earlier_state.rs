@@ -82,17 +82,19 @@ pub struct Wanted<'a> {
     pub program: Option<&'a str>,
     pub is_copy: bool,
     pub has_external_ca: bool,
+    /// Whether `backup.restore: auto` has caused the restore.
+    pub is_automatic: bool,
 }
 
 /// Reads what a new cluster begins with: an archive, a backup, perhaps with the logs after it, or the directory of a
-/// node. The lookout is for the old cluster, if the new one is its successor.
+/// node. The lookout is for the old cluster.
 pub fn backup_for_new(
     context: &Context,
     place: &Path,
     earlier: &LogsArgs,
     wanted: Wanted<'_>,
 ) -> Result<(Backup, Lookout), Failure> {
-    let Wanted { name, file, program, .. } = wanted;
+    let Wanted { name, file, program, is_automatic, .. } = wanted;
     let settings = &file.map(|file| file.settings.clone()).unwrap_or_default();
     let places: Vec<PathBuf> = [place.to_path_buf()].into_iter().chain(earlier.logs.iter().cloned()).collect();
     let moment = earlier.moment.moment();
@@ -100,7 +102,7 @@ pub fn backup_for_new(
         let other_name = old_name.is_some_and(|old_name| old_name != name);
         Takeover::decide(handover, Wishes { copy: wanted.is_copy, other_name, external_ca: wanted.has_external_ca })
     };
-    let key = ArchiveKey { cluster: Some(name), ..earlier.key.archive_key(moment) };
+    let key = ArchiveKey { cluster: Some(name), is_own: is_automatic, ..earlier.key.archive_key(moment) };
     let mut lookout = Lookout::default();
     let (backup, takeover) =
         if let Some(archive) = Archive::among(&places, key, file.map(Spec::backup_for_reading).as_ref())? {
@@ -110,8 +112,9 @@ pub fn backup_for_new(
                 Some(handover) => decide(Some(handover), Some(archive.cluster())),
                 None => decide(None, Some(archive.cluster())).lacking_spare(),
             };
-            if takeover.is_successor() {
+            if takeover.is_successor() || is_automatic {
                 lookout = Lookout::at_archive(context, &archive)?;
+                lookout.is_automatic = is_automatic && !wanted.is_copy;
             }
             let program = ProgramUse::RunsCalls(program.or_else(|| Some(&file?.common.program.as_ref()?.command)));
             let found = replay_archive(context, &archive, &mut reader, moment.unwrap_or(Target::End), program)?;

@@ -432,12 +432,14 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
                 let token = raftctl("token create").with("--replace NODE");
                 ("replace the node, with a token from an admin: ", token).into()
             }
+            false if identity.facts().is_managed => crate::targets::identity_secret::MANAGED_ADVICE.into(),
             false if identity.facts().external.is_some() => "get a new one from the CA that has issued it".into(),
             false => (raftctl("explain").with(Code::ClientExpired), " explains how to get a new one").into(),
         }));
     }
     // The certificates of a company's CA often last only a day, and its own tools renew them.
-    let is_renewed = is_of_node || identity.facts().renewable_since_s.is_some() || identity.facts().external.is_some();
+    let facts = identity.facts();
+    let is_renewed = is_of_node || facts.renewable_since_s.is_some() || facts.external.is_some() || facts.is_managed;
     if left_s < CERTIFICATE_NOTED_S && !is_renewed {
         let days = left_s / (24 * 3_600);
         let expires = format!("the certificate of this client expires in {}; ", counted(days, "day"));

@@ -350,7 +350,7 @@ impl<'a> HostMachines<'a> {
         if wanted.has_old_binary {
             takeover = takeover.into_copy(CopyReason::OldBinary);
         }
-        if let Some((_, lookout)) = self.options.restored.filter(|_| takeover.is_successor()) {
+        if let Some((_, lookout)) = self.options.restored.filter(|(_, lookout)| lookout.applies_to(&takeover)) {
             lookout.refuse_living(self.context, &wanted.ended)?;
         }
         let backup = self.options.restored.map(|(backup, _)| backup);

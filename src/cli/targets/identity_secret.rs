@@ -18,6 +18,10 @@ const BYTES_MAX: u64 = 2 * 1024 * 1024;
 
 const FILES: [&str; 3] = ["ca.pem", "cert.pem", "key.pem"];
 
+/// For an identity that the cluster keeps in a Secret.
+pub const MANAGED_ADVICE: &str =
+    "the leader renews it in its Secret, and logs why if it cannot; mount that Secret without `subPath`";
+
 /// The Secret with the files of the identity of the client `name`.
 pub fn encode(name: &str, identity: &Identity) -> Value {
     let name = name.to_lowercase().replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
@@ -53,6 +57,9 @@ pub fn unpack(stdin: impl Read, directory: &Path) -> Result<(), Failure> {
 
 /// How to replace a client's identity if `directory` is a mounted Secret, which its holder cannot write.
 pub fn replacement(identity: &Identity, directory: &Path) -> Option<Advice> {
+    if identity.facts().is_managed {
+        return Some(MANAGED_ADVICE.into());
+    }
     let Subject::Client { role, name } = identity.subject() else { return None };
     let options = issue_options(role.word(), name, &identity.facts().prefix_list(), identity.facts().may_back_up);
     let issue = format!("raftctl cert issue {options} --days 365 --out -");

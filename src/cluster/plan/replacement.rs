@@ -143,8 +143,8 @@ impl<'a> Replacement<'a> {
                 Part::Authority | Part::Revocations | Part::EtcdUsers | Part::JoinTokens | Part::Program => {}
                 // The actions for each site deal with these.
                 Part::Members | Part::Context | Part::Binary => {}
-                // No plan knows it.
-                Part::SharedSecret => {}
+                // No plan knows these.
+                Part::SharedSecret | Part::ClientSecrets => {}
             }
         }
         found

@@ -69,7 +69,7 @@ fn measure(part: Part) -> Measure {
         Part::Members => Measure::Require(Precondition::AllMembersAnswer),
         Part::SharedSecret => Measure::Require(Precondition::NewSharedSecret),
         Part::JoinTokens => Measure::Revoke(Grant::JoinTokens),
-        Part::Authority | Part::Context => Measure::Rotate,
+        Part::Authority | Part::Context | Part::ClientSecrets => Measure::Rotate,
         Part::Declarations => Measure::Confirm,
         Part::Clients => Measure::ListClients,
         Part::Archive | Part::ArchiveKey | Part::ArchiveCredentials => Measure::Warn(SecretKind::Backup),

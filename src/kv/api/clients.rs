@@ -35,6 +35,9 @@ pub struct KnownClient {
     /// Whether the certificate follows the declaration of its name.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub declared: bool,
+    /// Whether the cluster keeps the certificate in a Kubernetes Secret, and renews it there.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub managed: bool,
     pub serial: String,
     /// The short name of the CA that has signed it.
     pub issuer: String,
@@ -79,7 +82,8 @@ impl KnownClient {
     /// Whether the operator should act. A short-lived certificate that is renewed in time is no problem.
     pub fn expires_soon(&self, now_s: i64) -> bool {
         let third_s = self.expires_s.saturating_sub(self.issued_s) / 3;
-        let warning_s = if self.renewable_since_s.is_some() { third_s.min(WARNING_S) } else { WARNING_S };
+        let is_renewed = self.managed || self.renewable_since_s.is_some();
+        let warning_s = if is_renewed { third_s.min(WARNING_S) } else { WARNING_S };
         self.expires_s.saturating_sub(now_s) < warning_s
     }
 
@@ -91,9 +95,12 @@ impl KnownClient {
         let is_renewal = self.renewable_since_s.is_some() && self.renewable_since_s == old.renewable_since_s;
         let renewed_ms = is_renewal.then(|| self.issued_s.unsigned_abs().saturating_add(1).saturating_mul(1_000));
         let is_idle = old.connected_ms.is_none_or(|ms| ms / 1_000 + REPLACED_KEPT_S < now_s.unsigned_abs());
-        (&self.name, &self.role, &self.prefixes, self.backups) == (&old.name, &old.role, &old.prefixes, old.backups)
-            && (age(self), &self.serial) > (age(old), &old.serial)
-            && (renewed_ms >= old.connected_ms || is_idle && self.connected_ms >= old.connected_ms)
+        // The next connection reads the Secret again. But many programs read the CA only at their start.
+        let shares_secret = self.managed && old.managed;
+        let has_same_rights = (&self.role, &self.prefixes, self.backups) == (&old.role, &old.prefixes, old.backups);
+        let has_moved = shares_secret && (is_idle || self.issuer == old.issuer)
+            || has_same_rights && (renewed_ms >= old.connected_ms || is_idle && self.connected_ms >= old.connected_ms);
+        self.name == old.name && (age(self), &self.serial) > (age(old), &old.serial) && has_moved
     }
 }
 
@@ -180,6 +187,15 @@ mod tests {
     fn a_renewal_replaces_its_certificate_at_once() {
         let both = [certificate(0, Some(30)), certificate(30, None)];
         assert_eq!(serials(&both.map(|client| KnownClient { renewable_since_s: Some(0), ..client })), ["30"]);
+    }
+
+    #[test]
+    fn a_secret_lists_only_its_newest_certificate_of_each_ca() {
+        let [old, new] = [0, 80].map(|day| KnownClient { managed: true, ..certificate(day, Some(85)) });
+        assert_eq!(serials(&[new.clone(), old.clone()]), ["80"]);
+        assert_eq!(serials(&[new, KnownClient { issuer: "former".to_owned(), ..old.clone() }]), ["0", "80"]);
+        let short = KnownClient { expires_s: 600, ..old };
+        assert!(!short.expires_soon(390) && short.expires_soon(410));
     }
 
     #[test]

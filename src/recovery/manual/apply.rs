@@ -13,7 +13,7 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::inventory::{LifeEvent, Placement};
 use raftctl_cluster::make::{self, Backup, MakeError, NewCluster};
-use raftctl_cluster::plan::action::{Action, Check};
+use raftctl_cluster::plan::action::Check;
 use raftctl_cluster::plan::finding::{Question, Refusal};
 use raftctl_cluster::plan::remains::{Log, Remains};
 use raftctl_cluster::plan::replacement::{Consequences, NewData, Replacement};
@@ -24,7 +24,6 @@ use raftctl_cluster::takeover::{Takeover, Wishes};
 use raftctl_cluster::{local, node_log, place};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_inspect::calls::call_in;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::stopped_nodes::Doubt;
@@ -33,11 +32,10 @@ use raftctl_node::wall_ms;
 use raftctl_storage::layout::{self, BackupConfig, ProgramCommand};
 
 use super::plan::{warn_of_dropped, warn_of_forks};
-use super::read_survivor;
+use super::{close_witnesses, complete_calls, read_survivor};
 use crate::Frontend;
 use crate::archives::{Archive, ArchiveEnd};
 use crate::earlier_state::{PROGRAM_OFF, handover_of};
-use crate::log_failures::walk_failure;
 use crate::lookout::Lookout;
 
 /// What the user asks for.
@@ -104,11 +102,7 @@ impl<'a> Recovery<'a> {
         mut survivor: Survivor,
     ) -> Result<Recovery<'a>, Failure> {
         let source = Source::at(request.data_dir);
-        let lost_calls = if has_calls(&source)? {
-            frontend.complete_program(&source, request.program, &mut survivor.loaded, None)?
-        } else {
-            None
-        };
+        let lost_calls = complete_calls(frontend, &source, request.program, &mut survivor)?;
         let old_directories = old_directories(request.home, request.data_dir, &survivor)?;
         let log = node_log::of_survivor(&old_directories[0], &survivor);
         let archive = BackupConfig::read(&log.directory).unwrap_or_default();
@@ -195,12 +189,12 @@ impl<'a> Recovery<'a> {
     ) -> Result<bool, Failure> {
         self.create(node, explain)?;
         // Last, so that a recovery that fails leaves the witness as it is. The new node does not run yet.
-        Ok(self.close_witnesses(on_open_witness))
+        Ok(close_witnesses(self.frontend, &self.consequences, on_open_witness))
     }
 
     /// Repeats the last step for `ExistingCluster::OfSamePlan`, because the earlier run may have ended before it.
     pub fn finish_earlier_run(&self, on_open_witness: impl Fn(&str, &str)) {
-        self.close_witnesses(on_open_witness);
+        close_witnesses(self.frontend, &self.consequences, on_open_witness);
     }
 
     /// Marks the old nodes as superseded, and creates the new cluster.
@@ -220,21 +214,6 @@ impl<'a> Recovery<'a> {
         let new_cluster =
             NewCluster { backup: Some(&backup), node_dir, ..NewCluster::new(&directory, &node.spec, wall_ms()) };
         self.frontend.during("creating the new cluster", || make::make(&new_cluster)).map_err(explain)
-    }
-
-    /// Closes the witnesses that were read, and returns whether none is open now. `on_failure` gets an address and a cause.
-    fn close_witnesses(&self, on_failure: impl Fn(&str, &str)) -> bool {
-        let is_left_open = |question: &Question| matches!(question, Question::LeaveWitnessOpen { .. });
-        let mut are_closed = !self.questions().iter().any(is_left_open);
-        for action in &self.consequences.actions {
-            if let Action::CloseWitness { witness, .. } = action
-                && let Err(cause) = self.frontend.close_witness(witness)
-            {
-                on_failure(&witness.address, &cause);
-                are_closed = false;
-            }
-        }
-        are_closed
     }
 
     /// The note for a node that must not run any more.
@@ -301,12 +280,6 @@ impl<'a> Recovery<'a> {
             .because(&error)
             .fix(fix))
     }
-}
-
-/// Whether an intact entry of this log is a call.
-fn has_calls(source: &Source) -> Result<bool, Failure> {
-    let entries = source.entries().map_err(|error| walk_failure(source, &error))?;
-    Ok(entries.flatten().any(|entry| call_in(entry.header.kind, &entry.payload).is_some()))
 }
 
 /// The directory of the new node, which must be empty.

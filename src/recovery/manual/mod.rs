@@ -4,11 +4,16 @@
 pub mod apply;
 pub mod plan;
 
+use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::plan::finding::Question;
+use raftctl_cluster::plan::replacement::Consequences;
 use raftctl_cluster::spec::NAME_LENGTH_MAX;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::calls::call_in;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::replay::ReplayError;
+use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_inspect::survivor::{Survivor, SurvivorError, survivor};
 use raftctl_inspect::unreadable::is_unreadable;
 
@@ -39,8 +44,39 @@ fn read_survivor(frontend: &dyn Frontend, source: &Source) -> Result<Survivor, F
             source.name()
         ));
     }
+    read_state(frontend, source)
+}
+
+pub(crate) fn read_state(frontend: &dyn Frontend, source: &Source) -> Result<Survivor, Failure> {
     let progress = frontend.progress(&format!("reading {}", source.name()), source.length_bytes());
     survivor(source, &*progress).map_err(|error| refused(source, &error))
+}
+
+/// Runs the calls in the survivor's log, if there are any. Returns which are lost if the `program` is `off`.
+pub(crate) fn complete_calls(
+    frontend: &dyn Frontend,
+    source: &Source,
+    program: Option<&str>,
+    survivor: &mut Survivor,
+) -> Result<Option<Doubt>, Failure> {
+    let entries = source.entries().map_err(|error| walk_failure(source, &error))?;
+    let has_calls = entries.flatten().any(|entry| call_in(entry.header.kind, &entry.payload).is_some());
+    if has_calls { frontend.complete_program(source, program, &mut survivor.loaded, None) } else { Ok(None) }
+}
+
+/// Closes the witnesses that were read, and returns whether none is open now. `on_failure` gets an address and a cause.
+pub fn close_witnesses(frontend: &dyn Frontend, consequences: &Consequences, on_failure: impl Fn(&str, &str)) -> bool {
+    let is_left_open = |question: &Question| matches!(question, Question::LeaveWitnessOpen { .. });
+    let mut are_closed = !consequences.questions.iter().any(is_left_open);
+    for action in &consequences.actions {
+        if let Action::CloseWitness { witness, .. } = action
+            && let Err(cause) = frontend.close_witness(witness)
+        {
+            on_failure(&witness.address, &cause);
+            are_closed = false;
+        }
+    }
+    are_closed
 }
 
 fn refused(source: &Source, error: &SurvivorError) -> Failure {

@@ -23,6 +23,7 @@ use super::files::{
 use super::names::{ClientRole, Subject, URI_START, any_server_name, is_client_name, is_server_name, node_server_name};
 use super::parameters::{AUTHORITY_VALID_DAYS, certificate_params};
 use super::request::{SigningRequest, new_key};
+use super::rights::Rights;
 use super::spare::{PREDECESSORS_MAX, SpareCa};
 use super::statement::{RENEW_URI, Replaced};
 use super::{AUTHORITIES_FILE, AUTHORITY_KEY_FILE, Identity, IdentityError, LEAF_VALID_DAYS, SPARE_CA_FILE};
@@ -228,7 +229,7 @@ impl Authority {
         days: i64,
     ) -> Result<Vec<Vec<u8>>, IdentityError> {
         let request = CertificateSigningRequestParams::from_der(&CertificateSigningRequestDer::from(request))?;
-        self.certify(&request.public_key, subject, prefixes, hosts, days, OffsetDateTime::now_utc())
+        self.certify(&request.public_key, subject, prefixes, hosts, Duration::days(days), OffsetDateTime::now_utc())
     }
 
     /// `sign` as if it had happened earlier, for tests of renewals.
@@ -244,7 +245,8 @@ impl Authority {
         ago: i64,
     ) -> Result<Vec<Vec<u8>>, IdentityError> {
         let request = CertificateSigningRequestParams::from_der(&CertificateSigningRequestDer::from(request))?;
-        self.certify(&request.public_key, subject, None, hosts, days, OffsetDateTime::now_utc() - Duration::days(ago))
+        let issued = OffsetDateTime::now_utc() - Duration::days(ago);
+        self.certify(&request.public_key, subject, None, hosts, Duration::days(days), issued)
     }
 
     /// Makes a node's identity, good for both sides of a connection. `hosts`: see `sign`.
@@ -257,9 +259,21 @@ impl Authority {
         self.issue(&Subject::Client { role, name: name.to_owned() }, &[], OffsetDateTime::now_utc())
     }
 
+    /// Makes the identity of a declared client for its Secret. Its holder cannot renew it, so a leaked copy expires.
+    pub fn issue_managed(&self, name: &str, rights: &Rights, lifetime_s: i64) -> Result<Identity, IdentityError> {
+        let request = SigningRequest::create()?;
+        let subject = Subject::Client { role: rights.role, name: name.to_owned() };
+        let marks = [Some(marks::DECLARED), Some(marks::MANAGED), rights.backups.then_some(marks::BACKUPS)];
+        let marks: Vec<String> = marks.into_iter().flatten().map(str::to_owned).collect();
+        let lifetime = Duration::seconds(lifetime_s);
+        let now = OffsetDateTime::now_utc();
+        let chain = self.certify(&request.key, &subject, rights.limit().as_ref(), &marks, lifetime, now)?;
+        request.complete(&chain, &self.certificates(), None)
+    }
+
     fn issue(&self, subject: &Subject, hosts: &[String], now: OffsetDateTime) -> Result<Identity, IdentityError> {
         let request = SigningRequest::create()?;
-        let chain = self.certify(&request.key, subject, None, hosts, LEAF_VALID_DAYS, now)?;
+        let chain = self.certify(&request.key, subject, None, hosts, Duration::days(LEAF_VALID_DAYS), now)?;
         request.complete(&chain, &self.certificates(), None)
     }
 
@@ -269,10 +283,10 @@ impl Authority {
         subject: &Subject,
         prefixes: Option<&Prefixes>,
         hosts: &[String],
-        days: i64,
+        lifetime: Duration,
         now: OffsetDateTime,
     ) -> Result<Vec<Vec<u8>>, IdentityError> {
-        let mut params = certificate_params(&subject.to_string(), days, now);
+        let mut params = certificate_params(&subject.to_string(), lifetime, now);
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         match subject {
@@ -349,7 +363,7 @@ fn is_authority(facts: &CertificateFacts) -> bool {
 }
 
 fn authority_params(cluster: ClusterId, name: &str, successors: u8) -> Result<CertificateParams, IdentityError> {
-    let mut params = certificate_params(name, AUTHORITY_VALID_DAYS, OffsetDateTime::now_utc());
+    let mut params = certificate_params(name, Duration::days(AUTHORITY_VALID_DAYS), OffsetDateTime::now_utc());
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(successors));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign, KeyUsagePurpose::DigitalSignature];
     params.subject_alt_names.push(uri(cluster, &Subject::Authority.path())?);

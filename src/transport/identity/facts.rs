@@ -9,7 +9,7 @@ use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use super::external::{self, External};
-use super::marks::{self, BACKUPS, DECLARED};
+use super::marks::{self, BACKUPS, DECLARED, MANAGED};
 use super::names::{CertificateError, ClientRole, PeerName, Subject, hosts_in, name_of};
 use super::statement::Statement;
 use super::{BACKDATE_MINUTES, renewable};
@@ -38,6 +38,8 @@ pub struct CertificateFacts {
     pub may_back_up: bool,
     /// Whether the holder has the rights of its declaration, and not those above.
     pub follows_declaration: bool,
+    /// Whether the cluster renews the certificate in a Kubernetes Secret.
+    pub is_managed: bool,
     /// Set if raftctl has not issued the certificate. `name` then only describes it, and `ClientRules` finds its holder.
     pub external: Option<Box<External>>,
     /// The clusters that a successor has replaced, in the second certificate of its node.
@@ -72,6 +74,7 @@ impl CertificateFacts {
             prefixes,
             may_back_up: marks::is_in(parsed, BACKUPS),
             follows_declaration: marks::is_in(parsed, DECLARED),
+            is_managed: marks::is_in(parsed, MANAGED),
             renewable_since_s: renewable::since_in(parsed),
             statement: Statement::of(parsed),
             ..CertificateFacts::without_rights(parsed, name)?
@@ -88,6 +91,7 @@ impl CertificateFacts {
             prefixes: None,
             may_back_up: false,
             follows_declaration: false,
+            is_managed: false,
             external: None,
             statement: Statement::default(),
             serial: parsed.raw_serial_as_string(),

@@ -9,12 +9,15 @@ pub const BACKUPS: &str = "backups";
 /// The holder has the rights of its declaration, whatever they are now. Those in its name are the ones at its issue.
 pub const DECLARED: &str = "declared";
 
+/// The cluster renews the certificate in a Kubernetes Secret.
+pub(super) const MANAGED: &str = "managed";
+
 fn uri_of(word: &str) -> String {
     format!("raftctl-may:{word}")
 }
 
 pub(super) fn uris_for(hosts: &[String]) -> impl Iterator<Item = String> {
-    [BACKUPS, DECLARED].into_iter().filter(|mark| hosts.iter().any(|word| word == mark)).map(uri_of)
+    [BACKUPS, DECLARED, MANAGED].into_iter().filter(|mark| hosts.iter().any(|word| word == mark)).map(uri_of)
 }
 
 pub(super) fn is_in(certificate: &X509Certificate<'_>, mark: &str) -> bool {

@@ -180,6 +180,12 @@ impl Identity {
     /// Reads the files that `save` wrote, or a certificate of the company's CA with its key and the cluster's `ca.pem`.
     /// Refuses keys that others can read, and a key that does not belong to its certificate.
     pub fn load(directory: &Path) -> Result<Identity, IdentityError> {
+        // The kubelet takes no lock, so it may replace a Secret between the reads of two files.
+        Identity::read(directory)
+            .or_else(|error| if files::is_mounted_secret(directory) { Identity::read(directory) } else { Err(error) })
+    }
+
+    fn read(directory: &Path) -> Result<Identity, IdentityError> {
         // Other tools protect only the key file, and not its directory.
         let mode_error = match check_private(directory, PRIVATE_DIRECTORY_MODE) {
             Err(error @ IdentityError::Mode { mode, .. }) if mode & 0o022 == 0 => Some(error),
@@ -231,10 +237,13 @@ impl Identity {
     pub(crate) fn successor(&self, now: jiff::Timestamp) -> Option<Identity> {
         let is_ending = self.expires().duration_since(now) < jiff::SignedDuration::from_hours(1);
         let is_renewable = self.facts.renewable_since_s.is_some();
-        let next = Identity::load(self.directory.as_deref().filter(|_| is_ending || is_renewable)?).ok()?;
+        let directory = self.directory.as_deref().filter(|_| is_ending || is_renewable || self.facts.is_managed)?;
+        let next = Identity::load(directory).ok()?;
         let is_better = is_ending && next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
         let is_same_cluster = [self.cluster(), self.serving_cluster()].contains(&next.cluster());
-        (next.subject() == self.subject() && is_same_cluster && is_better).then_some(next)
+        // The cluster also replaces a certificate that was revoked, and the next one may have another role.
+        let is_replacement = next.facts.is_managed || next.subject() == self.subject() && is_better;
+        (is_same_cluster && is_replacement).then_some(next)
     }
 
     /// Whether this identity is renewable, and has connected to a node whose certificate is from a newer CA.
@@ -413,6 +422,21 @@ mod tests {
                 });
             }
         });
+    }
+
+    #[test]
+    fn a_running_client_takes_the_new_identity_in_its_secret() {
+        let folder = tempfile::tempdir().unwrap();
+        let directory = folder.path().join("identity");
+        let authority = authority();
+        let fill = |role| {
+            let rights = Rights::in_certificate(authority.issue_client(role, "shop").unwrap().facts()).unwrap();
+            authority.issue_managed("shop", &rights, 86_400).unwrap().save(&directory).unwrap();
+            Identity::load(&directory).unwrap()
+        };
+        let first = fill(ClientRole::Reader);
+        let second = fill(ClientRole::Client);
+        assert_eq!(first.successor(jiff::Timestamp::now()).unwrap().facts(), second.facts());
     }
 
     #[test]

@@ -112,7 +112,7 @@ impl fmt::Debug for SpareCa {
 
 /// The certificate of a CA for servers. It has no raftctl name, by which `NodeVerifier` tells it from the cluster's CAs.
 fn for_servers(name: &str, constraints: BasicConstraints) -> CertificateParams {
-    let mut params = certificate_params(name, AUTHORITY_VALID_DAYS, OffsetDateTime::now_utc());
+    let mut params = certificate_params(name, time::Duration::days(AUTHORITY_VALID_DAYS), OffsetDateTime::now_utc());
     params.is_ca = IsCa::Ca(constraints);
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];

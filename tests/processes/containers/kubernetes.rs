@@ -4,8 +4,10 @@ use std::time::{Duration, Instant};
 
 use super::writer::Writer;
 use super::{PROJECT, RECOVERY, keep_leader, released_image, start};
-use crate::common::{Bed, Reader, wait_until};
+use crate::common::{Bed, Reader, wait_for, wait_until};
 use crate::theft::{self, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
+
+mod from_git;
 
 const DEPLOY: &str = "docs/deploy/kubernetes.md";
 const OPERATE: &str = "docs/operate/kubernetes.md";
@@ -58,6 +60,9 @@ fn pods_lose_no_write_while_they_are_upgraded_replaced_and_scaled() {
     reader.ok(&format!("{} | {load}", released_image("raftctl:0.2.0")));
     reader.ok(&format!("kubectl apply -f '{PROJECT}/tests/released/containers/kubernetes.yaml'"));
     check_deployment(&bed, &mut reader);
+    // That release fills no Secret.
+    reader.ok(&format!("{RAFTCTL} cert issue --role client --name app --out - | kubectl apply -f -"));
+    reader.replacements.push(("demo-app-identity".into(), "raftctl-app".into()));
     reader.follow(DEPLOY, &["## 4."]);
     let mut writer = Writer::start(&bed, "kubectl exec app -- raftctl");
     for task in ["## Save a backup", "## Change settings", "## Replace a volume", "## Scale"] {
@@ -85,7 +90,11 @@ fn a_stolen_volume_is_locked_out_and_no_pod_joins_beyond_the_replicas() {
     assert!(!reader.ok("kubectl logs demo-0").contains("other users"), "a mounted Secret needs no warning");
 
     keep_leader(&mut reader, RAFTCTL);
+    let read_ca = r"kubectl get secret demo-app-identity -o jsonpath='{.data.ca\.pem}' | base64 -d";
     reader.follow(theft::PAGE, &["## 2d."]);
+    wait_until("the application's Secret has only the new CA", || {
+        reader.run(&format!("{RAFTCTL} cert show --pem")) == reader.run(read_ca)
+    });
     for pod in ["demo-0", "demo-1", "demo-2"] {
         let endpoint = endpoint(&mut reader, pod);
         assert_copy_is_refused(&mut reader, &endpoint);
@@ -98,12 +107,19 @@ fn a_stolen_volume_is_locked_out_and_no_pod_joins_beyond_the_replicas() {
 #[ignore = "thorough"]
 fn pods_are_recovered_from_one_surviving_volume() {
     let Some((bed, mut reader)) = deploy() else { return };
+    reader.follow(DEPLOY, &["## 4."]);
     reader.ok("kubectl exec demo-2 -- raftctl get colour --node demo-2");
     reader.ok(
         "kubectl delete pvc data-demo-0 data-demo-1 --wait=false && kubectl delete pod demo-0 demo-1 --grace-period=1",
     );
-    wait_until("demo-0 waits", || reader.run(&format!("sleep 1; {RAFTCTL} status")).0.concat().contains("no leader"));
-    reader.follow(RECOVERY, &["## 1.", "## 2.", "## 3.", "## 4."]);
+    let plan = wait_for("the pods have a plan", || {
+        let log = reader.ok("sleep 2; kubectl logs demo-2");
+        let (_, proposal) = log.rsplit_once("demo-0: has no data")?;
+        Some(proposal.split_once("demo-1: has no data")?.1.split_once("raftctl/recover=")?.1.lines().next()?.to_owned())
+    });
+    reader.replacements.push(("demo-2.3fa85f64.2.15".into(), plan));
+    reader.follow(RECOVERY, &["## 1.", "## 2."]);
+    assert_eq!(reader.ok("kubectl exec app -- raftctl get colour --timeout 60s"), "green");
     wait_for_three_voters(&mut reader, RAFTCTL);
     assert_role_suffices(&bed);
 }
@@ -113,7 +129,7 @@ fn pods_are_recovered_from_one_surviving_volume() {
 fn a_helm_release_keeps_its_writes_and_its_secret_until_it_is_installed_again() {
     let Some((bed, mut reader)) = start_with_image() else { return };
     reader.replacements.push(("~/raftctl".into(), format!("'{PROJECT}'")));
-    reader.follow(DEPLOY, &["## 1.", "## Install with Helm"]);
+    reader.follow(DEPLOY, &["## Install with Helm"]);
     let mut writer = Writer::start(&bed, RAFTCTL);
     let read_secret = "kubectl get secret demo-peers -o jsonpath='{.data.secret}'";
     let secret = reader.ok(read_secret);
@@ -125,19 +141,39 @@ fn a_helm_release_keeps_its_writes_and_its_secret_until_it_is_installed_again() 
     writer.assert_nothing_is_lost(&mut reader, "the rollback");
     assert_role_suffices(&bed);
     let upgrade =
-        format!("helm upgrade demo '{PROJECT}/packaging/helm/raftctl' -f values.yaml --set-file clusterFile=bad");
-    let renamed = reader.ok(&format!("echo '{{cluster: other, nodes: 3}}' >bad; ! {upgrade} 2>&1"));
-    assert!(renamed.contains("runs the cluster demo"), "{renamed}");
-    reader.ok(&format!("echo '{{cluster: demo, nodes: 3, mistyped: 1}}' >bad; ! {upgrade}"));
+        format!("! helm upgrade demo '{PROJECT}/packaging/helm/raftctl' -f values.yaml --set config.mistyped=1");
+    assert!(reader.ok(&format!("{upgrade},config.cluster=other")).contains("runs the cluster demo"));
+    assert!(reader.ok(&format!("{upgrade},storageSize=30Gi")).contains("cannot change storageSize"));
+    reader.ok(&upgrade);
     assert!(reader.ok("kubectl logs demo-check").contains("mistyped"));
-    assert!(!reader.ok("kubectl get configmap demo -o yaml").contains("mistyped"));
+    assert!(!reader.ok("kubectl get configmaps -o yaml").contains("mistyped"));
     // The pods may lose their Role before they see that their StatefulSet is gone.
     reader.ok("kubectl delete rolebinding demo && kubectl delete statefulset demo");
     reader.ok("kubectl wait --for=delete pod -l app=demo --timeout=2m");
     reader.follow(OPERATE, &["## Uninstall"]);
-    reader.follow(DEPLOY, &["## 1.", "## Install with Helm"]);
+    reader.follow(DEPLOY, &["## Install with Helm"]);
     writer.assert_nothing_is_lost(&mut reader, "a new installation");
     assert_eq!(reader.ok(read_secret), secret);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_release_of_the_former_chart_is_upgraded_in_place_and_gains_a_secret() {
+    let Some((bed, mut reader)) = start_with_image() else { return };
+    let load = format!("'{PROJECT}/tests/beds/kubernetes' load '{}'", bed.directory().display());
+    reader.ok(&format!("{} | {load}", released_image("raftctl:0.3.0")));
+    reader.ok("echo '{cluster: demo, nodes: 3, etcd: 0.0.0.0:2379}' >raftctl.yaml");
+    let values = "--set-file clusterFile=raftctl.yaml --set memory=1Gi,image=raftctl";
+    reader.ok(&format!("helm install store '{PROJECT}/tests/released/containers/chart' {values}:0.3.0"));
+    check_deployment(&bed, &mut reader);
+    let mut writer = Writer::start(&bed, RAFTCTL);
+    let client = "config.clients.app.role=client,clientSecrets.app=true";
+    reader.ok(&format!("helm upgrade store '{PROJECT}/packaging/helm/raftctl' {values}:0.4.0,{client}"));
+    assert!(!reader.ok("kubectl get configmap demo -o yaml").contains("clients"), "old pods cannot read that section");
+    reader.ok("kubectl wait --for=jsonpath='{.status.updatedReplicas}'=2 statefulset/demo --timeout=3m");
+    reader.ok("kubectl rollout status statefulset/demo");
+    reader.ok("helm test store --logs");
+    writer.assert_nothing_is_lost(&mut reader, "the upgrade");
 }
 
 /// An overlay that renames everything. Its patch stands in for OpenShift, which assigns such ids.
@@ -160,7 +196,9 @@ fn renamed_pods_with_an_assigned_user_serve_a_laptop_and_rarely_ask_the_api() {
     std::fs::write(bed.work().join("kustomization.yaml"), OVERLAY).unwrap();
     reader.follow(DEPLOY, &["## 1."]);
     reader.ok("unset XDG_CONFIG_HOME XDG_STATE_HOME; echo 'etcd: 0.0.0.0:2379' >>raftctl.yaml");
-    reader.ok("raftctl generate kubernetes raftctl.yaml --image raftctl:0.4.0 --user assigned --out .");
+    reader.ok(
+        "raftctl generate kubernetes raftctl.yaml --image raftctl:0.4.0 --client-secret app --user assigned --out .",
+    );
     reader
         .ok("cp $KUBECONFIG kubeconfig && KUBECONFIG=kubeconfig && kubectl config set-context bed --namespace staging");
     reader.ok("kubectl create namespace staging && kubectl apply -k . && kubectl rollout status statefulset/eu-demo-b");
@@ -168,10 +206,12 @@ fn renamed_pods_with_an_assigned_user_serve_a_laptop_and_rarely_ask_the_api() {
     wait_for_three_voters(&mut reader, raftctl);
     keep_leader(&mut reader, raftctl);
     let written = reader.ok(&format!("{raftctl} submit put colour green"));
+    reader.ok(r"kubectl wait --for=jsonpath='{.data.key\.pem}' secret/eu-demo-app-identity-b --timeout=2m");
     assert_few_api_requests(&bed);
     let volume = volume(&bed, &mut reader, "eu-demo-b-0");
     let certificate = reader.ok(&format!("openssl x509 -noout -text -in {volume}/node/identity/cert.pem"));
     assert!(certificate.contains("DNS:eu-demo-client-b.staging.svc") && certificate.contains("DNS:localhost"));
+    assert!(certificate.contains("DNS:eu-demo-b-0.eu-demo-b.staging.svc.cluster.local"));
 
     // The first pod has created the cluster and leads it, so the laptop enters through a follower.
     reader.replacements = vec![("demo-0".into(), "eu-demo-b-2".into()), ("demo-1".into(), "eu-demo-b-1".into())];

@@ -9,9 +9,8 @@
 {{- $keepsDuplicates := ne (len $variables) (len (uniq $variables)) }}
 {{- $annotations := dict "raftctl/chart" .Chart.Name }}
 {{- with .Values.recover }}
-  {{- /* After `kubectl annotate`, Helm 4 may not change the first annotation. The pods read both. */}}
-  {{- $isFree := empty (include "raftctl.otherManager" (dict "root" $ "set" $set "field" "raftctl/recover")) }}
-  {{- $_ := set $annotations ($isFree | ternary "raftctl/recover" "raftctl/recover-helm") . }}
+  {{- /* People set raftctl/recover, and Helm 4 could not overwrite that afterwards. The pods read both. */}}
+  {{- $_ := set $annotations "raftctl/recover-helm" . }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet

@@ -271,7 +271,7 @@ fn of_status(status: &NodeStatus, secret_fingerprint: Option<String>) -> Certifi
 }
 
 fn of_known(client: KnownClient, signing: &str) -> CertificateView {
-    let renewable = client.renewable_since_s.map(|_| "renewable");
+    let renewable = client.renewable_since_s.map(|_| "renewable").or(client.managed.then_some("in a Secret"));
     CertificateView {
         role: ClientRole::ALL.map(ClientRole::word).into_iter().find(|role| *role == client.role).unwrap_or("unknown"),
         note: if client.issuer == signing { renewable } else { Some("old CA") },

@@ -108,7 +108,7 @@ fn options_of(clients: &[KnownClient]) -> Vec<String> {
         let renewable = if client.renewable_since_s.is_some() { " --renewable" } else { "" };
         issue_options(&client.role, &client.name, &client.prefixes, client.backups) + renewable
     };
-    clients.iter().map(options).collect::<BTreeSet<_>>().into_iter().collect()
+    clients.iter().filter(|client| !client.managed).map(options).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 fn print_event(context: &Context, event: TheftEvent<'_>) {
@@ -144,6 +144,10 @@ fn print_survey(context: &Context, survey: &Survey, issue_options: &[String]) {
             "compare these values with your cluster file, because the thief could change them; \
              `raftctl config set KEY=off` removes a client or `client_ca`",
         );
+    }
+    let managed = survey.locked_out.iter().filter(|client| client.managed);
+    for name in managed.map(|client| &client.name).collect::<BTreeSet<_>>() {
+        context.printer.note(format_args!("{name} gets a new identity in its Secret; restart its pods afterwards"));
     }
     for options in issue_options {
         context.printer.note(format_args!("this locks out a client with: {options}"));

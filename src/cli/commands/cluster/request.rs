@@ -63,7 +63,7 @@ impl Request {
                 .fix(("to restore keys in a running cluster, use ", raftctl("restore").with("--help"))));
         }
         Request { cluster, description, backup: None, unpacked: None, lookout: Lookout::default(), arguments }
-            .with_backup(context)
+            .with_backup(context, false)
     }
 
     /// Whether an empty cluster would begin with the archive of its name, if there is one.
@@ -81,10 +81,10 @@ impl Request {
         self.arguments.fresh = is_fresh;
         self.arguments.restore = description.spec.backup().to.map(PathBuf::from);
         context.printer.note(format_args!("{} has an archive, and `backup.restore` is `auto`", self.cluster.name));
-        self.with_backup(context)
+        self.with_backup(context, true)
     }
 
-    fn with_backup(mut self, context: &Context) -> Result<Request, Failure> {
+    fn with_backup(mut self, context: &Context, is_automatic: bool) -> Result<Request, Failure> {
         let Some(place) = self.arguments.restore.as_deref() else { return Ok(self) };
         let spec = self.description.as_ref().map(|description| &description.spec);
         let wanted = Wanted {
@@ -93,6 +93,7 @@ impl Request {
             program: self.arguments.program.as_deref(),
             is_copy: self.arguments.copy,
             has_external_ca: self.arguments.external_ca,
+            is_automatic,
         };
         let (mut backup, lookout) = backup_for_new(context, place, &self.arguments.earlier, wanted)?;
         if let Some(description) = self.description.as_mut().filter(|_| is_archive(place)) {

@@ -252,7 +252,7 @@ impl<'a> ThisMachine<'a> {
         let Some(Request { backup: Some(backup), lookout, .. }) = self.request else {
             return Err(self.refusal(&Refusal::WrongPlacement));
         };
-        if backup.takeover.is_successor() {
+        if lookout.applies_to(&backup.takeover) {
             lookout.refuse_living(self.context, &wanted.ended)?;
         }
         self.findings.add_takeover(self.context, &self.cluster.name, &backup.takeover, Some(backup));

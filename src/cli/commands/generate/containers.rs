@@ -239,6 +239,17 @@ pub(super) fn kubernetes(
             json!({"name": "RAFTCTL_NODE_ETCD_NAME", "value": etcd_names(spec, &hosts)}),
         ];
     }
+    let client_secrets = pods.client_secrets(&name);
+    let mut secrets_rule = String::new();
+    if !client_secrets.is_empty() {
+        let pairs: Vec<String> = client_secrets.iter().map(|(client, secret)| format!("{client}={secret}")).collect();
+        variables.push(json!({"name": "RAFTCTL_NODE_CLIENT_SECRET", "value": pairs.join(",")}));
+        let names = json!(Vec::from_iter(client_secrets.values()));
+        secrets_rule =
+            format!("  - {{apiGroups: [\"\"], resources: [secrets], verbs: [get, patch], resourceNames: {names}}}\n");
+    }
+    let client_secret =
+        |secret| format!(include_str!("templates/client-secret.yaml"), labels = labels, secret = secret);
     let backup_secret = format!("              - secret: {{name: \"{name}-backup\"}}\n");
     let etcd_service = format!("    - {{name: etcd, port: {ETCD_PORT}, protocol: TCP, targetPort: etcd}}\n");
     let etcd_port = format!("            - {{name: etcd, containerPort: {ETCD_PORT}, protocol: TCP}}\n");
@@ -249,12 +260,13 @@ pub(super) fn kubernetes(
         backup_secret = if needs_backup_secret(spec) { backup_secret.as_str() } else { "" },
         checksum = checksum,
         claim = pods.claim(),
+        client_secrets = client_secrets.values().map(client_secret).collect::<String>(),
         cluster = spec.cluster,
         command = command(options, &[]),
         count = nodes.len(),
         etcd_port = if serves_etcd(spec) { etcd_port.as_str() } else { "" },
         etcd_service = if serves_etcd(spec) { etcd_service.as_str() } else { "" },
-        etcd_variables = variables.iter().map(|one| format!("            - {one}\n")).collect::<String>(),
+        variables = variables.iter().map(|one| format!("            - {one}\n")).collect::<String>(),
         file = indented(&file, 4),
         image = json!(image),
         labels = labels,
@@ -263,6 +275,7 @@ pub(super) fn kubernetes(
         resources = pods.resources(),
         secret = if own_secret.is_some() { "" } else { &secret },
         secret_name = json!(own_secret.map_or_else(|| format!("{name}-peers"), str::to_owned)),
+        secrets_rule = secrets_rule,
         user = indented(&pods.user_lines(), 8),
     );
     Generated { name: format!("{name}.yaml"), content }

@@ -130,6 +130,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         }
         Command::Kubernetes(KubernetesArgs { file, image, secret: own, pods, no_create, out }) => {
             let spec = read(context, &file, "with a Kustomize patch")?;
+            pods.check(&spec)?;
             let name = containers::set_name(&spec);
             if !name.ends_with(&spec.cluster) {
                 context.printer.warning(format_args!(

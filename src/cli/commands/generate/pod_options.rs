@@ -1,6 +1,12 @@
-//! The resources and the user of pods, which depend on the platform and not on the cluster file.
+//! The resources, the user and the Secrets of pods, which depend on the platform and not on the cluster file.
 
+use std::collections::BTreeMap;
+
+use raftctl_cluster::spec::Spec;
+use raftctl_diagnostic::{Code, Failure};
 use serde_json::{Value, json};
+
+use crate::base::arguments::client_name;
 
 const STORAGE_SIZE_DEFAULT: &str = "10Gi";
 const CPU_DEFAULT: &str = "100m";
@@ -39,6 +45,10 @@ pub struct PodOptions {
     /// User and group id of the pods, or `assigned` if the platform chooses them, as OpenShift does
     #[arg(long, value_name = "ID", default_value = "1000", value_parser = user)]
     user: User,
+
+    /// Keep the identity of this declared client in the Secret CLUSTER-CLIENT-identity; repeatable
+    #[arg(long, value_name = "CLIENT", value_parser = client_name)]
+    client_secret: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +58,19 @@ enum User {
 }
 
 impl PodOptions {
+    pub(super) fn check(&self, spec: &Spec) -> Result<(), Failure> {
+        let is_declared =
+            |name: &&String| spec.declarations.iter().any(|declared| declared.clients.contains_key(*name));
+        let Some(name) = self.client_secret.iter().find(|name| !is_declared(name)) else { return Ok(()) };
+        Err(Failure::new(Code::Usage, format!("{name} is not a declared client"))
+            .fix(format!("add it to the cluster file, for example `clients: {{{name}: {{role: client}}}}`")))
+    }
+
+    /// The name of each client's Secret, beside the StatefulSet `set`.
+    pub(super) fn client_secrets(&self, set: &str) -> BTreeMap<&str, String> {
+        self.client_secret.iter().map(|client| (client.as_str(), format!("{set}-{client}-identity"))).collect()
+    }
+
     /// There is no CPU limit, because a throttled leader misses heartbeats.
     pub(super) fn resources(&self) -> Value {
         match &self.memory {

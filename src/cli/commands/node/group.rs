@@ -6,7 +6,8 @@ use std::path::Path;
 use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_pods::channel::Secret;
-use raftctl_pods::group::{Group, POD_PORT, everywhere, has_ca_key, refuse_other_node, stateful_set};
+use raftctl_pods::group::{Group, everywhere, has_ca_key, refuse_other_node, stateful_set};
+use raftctl_pods::kubernetes::POD_PORT;
 
 use super::{Args, cluster_of};
 use crate::Context;
@@ -51,6 +52,12 @@ pub(super) fn parse(context: &Context, arguments: &Args, secret: &Path) -> Resul
     }
     if let Some(set) = set.as_ref().filter(|_| flags.etcd_name.is_empty()) {
         flags.etcd_name = environment.etcd_name.iter().flat_map(|host| set.renamed_hosts(host)).collect();
+        // Only etcd clients check these names, and the manifest sets the variable for them.
+        if flags.etcd_name.iter().any(|host| host != "off") {
+            let mut hosts = set.usual_hosts(&name, &std::fs::read_to_string("/etc/resolv.conf").unwrap_or_default());
+            hosts.retain(|host| !flags.etcd_name.contains(host));
+            flags.etcd_name.extend(hosts);
+        }
     }
     refuse_other_node(&arguments.data_dir, &cluster, &name)?;
     let sources = Sources { flags: &flags, environment: &environment, file: own, remembered: None };

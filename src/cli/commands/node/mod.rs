@@ -20,6 +20,7 @@ use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::terminal::output::object;
 
+mod client_secrets;
 mod group;
 mod pod;
 
@@ -97,6 +98,13 @@ pub struct Args {
     /// With --secret: the peers are the pods of this Kubernetes StatefulSet, and the members follow its replicas
     #[arg(long, value_name = "NAME", env = "RAFTCTL_NODE_STATEFUL_SET", requires = "secret")]
     pub stateful_set: Option<String>,
+
+    #[command(flatten)]
+    pub client_secrets: client_secrets::ClientSecretArgs,
+
+    /// Check that the pods are a healthy cluster, instead of running a node
+    #[arg(long, requires = "stateful_set", hide = true)]
+    pub test: bool,
 
     /// Wait until the pod may stop, instead of running its node
     #[arg(long, requires = "secret", hide = true)]

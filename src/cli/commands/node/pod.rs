@@ -10,7 +10,7 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::place;
-use raftctl_cluster::spec::RestorePolicy;
+use raftctl_cluster::spec::{RestorePolicy, Spec};
 use raftctl_cluster::waiting::DAMAGE_FIX;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -18,10 +18,12 @@ use raftctl_kv::codec::token::Token;
 use raftctl_node::Supervision;
 use raftctl_pods::directory::{restrict_keys, set_aside_if_unusable};
 use raftctl_pods::duties::Duties;
-use raftctl_pods::forming::{self, DataSource, REMINDER_INTERVAL, WaitingNote};
+use raftctl_pods::forming::{self, DataSource, Plan, REMINDER_INTERVAL, WaitingNote};
 use raftctl_pods::group::Group;
-use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop};
+use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop, release_test};
 use raftctl_recovery::archives::{folders_in, refuse_history};
+use raftctl_recovery::manual::close_witnesses;
+use raftctl_recovery::of_pod;
 use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::Signal;
 
@@ -33,38 +35,47 @@ use crate::connection::earlier_state::{LogsArgs, Wanted, backup_for_new};
 use crate::connection::new_member::{self, Place};
 use crate::connection::{admin, admin_events, remote};
 use crate::local::clusters::findings::Findings;
+use crate::local::clusters::losses::{warn_of_open_witness, warn_of_witnesses};
 use crate::local::file_access::access_advice;
 use crate::local::node_process::{self, remember_in, save_other_hosts};
 use crate::processes::signals::Signals;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
+use crate::text::words::counted;
 
 /// Time for the cluster to admit the node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) fn run(context: &Context, arguments: &Args, secret: &Path, speaks: u16) -> Result<Exit, Failure> {
+    let regular_file = arguments.config.as_deref().filter(|path| path.is_file());
+    let file_at_start = regular_file.and_then(|path| Some((path, std::fs::read(path).ok()?)));
     let (group, flags) = group::parse(context, arguments, secret)?;
     let global = context.global.for_cluster(&group.cluster, &context.environment);
     let process = CommandProcess { global, environment: context.environment.clone() };
     let selected = process.context();
     let home = selection::home(&context.environment);
-    let pod = Arc::new(Pod { group, home, timeout: context.global.timeout, process: Box::new(process) });
+    let client_secrets = arguments.client_secrets.resolve()?;
+    let pod =
+        Arc::new(Pod { group, client_secrets, home, timeout: context.global.timeout, process: Box::new(process) });
+    if arguments.test {
+        let pods = counted(release_test::run(&pod)?, "pod");
+        context.printer.note(format_args!("{} is healthy, with {pods}", pod.group.cluster));
+        return Ok(Exit::Done);
+    }
     if arguments.pre_stop {
         pre_stop::wait(&pod, async || remote::open(&selected, None).await);
         return Ok(Exit::Done);
     }
-    run_node(
-        &pod,
-        &NewNode { context, group: &pod.group, flags: &flags, speaks, restored: RefCell::default() },
-        !arguments.no_create,
-    )
+    let node =
+        NewNode { context, group: &pod.group, flags: &flags, speaks, file_at_start, restored: RefCell::default() };
+    run_node(&pod, &node, !arguments.no_create)
 }
 
 fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit, Failure> {
     let NewNode { context, group, flags, speaks, .. } = *node;
     let directory = &group.directory;
-    let duties = Duties::watch_secret(pod)?;
+    let duties = Duties::start(pod)?;
     // A file that cannot be examined must count neither as missing nor as damaged.
     layout::node_file(directory).try_exists().map_err(|error| inaccessible(directory, &error))?;
     let other_hosts = node_settings::other_hosts(flags, &NodeFlags::in_environment(&context.environment))?;
@@ -131,8 +142,34 @@ struct NewNode<'a> {
     flags: &'a NodeFlags,
     /// The newest version of log entries that the node supports.
     speaks: u16,
+    /// The path and the content of the cluster file.
+    file_at_start: Option<(&'a Path, Vec<u8>)>,
     /// The state of the archive, if the cluster is to begin with it.
     restored: RefCell<Option<Backup>>,
+}
+
+impl NewNode<'_> {
+    fn create_with(&self, backup: Option<&Backup>) -> Result<(), Failure> {
+        let Group { cluster, name, directory, file, .. } = self.group;
+        let settings = &node_settings::of_node_in(self.context, self.flags, file.as_ref(), Some(name), None)?;
+        // The values that the file sets are applied once the node runs.
+        let of_backup = backup.map(|backup| backup.loaded.settings.clone());
+        let shared = of_backup.or_else(|| file.as_ref().map(|file| file.settings.clone())).unwrap_or_default();
+        let entry_version = self.speaks;
+        let declarations = file.as_ref().and_then(|file| file.declarations.clone());
+        let first = SingleNode {
+            cluster,
+            name,
+            settings,
+            shared,
+            declarations,
+            directory,
+            external_ca: false,
+            backup,
+            entry_version,
+        };
+        make_single_node(self.context, &first).map(drop)
+    }
 }
 
 impl DataSource for NewNode<'_> {
@@ -146,41 +183,56 @@ impl DataSource for NewNode<'_> {
             return Err(refusal
                 .fix("to restore it, set `backup.restore: auto` in the cluster file; to start empty, set `never`"));
         }
-        let wanted = Wanted { name: cluster, file: Some(file), program: None, is_copy: false, has_external_ca: false };
+        let wanted = Wanted {
+            name: cluster,
+            file: Some(file),
+            program: None,
+            is_copy: false,
+            has_external_ca: false,
+            is_automatic: true,
+        };
         let place = section.to.as_deref().unwrap_or_default();
         let (backup, lookout) = backup_for_new(self.context, Path::new(place), &LogsArgs::default(), wanted)?;
-        if backup.takeover.is_successor() {
-            let fix = "stop the nodes of that cluster, or give this one another name or another `backup.to`";
-            lookout.refuse_living(self.context, &[]).map_err(|failure| failure.fix(fix))?;
-        }
+        let fix = "stop the nodes of that cluster, or give this one another name or another `backup.to`";
+        lookout.refuse_living(self.context, &[]).map_err(|failure| failure.fix(fix))?;
         Findings::default().add_takeover(self.context, cluster, &backup.takeover, Some(&backup));
         self.restored.replace(Some(backup));
         Ok(())
     }
 
     fn create(&self) -> Result<(), Failure> {
-        let Group { cluster, name, directory, file, .. } = self.group;
-        let settings = &node_settings::of_node_in(self.context, self.flags, file.as_ref(), Some(name), None)?;
+        let Group { cluster, name, .. } = self.group;
         let backup = self.restored.take();
-        // The values that the file sets are applied once the node runs.
-        let of_backup = backup.as_ref().map(|backup| backup.loaded.settings.clone());
-        let shared = of_backup.or_else(|| file.as_ref().map(|file| file.settings.clone())).unwrap_or_default();
-        let entry_version = self.speaks;
-        let declarations = file.as_ref().and_then(|file| file.declarations.clone());
-        let first = SingleNode {
-            cluster,
-            name,
-            settings,
-            shared,
-            declarations,
-            directory,
-            external_ca: false,
-            backup: backup.as_ref(),
-            entry_version,
-        };
-        make_single_node(self.context, &first)?;
+        self.create_with(backup.as_ref())?;
         let verb = if backup.is_some() { "restored" } else { "created" };
         self.context.printer.note(format_args!("no peer has a cluster, so {name} has {verb} {cluster}"));
+        Ok(())
+    }
+
+    fn recover(&self, directory: &Path, plan: &Plan) -> Result<(), Failure> {
+        let Group { cluster, name, file, .. } = self.group;
+        let context = self.context;
+        let request = of_pod::Request {
+            directory,
+            node: &NodeFile::read(directory).map_err(|error| unusable(directory, &error))?,
+            last: plan.survivor.last,
+            is_damaged: plan.survivor.is_damaged,
+            archive: &file.as_ref().map(Spec::backup).unwrap_or_default(),
+            program: file.as_ref().and_then(|file| Some(file.common.program.as_ref()?.command.as_str())),
+            may_still_run: plan.has_silent_pods,
+        };
+        let of_pod::Beginning { backup, is_from_archive, consequences } = request.read(context)?;
+        Findings::default().add_takeover(context, cluster, &backup.takeover, Some(&backup));
+        warn_of_witnesses(context, &consequences.questions).iter().for_each(|step| context.printer.note(step));
+        // Once the new node exists, a restart would not come back here.
+        close_witnesses(context, &consequences, |address, cause| warn_of_open_witness(context, address, cause));
+        self.create_with(Some(&backup))?;
+        let source = if is_from_archive { "the continuous backup" } else { "its own data" };
+        let keys = counted(backup.loaded.image.map().len(), "key");
+        let last = backup.loaded.meta.last.index;
+        context
+            .printer
+            .note(format_args!("{name} has recovered {cluster} from {source}, with {keys} as of entry {last}"));
         Ok(())
     }
 
@@ -196,6 +248,11 @@ impl DataSource for NewNode<'_> {
         new_member::prepare(self.context, token, &place, JOIN_TIMEOUT)?;
         self.context.printer.note(format_args!("{} has joined {}", group.name, group.cluster));
         Ok(())
+    }
+
+    fn has_new_settings(&self) -> bool {
+        let Some((path, before)) = &self.file_at_start else { return false };
+        std::fs::read(path).is_ok_and(|now| now != *before) && node_settings::read_file(Some(path)).is_ok()
     }
 
     fn report_wait(&self, reason: &str, advice: Option<Advice>) {
@@ -244,6 +301,10 @@ impl Process for CommandProcess {
             Event::MemberRemoved { node, replicas } => {
                 printer.note(format_args!("removed {node}: the StatefulSet has {replicas} replicas"))
             }
+            Event::StopsForRecovery { plan } => {
+                printer.warning(format_args!("the recovery {plan} is approved, so this node stops for good"))
+            }
+            Event::SecretFilled { name, reason } => printer.note(format_args!("filling the Secret {name}: {reason}")),
             Event::RemovalLearned => {
                 printer.warning("a peer reports that this node was removed from the cluster, so it stops")
             }

@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -16,7 +15,7 @@ use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::local::clusters::findings::Findings;
-use crate::local::clusters::losses;
+use crate::local::clusters::losses::{warn_of_open_witness, warn_of_witnesses};
 use crate::targets::new_cluster::{creation_failure, exists};
 use crate::targets::{saved_contexts, selection};
 use crate::terminal::confirm::confirm;
@@ -119,26 +118,6 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     }
     let witness_closed = recovery.questions().first().map(|_| are_closed);
     report(context, arguments, &cluster, &new_node.directory, &recovery.survivor, (&steps, witness_closed))
-}
-
-/// Says what the witnesses know that the scans do not, before the user decides. Returns the steps that close them.
-fn warn_of_witnesses(context: &Context, questions: &[Question]) -> Vec<String> {
-    let mut steps = Vec::new();
-    for question in questions {
-        match question {
-            Question::CloseWitness { address, findings } => {
-                steps.push(losses::close_witness(address, &[]));
-                findings.iter().flat_map(losses::witness_finding).for_each(|line| context.printer.alert(line));
-            }
-            Question::LeaveWitnessOpen { address, cause } => warn_of_open_witness(context, address, cause),
-            _ => {}
-        }
-    }
-    steps
-}
-
-fn warn_of_open_witness(context: &Context, address: &str, cause: &str) {
-    context.printer.alert(format_args!("this recovery must {}", losses::leave_witness_open(address, cause)));
 }
 
 /// `dropped`: the entries that are left out because of damage, in words.

@@ -161,7 +161,8 @@ fn read_backup(
     waiting: Option<&Waiting>,
 ) -> Result<Backup, Failure> {
     let (name, program) = (arguments.new_cluster.as_str(), arguments.program.as_deref());
-    let wanted = Wanted { name, file: None, program, is_copy: arguments.copy, has_external_ca: false };
+    let wanted =
+        Wanted { name, file: None, program, is_copy: arguments.copy, has_external_ca: false, is_automatic: false };
     let (mut backup, lookout) = backup_for_new(context, place, &arguments.earlier, wanted)?;
     if arguments.takeover_on_stdin {
         let takeover = serde_json::from_reader(std::io::stdin().lock());

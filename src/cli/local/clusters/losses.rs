@@ -1,8 +1,10 @@
 //! The words for the writes that a new cluster lacks. Recoveries and restores share them, wherever the nodes run.
 
-use raftctl_cluster::plan::finding::RestoreLoss;
+use raftctl_cluster::plan::finding::{Question, RestoreLoss};
 use raftctl_cluster::plan::remains::Remains;
 use raftctl_cluster::plan::witness::WitnessFinding;
+
+use crate::Context;
 
 /// The question before a restore. `backup` describes its contents.
 pub fn restore(backup: &str, losses: &[RestoreLoss], remains: &Remains) -> String {
@@ -57,7 +59,27 @@ pub fn close_witness(address: &str, findings: &[WitnessFinding]) -> String {
     findings.iter().flat_map(witness_finding).fold(step, |text, line| format!("{text}\n    {line}"))
 }
 
-pub fn witness_finding(finding: &WitnessFinding) -> Vec<String> {
+/// Says what the witnesses know that the scans do not, before the user decides. Returns the steps that close them.
+pub fn warn_of_witnesses(context: &Context, questions: &[Question]) -> Vec<String> {
+    let mut steps = Vec::new();
+    for question in questions {
+        match question {
+            Question::CloseWitness { address, findings } => {
+                steps.push(close_witness(address, &[]));
+                findings.iter().flat_map(witness_finding).for_each(|line| context.printer.alert(line));
+            }
+            Question::LeaveWitnessOpen { address, cause } => warn_of_open_witness(context, address, cause),
+            _ => {}
+        }
+    }
+    steps
+}
+
+pub fn warn_of_open_witness(context: &Context, address: &str, cause: &str) {
+    context.printer.alert(format_args!("this recovery must {}", leave_witness_open(address, cause)));
+}
+
+fn witness_finding(finding: &WitnessFinding) -> Vec<String> {
     let stop_first = |owner: &String| {
         format!("if {owner} still runs, stop it first: it may keep accepting writes after the witness is closed")
     };

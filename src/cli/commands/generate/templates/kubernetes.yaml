@@ -16,7 +16,7 @@ rules:
   # They name no objects, because Kustomize would not rename those here.
   - {{apiGroups: [apps], resources: [statefulsets], verbs: [get]}}
   - {{apiGroups: [""], resources: [pods, persistentvolumeclaims, namespaces], verbs: [get]}}
----
+{secrets_rule}---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -26,7 +26,7 @@ roleRef: {{apiGroup: rbac.authorization.k8s.io, kind: Role, name: "{name}"}}
 subjects:
   - {{kind: ServiceAccount, name: "{name}"}}
 ---
-{secret}apiVersion: v1
+{secret}{client_secrets}apiVersion: v1
 kind: ConfigMap
 metadata:
   name: "{name}"
@@ -134,7 +134,7 @@ spec:
             - {{name: RAFTCTL_HOME, value: /tmp/home}}
             - {{name: RAFTCTL_CLUSTER, value: "{cluster}"}}
             - {{name: RAFTCTL_NODE_HTTP, value: "0.0.0.0:{HTTP_PORT}"}}
-{etcd_variables}          ports:
+{variables}          ports:
             - {{name: raft, containerPort: {PORT}, protocol: UDP}}
             - {{name: raft-tcp, containerPort: {PORT}, protocol: TCP}}
             - {{name: http, containerPort: {HTTP_PORT}, protocol: TCP}}

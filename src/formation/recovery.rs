@@ -1,0 +1,174 @@
+//! Decides whether pods have lost their majority, and from which of them their cluster can continue.
+//!
+//! An operator approves a plan by its id. The id names one pod, so only that pod creates a cluster. It also names the
+//! last entry of that pod's log, so the approval ends with the next entry, and may stay in version control.
+
+use core::cmp::Reverse;
+
+use raftctl_raft::LogId;
+use raftctl_raft::quorum::majority;
+use serde::{Deserialize, Serialize};
+
+/// Number of digits of a cluster's id in the id of a plan.
+const CLUSTER_DIGITS: usize = 8;
+
+/// What the volume of a pod has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Volume {
+    Empty,
+    /// A cluster that works, or that is being created. `source` is the id of the cluster whose data it began with.
+    Working {
+        source: Option<String>,
+    },
+    Survivor(Survivor),
+    /// Data from which no cluster may continue, and the reason.
+    Unusable(String),
+}
+
+/// The log of a node that has no leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Survivor {
+    pub cluster: String,
+    pub node: u64,
+    pub last: LogId,
+    /// The ids of the voters in its newest configuration; two sets if that is joint.
+    pub voter_sets: Vec<Vec<u64>>,
+    pub can_vote: bool,
+    pub is_damaged: bool,
+    /// Without the key, the new cluster would lock out the clients.
+    pub has_ca_key: bool,
+}
+
+/// The name of a pod, and its volume; none if the pod does not answer.
+pub type PodVolume = (String, Option<Volume>);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Plan {
+    pub pod: String,
+    pub survivor: Survivor,
+    /// Whether a pod does not answer. The old cluster may then still run behind a partition.
+    pub has_silent_pods: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NoPlan {
+    ClusterWorks,
+    MajoritySurvives,
+    NoSurvivor,
+    /// Logs can be compared only within one cluster.
+    SeveralClusters,
+}
+
+impl Plan {
+    pub fn make(pods: &[PodVolume]) -> Result<Plan, NoPlan> {
+        let mut survivors = Vec::new();
+        for (pod, volume) in pods {
+            match volume {
+                Some(Volume::Working { .. }) => return Err(NoPlan::ClusterWorks),
+                Some(Volume::Survivor(survivor)) => survivors.push((pod, survivor)),
+                _ => {}
+            }
+        }
+        // The rank must not depend on `can_vote`, because the chosen node gives up its vote before it continues.
+        let best = survivors.iter().max_by_key(|(pod, log)| (log.last, log.has_ca_key, Reverse(*pod)));
+        let &(pod, best) = best.ok_or(NoPlan::NoSurvivor)?;
+        if survivors.iter().any(|(_, other)| other.cluster != best.cluster) {
+            return Err(NoPlan::SeveralClusters);
+        }
+        let can_vote = |id: &&u64| survivors.iter().any(|(_, log)| log.node == **id && log.can_vote);
+        let has_majority = |voters: &Vec<u64>| voters.iter().filter(can_vote).count() >= majority(voters.len());
+        if best.voter_sets.iter().all(has_majority) {
+            return Err(NoPlan::MajoritySurvives);
+        }
+        let has_silent_pods = pods.iter().any(|(_, volume)| volume.is_none());
+        Ok(Plan { pod: pod.clone(), survivor: best.clone(), has_silent_pods })
+    }
+
+    /// `POD.CLUSTER.TERM.INDEX`
+    pub fn id(&self) -> String {
+        let Survivor { cluster, last, .. } = &self.survivor;
+        format!("{}.{cluster:.CLUSTER_DIGITS$}.{}.{}", self.pod, last.term.0, last.index.0)
+    }
+}
+
+/// The pod in the id of a plan, if that plan is for this cluster.
+pub fn chosen_pod<'a>(id: &'a str, cluster: &str) -> Option<&'a str> {
+    let mut parts = id.split('.');
+    let pod = parts.next()?;
+    (parts.next()? == cluster.get(..CLUSTER_DIGITS)?).then_some(pod)
+}
+
+/// Whether the approved plan has replaced this cluster, so that its remaining nodes must join the new one.
+pub fn is_replaced(cluster: &str, approved: &str, pods: &[PodVolume]) -> bool {
+    let successor = Some(Volume::Working { source: Some(cluster.to_owned()) });
+    chosen_pod(approved, cluster).is_some() && pods.iter().any(|(_, volume)| *volume == successor)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CLUSTER: &str = "0123456789abcdef";
+
+    fn survivor(node: u64, last: LogId, can_vote: bool) -> Survivor {
+        let voter_sets = vec![vec![0, 1, 2]];
+        Survivor { cluster: CLUSTER.to_owned(), node, last, voter_sets, can_vote, is_damaged: false, has_ca_key: true }
+    }
+
+    fn pods(volumes: impl IntoIterator<Item = Option<Volume>>) -> Vec<PodVolume> {
+        volumes.into_iter().enumerate().map(|(number, volume)| (format!("db-{number}"), volume)).collect()
+    }
+
+    fn states_of(node: u64) -> Vec<Option<Volume>> {
+        let mut states = vec![None, Some(Volume::Empty), Some(Volume::Working { source: None })];
+        for last in [LogId::new(9, 1), LogId::new(5, 2), LogId::new(6, 2)] {
+            states.extend([true, false].map(|can_vote| Some(Volume::Survivor(survivor(node, last, can_vote)))));
+        }
+        states
+    }
+
+    #[test]
+    fn in_every_state_of_three_pods_only_a_lost_majority_has_a_plan_and_that_keeps_the_newest_log() {
+        let count = states_of(0).len();
+        for number in 0..count.pow(3) {
+            let mut pods = pods((0..3).map(|node| states_of(node.into()).remove(number / count.pow(node) % count)));
+            let volumes = || pods.iter().filter_map(|(_, volume)| volume.as_ref());
+            let logs = volumes().filter_map(|volume| if let Volume::Survivor(log) = volume { Some(log) } else { None });
+            let can_work = volumes().any(|volume| matches!(volume, Volume::Working { .. }))
+                || logs.clone().filter(|log| log.can_vote).count() >= 2;
+            let newest = logs.map(|log| log.last).max().filter(|_| !can_work);
+            let plan = Plan::make(&pods).ok();
+            assert_eq!(plan.as_ref().map(|plan| plan.survivor.last), newest, "{pods:?}");
+
+            let Some(plan) = plan else { continue };
+            let stopped = Survivor { can_vote: false, ..plan.survivor.clone() };
+            pods[plan.survivor.node as usize].1 = Some(Volume::Survivor(stopped));
+            pods.reverse();
+            assert_eq!(Plan::make(&pods).map(|later| later.id()), Ok(plan.id()), "{pods:?}");
+        }
+    }
+
+    #[test]
+    fn a_joint_configuration_needs_both_majorities_and_two_clusters_have_no_plan() {
+        let last = LogId::new(7, 3);
+        let make = |first| Plan::make(&pods([first, survivor(1, last, true)].map(Volume::Survivor).map(Some)));
+        let joint = Survivor { voter_sets: vec![vec![0, 1, 2], vec![0, 2, 3]], ..survivor(0, last, true) };
+        assert_eq!(make(joint).unwrap().id(), "db-0.01234567.3.7");
+        let stranger = Survivor { cluster: "other".to_owned(), ..survivor(0, last, false) };
+        assert_eq!(make(stranger), Err(NoPlan::SeveralClusters));
+    }
+
+    #[test]
+    fn a_node_retires_only_for_an_approved_successor_of_its_own_cluster() {
+        let made_from = |source: &str| pods([Some(Volume::Working { source: Some(source.to_owned()) })]);
+        assert!(is_replaced(CLUSTER, "db-0.01234567.3.7", &made_from(CLUSTER)));
+        assert!(!is_replaced(CLUSTER, "db-0.01234567.3.7", &made_from("other")));
+        for approved in ["", "true", "db-0.", "db-0.76543210.3.7"] {
+            assert!(!is_replaced(CLUSTER, approved, &made_from(CLUSTER)));
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Reads what a recovered cluster of pods begins with: the data of the chosen survivor, or a newer continuous backup.
+//!
+//! Nobody watches a pod, so it refuses where a command would warn and ask.
+
+use std::path::Path;
+
+use raftctl_archive::rules::lineage;
+use raftctl_cluster::inventory::{LifeEvent, Placement};
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::node_log;
+use raftctl_cluster::plan::remains::Remains;
+use raftctl_cluster::plan::replacement::{Consequences, NewData, Replacement};
+use raftctl_cluster::plan::witness::{self, NamedWitness, ReadWitness, voter_sets};
+use raftctl_cluster::takeover::{Takeover, Wishes, combine};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::Target;
+use raftctl_raft::LogId;
+use raftctl_storage::layout::{self, BackupConfig, NodeFile};
+use raftctl_transport::identity::Handover;
+
+use crate::Frontend;
+use crate::archives::{Archive, folders_in};
+use crate::earlier_state::{ProgramUse, handover_of, replay_archive};
+use crate::lookout::Lookout;
+use crate::manual::{complete_calls, read_state};
+
+pub struct Request<'a> {
+    /// The directory of the survivor, whose node has stopped.
+    pub directory: &'a Path,
+    pub node: &'a NodeFile,
+    /// The last entry of its log.
+    pub last: LogId,
+    pub is_damaged: bool,
+    pub archive: &'a BackupConfig,
+    pub program: Option<&'a str>,
+    /// False if all pods have answered that they have no leader.
+    pub may_still_run: bool,
+}
+
+pub struct Beginning {
+    pub backup: Backup,
+    pub is_from_archive: bool,
+    /// What must be done about the witness.
+    pub consequences: Consequences,
+}
+
+#[derive(Default)]
+struct Archived {
+    /// None unless the state is newer than that of the survivor.
+    backup: Option<Backup>,
+    handover: Option<Handover>,
+    lookout: Lookout,
+}
+
+impl Request<'_> {
+    /// Changes nothing, but may run the user's program.
+    pub fn read(&self, frontend: &dyn Frontend) -> Result<Beginning, Failure> {
+        let archived = self.read_archive(frontend).map_err(|failure| {
+            let fix = failure.fix_text();
+            failure.fix(format!("{fix}\nto give up the writes that only the archive has, set `backup.to: off`"))
+        })?;
+        let is_from_archive = archived.backup.is_some();
+        let backup = archived.backup.map_or_else(|| self.read_survivor(frontend), Ok)?;
+        if self.may_still_run {
+            let fix = "withdraw the approval of the recovery, and repair the network between the pods";
+            let lookout = archived.lookout.with_voters_of(&backup);
+            lookout.refuse_living(frontend, &[]).map_err(|failure| failure.fix(fix))?;
+        }
+        let own = handover_of(&[self.directory.to_path_buf()], self.node.cluster_id)?;
+        let takeover = Takeover::decide(combine(archived.handover.into_iter().chain(own).collect()), Wishes::default());
+        let consequences = self.consequences(frontend, &backup);
+        Ok(Beginning { backup: Backup { takeover, ..backup }, is_from_archive, consequences })
+    }
+
+    fn read_archive(&self, frontend: &dyn Frontend) -> Result<Archived, Failure> {
+        if self.archive.to.is_none() {
+            return Ok(Archived::default());
+        }
+        let folders = folders_in(self.archive, Some(&layout::identity_dir(self.directory)))?;
+        let own = folders.iter().find(|folder| folder.id == self.node.cluster_id);
+        let Some(own) = own.filter(|folder| folder.has_data || folder.problem.is_some()) else {
+            frontend.alert(&"the store has no archive of the old cluster");
+            return Ok(Archived::default());
+        };
+        let newest = lineage::last_successor(&folders, own).id;
+        if newest != own.id {
+            return Err(Failure::new(Code::NotRecovered, "another cluster has already replaced this one")
+                .cause(format!("the store has the archive of its successor {newest}"))
+                .fix("to restore that archive, erase all volumes, and set `backup.restore: auto`"));
+        }
+        let archive = Archive::of_cluster(self.archive, &own.cluster, own.id)?;
+        let lookout = Lookout::at_archive(frontend, &archive)?;
+        let mut reader = archive.reader()?;
+        // A longer log may end in an older term, so only its committed entries show that the archive has nothing new.
+        let committed = Source::at(self.directory).newest_commit().min(self.last.index);
+        let mut backup = None;
+        if reader.spans().last().is_some_and(|span| span.last > committed.0) {
+            let found =
+                replay_archive(frontend, &archive, &mut reader, Target::End, ProgramUse::RunsCalls(self.program))?;
+            found.doubts.iter().for_each(|doubt| frontend.alert(doubt));
+            backup = Some(found.into_backup()).filter(|backup| backup.loaded.meta.last > self.last);
+        }
+        Ok(Archived { backup, handover: archive.handover(frontend)?, lookout })
+    }
+
+    fn read_survivor(&self, frontend: &dyn Frontend) -> Result<Backup, Failure> {
+        let source = Source::at(self.directory);
+        let mut survivor = read_state(frontend, &source)?;
+        if let Some(lost_calls) = complete_calls(frontend, &source, self.program, &mut survivor)? {
+            frontend.alert(&lost_calls);
+        }
+        Ok(Backup::new(survivor.cluster_id, survivor.loaded))
+    }
+
+    fn consequences(&self, frontend: &dyn Frontend, backup: &Backup) -> Consequences {
+        let meta = &backup.loaded.meta;
+        let witnesses = node_log::witnesses(self.directory, backup.cluster_id, &meta.config, self.is_damaged);
+        let read = |named: NamedWitness| ReadWitness { found: frontend.read_witness(&named), named };
+        let remains = Remains { witnesses: witnesses.into_iter().map(read).collect(), ..Remains::default() };
+        let voter_sets = &voter_sets(&meta.config);
+        let source = witness::Source { node: Some(self.node.id), last: meta.last, can_vote: false, voter_sets };
+        let recovery = Replacement {
+            old_id: Some(backup.cluster_id),
+            remains: Some(&remains),
+            data: NewData::Survivor(source),
+            ..Replacement::new(LifeEvent::Recover, Placement::Pods)
+        };
+        recovery.consequences()
+    }
+}
