@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_system::process::start_of;
 use raftctl_transport::identity::Handover;
@@ -40,6 +40,9 @@ pub struct Waiting {
     /// What the peers with data have handed over, so that a backup of their cluster becomes its successor.
     #[serde(default)]
     pub handovers: Vec<Handover>,
+    /// The next step, if the reason has one.
+    #[serde(default)]
+    pub fix: Option<String>,
 }
 
 /// A member that runs while peers are in another cluster.
@@ -114,6 +117,6 @@ impl Waiting {
         }
         Failure::new(Code::WaitsForPeers, format!("{} of {} has no data, and waits", self.name, self.cluster))
             .cause(self.reason.clone())
-            .fix(raftctl("explain").with(Code::WaitsForPeers))
+            .fix(self.fix.clone().map_or_else(|| raftctl("explain").with(Code::WaitsForPeers).into(), Advice::from))
     }
 }

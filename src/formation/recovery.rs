@@ -88,6 +88,11 @@ impl Plan {
         Ok(Plan { pod: pod.clone(), survivor: best.clone(), has_silent_pods })
     }
 
+    /// Whether this pod may create the new cluster. It may have begun with an earlier plan that is still approved.
+    pub fn is_approved_for(&self, pod: &str, approved: &[String]) -> bool {
+        self.pod == pod && approved.contains(&self.id())
+    }
+
     /// `POD.CLUSTER.TERM.INDEX`
     pub fn id(&self) -> String {
         let Survivor { cluster, last, .. } = &self.survivor;
@@ -157,7 +162,10 @@ mod tests {
         let last = LogId::new(7, 3);
         let make = |first| Plan::make(&pods([first, survivor(1, last, true)].map(Volume::Survivor).map(Some)));
         let joint = Survivor { voter_sets: vec![vec![0, 1, 2], vec![0, 2, 3]], ..survivor(0, last, true) };
-        assert_eq!(make(joint).unwrap().id(), "db-0.01234567.3.7");
+        let plan = make(joint).unwrap();
+        let approved = ["db-1.01234567.3.7", "db-0.01234567.3.7"].map(str::to_owned);
+        assert!(plan.is_approved_for("db-0", &approved));
+        assert!(!plan.is_approved_for("db-1", &approved) && !plan.is_approved_for("db-0", &approved[..1]));
         let stranger = Survivor { cluster: "other".to_owned(), ..survivor(0, last, false) };
         assert_eq!(make(stranger), Err(NoPlan::SeveralClusters));
     }

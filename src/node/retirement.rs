@@ -25,10 +25,14 @@ impl EventLoop {
     pub(crate) fn retire(&mut self, by: ClusterId, address: SocketAddr, replaced: Replaced) {
         let core = self.replica.core();
         let name = self.name_of(core.id());
+        let mut directory = self.facts.data_dir.trim_end_matches("/data").to_owned();
+        if self.facts.secret.is_some() {
+            // Such a node moves its data there, and joins the successor.
+            directory += &format!(".removed.{:.8}", replaced.cluster_id.to_string());
+        }
         let writes = match first_missing(replaced.kept(), core.last(), |index| core.term_at(index)) {
             Some(first) => format!(
-                "{name} may have writes that it lacks; to list them: raftctl log show {} --index {first}..",
-                self.facts.data_dir.trim_end_matches("/data")
+                "{name} may have writes that it lacks; to list them: raftctl log show {directory} --index {first}.."
             ),
             None => format!("it has all writes of {name}"),
         };

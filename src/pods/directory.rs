@@ -77,8 +77,11 @@ pub(crate) fn clear_former(directory: &Path) -> std::io::Result<Option<PathBuf>>
             place::remove_directory(&aside).map(|()| None)
         }
         // It may have writes that the cluster lacks, as after a restore.
-        _ => {
-            let kept = aside.with_added_extension(format!("{:08x}", rand::random::<u32>()));
+        cluster => {
+            // A node that retires names this place in its advice.
+            let named = cluster.map(|id| aside.with_added_extension(format!("{:.8}", id.to_string())));
+            let random = || aside.with_added_extension(format!("{:08x}", rand::random::<u32>()));
+            let kept = named.filter(|place| !place.exists()).unwrap_or_else(random);
             fs::rename(&aside, &kept).map(|()| Some(kept))
         }
     }

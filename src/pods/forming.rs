@@ -39,8 +39,8 @@ pub trait DataSource {
     /// Creates a cluster whose only member is this node, with the data that `prepare` has read.
     fn create(&self) -> Result<(), Failure>;
 
-    /// Creates such a cluster from the survivor in `directory`.
-    fn recover(&self, directory: &Path, plan: &Plan) -> Result<(), Failure>;
+    /// Creates such a cluster from the survivor in `directory`. `handovers` are those of its peers.
+    fn recover(&self, directory: &Path, plan: &Plan, handovers: &[Handover]) -> Result<(), Failure>;
 
     fn join(&self, token: &Token) -> Result<(), Failure>;
 
@@ -127,6 +127,7 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
         } else if aside.exists() {
             text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
         }
+        note.fix = reason.fix.is_some().then(|| reason.fix_text());
         note.write(&text, has_other_cluster, asked_ms);
         if reported.as_ref().is_none_or(|(before, at)| *before != text || at.elapsed() > REMINDER_INTERVAL) {
             source.report_wait(text.trim_end_matches(": "), reason.fix);
@@ -144,18 +145,21 @@ pub struct WaitingNote<'a> {
     has_warned: bool,
     is_damaged: bool,
     handovers: Vec<Handover>,
+    fix: Option<String>,
 }
 
 impl<'a> WaitingNote<'a> {
     fn new(pod: &'a Pod) -> WaitingNote<'a> {
-        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: false, handovers: Vec::new() };
+        let mut note =
+            WaitingNote { pod, file: None, has_warned: false, is_damaged: false, handovers: Vec::new(), fix: None };
         note.write("It is asking its peers", false, 0);
         note
     }
 
     /// The note of a node that cannot start with its data.
     pub fn of_damage(pod: &'a Pod, failure: &Failure) -> WaitingNote<'a> {
-        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: true, handovers: Vec::new() };
+        let mut note =
+            WaitingNote { pod, file: None, has_warned: false, is_damaged: true, handovers: Vec::new(), fix: None };
         note.write(failure.cause.as_deref().unwrap_or(&failure.what), false, 0);
         note
     }
@@ -171,6 +175,7 @@ impl<'a> WaitingNote<'a> {
             asked_ms,
             is_damaged: self.is_damaged,
             handovers: self.handovers.clone(),
+            fix: self.fix.clone(),
         };
         let written = self.pod.home.clone().and_then(|home| waiting.note(&home, &mut self.file));
         if let Err(failure) = written
@@ -239,7 +244,7 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
     })
 }
 
-fn handovers(group: &Group) -> Result<Vec<Handover>, Failure> {
+pub(crate) fn handovers(group: &Group) -> Result<Vec<Handover>, Failure> {
     let replies = ask(group, &group.others().unwrap_or_default(), &Question::Handover)?;
     Ok(replies
         .into_iter()

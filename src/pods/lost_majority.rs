@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::plan::witness::voter_sets;
+use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::{Code, Failure, with_sources};
 use raftctl_formation::recovery::{NoPlan, Plan, PodVolume, Survivor, Volume, chosen_pod, is_replaced};
 use raftctl_inspect::log::Source;
@@ -21,7 +22,7 @@ use raftctl_transport::identity::Origin;
 
 use crate::admin::{has_leader, is_alive, is_damaged};
 use crate::directory::{former, is_member, why_unusable};
-use crate::forming::DataSource;
+use crate::forming::{DataSource, handovers};
 use crate::group::{Question, Reply, ask, has_ca_key};
 use crate::kubernetes::{RECOVERY_ANNOTATION, StatefulSet};
 use crate::{Event, Pod, stop_process};
@@ -66,7 +67,9 @@ impl MajorityWatch {
             return retire(pod, id, &format!("the recovery {id} has replaced its cluster"));
         }
         match Plan::make(&pods) {
-            Ok(plan) if !approved.contains(&plan.id()) => Err(proposal(&plan, &pods, set, &approved)),
+            Ok(plan) if !approved.contains(&plan.id()) => {
+                Err(proposal(&plan, &pods, set, pod.group.file.as_ref(), &approved))
+            }
             Ok(plan) if plan.pod == pod.group.name && has_joined(directory) => retire(pod, &plan.id(), NOTE_OF_CHOSEN),
             Err(NoPlan::SeveralClusters) => Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery")
                 .cause("the pods have the data of different clusters; see docs/emergencies/lost-quorum-containers.md")),
@@ -84,14 +87,15 @@ pub(crate) fn recover_if_chosen(pod: &Pod, source: &dyn DataSource) -> Result<bo
         return Ok(false);
     }
     let own = volume(pod);
-    let is_approved = |plan: &Plan| approved.contains(&plan.id());
+    let is_approved = |plan: &Plan| plan.is_approved_for(&pod.group.name, &approved);
     let approved_plan = || Ok(Plan::make(&with_peers(pod, own.clone())?).ok().filter(is_approved));
     // An outdated approval must not keep the peers from making their plan.
     if approved_plan()?.is_none() {
         return Ok(false);
     }
     IS_RECOVERING.store(true, Ordering::SeqCst);
-    let result = approved_plan().and_then(|plan| plan.map(|plan| source.recover(&aside, &plan)).transpose());
+    let result = approved_plan()
+        .and_then(|plan| plan.map(|plan| source.recover(&aside, &plan, &handovers(&pod.group)?)).transpose());
     IS_RECOVERING.store(false, Ordering::SeqCst);
     result.map(|created| created.is_some()).inspect_err(|_| std::thread::sleep(RETRY_PAUSE))
 }
@@ -162,14 +166,17 @@ fn retire(pod: &Pod, plan: &str, note: &str) -> Result<(), Failure> {
     stop_process()
 }
 
-fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, approved: &[String]) -> Failure {
+fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, file: Option<&Spec>, approved: &[String]) -> Failure {
     let id = plan.id();
     let mut lines = vec!["if you can, bring back the missing pods or volumes".to_owned()];
     lines.extend(pods.iter().map(|(name, volume)| format!("  {name}: {}", describe(volume.as_ref()))));
-    lines.push(format!(
-        "a recovery continues from {}, or from the continuous backup if that is newer; all later writes are lost",
-        plan.pod
-    ));
+    let has_archive = file.is_some_and(|file| file.common.backup.to.is_some());
+    let archive = if has_archive { ", or from the continuous backup if that is newer" } else { "" };
+    lines.push(format!("a recovery continues from {}{archive}; all later writes are lost", plan.pod));
+    if file.is_some_and(|file| file.witness.is_some()) {
+        lines.push("the witness may have let a missing pod accept writes alone".to_owned());
+        lines.push("a recovery closes the witness, so give `witness` a new address afterwards".to_owned());
+    }
     if !plan.survivor.has_ca_key {
         lines.push(format!("{} has no CA key, so the clients may need new identities", plan.pod));
     }

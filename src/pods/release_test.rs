@@ -70,6 +70,10 @@ fn check(pod: &Pod) -> Result<String, Failure> {
             return Err(State::Healthy.not_reached(&report));
         }
         check_dangers(&report)?;
+        if report.witness.is_none() && group.file.as_ref().is_some_and(|file| file.witness.is_some()) {
+            return Err(Failure::new(Code::StateNotReached, "the cluster lacks the witness of its file")
+                .cause("a recovered or restored cluster needs a new address in `witness`"));
+        }
         group.set.iter().try_for_each(|set| client_secrets::verify(pod, set, &options))?;
     }
     Ok(file.cluster_id.to_string())

@@ -95,6 +95,7 @@ mod tests {
                 asked_ms,
                 is_damaged: false,
                 handovers: Vec::new(),
+                fix: None,
             };
             let mut note = None;
             waiting.note(home.path(), &mut note).unwrap();

@@ -52,7 +52,10 @@ const HELLO_REFUSED: &str = "the TLS handshake failed; either a load balancer ad
 /// another node for each.
 #[derive(Clone)]
 pub struct Dialer {
-    own: Credentials,
+    /// The identity that the caller knows.
+    first: Arc<Identity>,
+    /// Each renewal follows the one before it, because only that one may have met the newest successor.
+    own: Arc<Mutex<Credentials>>,
     /// The cluster to which the ids of the wanted nodes belong.
     expected: Arc<Mutex<ClusterId>>,
     is_quic_only: bool,
@@ -92,7 +95,9 @@ struct Attempt<'a> {
 impl Dialer {
     pub fn new(identity: Identity) -> Result<Dialer, BindError> {
         let expected = Arc::new(Mutex::new(identity.serving_cluster()));
-        Ok(Dialer { own: Credentials::new(identity)?, expected, is_quic_only: false, has_used_quic: Arc::default() })
+        let first = Arc::new(identity.clone());
+        let own = Arc::new(Mutex::new(Credentials::new(identity)?));
+        Ok(Dialer { first, own, expected, is_quic_only: false, has_used_quic: Arc::default() })
     }
 
     /// The cluster whose node ids `dial` takes. At a node of any other successor, it returns that node's connection.
@@ -148,7 +153,7 @@ impl Dialer {
         let first = Attempt { alpn: RELAY_OFFER, ..self.attempt(&own, cluster, found[0], (deadline, timeout)) };
         let (outer, attempt) = self.secure_any(&found, first).boxed().await?;
         let facts = outer.certificate().ok().flatten();
-        self.own.identity.note_node(|| facts.clone());
+        self.first.note_node(|| facts.clone());
         let node = match facts.map(|facts| facts.name) {
             // A successor has other ids, so the relay ends at its own node.
             Some(PeerName { cluster, subject: Subject::Node(own) }) if cluster != attempt.expected => own,
@@ -159,7 +164,7 @@ impl Dialer {
         let inner = async {
             let Some(pipe) = relay::request(outer, node).await else { return Ok(None) };
             let inner = Attempt { alpn: &[CLIENT_ALPN], ..attempt }.secure_pipe(pipe).await?;
-            self.own.identity.note_node(|| inner.certificate().ok().flatten());
+            self.first.note_node(|| inner.certificate().ok().flatten());
             attempt.greet(inner, Some(node)).await.map(Some)
         };
         attempt.in_time(inner.boxed()).await
@@ -179,7 +184,7 @@ impl Dialer {
         while !found.is_empty() {
             let (secured, attempt) =
                 self.secure_any(found, first).await.map_err(|error| failure.take().unwrap_or(error))?;
-            self.own.identity.note_node(|| secured.certificate().ok().flatten());
+            self.first.note_node(|| secured.certificate().ok().flatten());
             match attempt.in_time(attempt.greet(secured, node)).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => failure = failure.filter(DialError::is_denied).or(Some(error)),
@@ -198,8 +203,11 @@ impl Dialer {
     }
 
     fn current(&self) -> Credentials {
-        let renewed = self.own.identity.successor(jiff::Timestamp::now()).and_then(|next| Credentials::new(next).ok());
-        renewed.unwrap_or_else(|| self.own.clone())
+        let mut own = self.own.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(Ok(renewed)) = own.identity.successor(jiff::Timestamp::now()).map(Credentials::new) {
+            *own = renewed;
+        }
+        own.clone()
     }
 
     fn attempt<'a>(
@@ -209,7 +217,7 @@ impl Dialer {
         address: SocketAddr,
         (deadline, timeout): (Instant, Duration),
     ) -> Attempt<'a> {
-        let named = if cluster == self.own.identity.cluster() { own.identity.cluster() } else { cluster };
+        let named = if cluster == self.first.cluster() { own.identity.cluster() } else { cluster };
         Attempt { own, alpn: &[CLIENT_ALPN], cluster, named, expected: self.expected(), address, deadline, timeout }
     }
 

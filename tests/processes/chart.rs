@@ -164,6 +164,7 @@ fn the_chart_names_the_value_that_is_wrong() {
         (PLAIN, "memory=512m", "memory"),
         (PLAIN, "memory=2Mi", "memory"),
         (PLAIN, "storageSize=0Gi", "storageSize"),
+        (PLAIN, "service.externalTrafficPolicy=Local", "ClusterIP"),
         (PLAIN, "replicas=5", "replicas"),
         (PLAIN, "config.etcd=0.0.0.0:7101", "`etcd`"),
         (PLAIN, "serviceAccount.create=false", "serviceAccount.name"),
@@ -183,7 +184,7 @@ fn an_image_is_enough_and_names_follow_the_release() {
     if !has_helm() {
         return;
     }
-    assert_eq!(file_of(&with_values("")), "cluster: demo\nnodes: 3\n");
+    assert_eq!(file_of(&with_values("")), "clients: {}\ncluster: demo\nnodes: 3\n");
     let parent = "{apiVersion: v2, name: p, version: 1.0.0, dependencies: [{name: raftctl, version: '*'}, \
         {name: raftctl, version: '*', alias: db}, {name: raftctl, version: '*', alias: own}]}";
     let line = format!(
@@ -233,7 +234,7 @@ fn a_release_of_the_last_chart_keeps_its_objects_ports_and_immutable_fields() {
     let ports = new["Service/demo-client"]["spec"]["ports"].as_array().unwrap();
     let of_etcd = ports.iter().filter(|port| port["targetPort"] == "etcd").filter_map(|port| port["port"].as_u64());
     assert_eq!(of_etcd.collect::<Vec<_>>(), [2379, 2400]);
-    assert_eq!(variable(pod_of(&new), "RAFTCTL_NODE_ETCD"), ["0.0.0.0:2400"]);
+    assert_eq!(variable(pod_of(&new), "RAFTCTL_NODE_ETCD"), ["0.0.0.0:2379"]);
 }
 
 #[test]

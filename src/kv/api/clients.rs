@@ -97,8 +97,9 @@ impl KnownClient {
         let is_idle = old.connected_ms.is_none_or(|ms| ms / 1_000 + REPLACED_KEPT_S < now_s.unsigned_abs());
         // The next connection reads the Secret again. But many programs read the CA only at their start.
         let shares_secret = self.managed && old.managed;
+        let was_due = now_s >= old.issued_s.midpoint(old.expires_s);
         let has_same_rights = (&self.role, &self.prefixes, self.backups) == (&old.role, &old.prefixes, old.backups);
-        let has_moved = shares_secret && (is_idle || self.issuer == old.issuer)
+        let has_moved = shares_secret && (is_idle || was_due || self.issuer == old.issuer)
             || has_same_rights && (renewed_ms >= old.connected_ms || is_idle && self.connected_ms >= old.connected_ms);
         self.name == old.name && (age(self), &self.serial) > (age(old), &old.serial) && has_moved
     }
@@ -191,10 +192,12 @@ mod tests {
 
     #[test]
     fn a_secret_lists_only_its_newest_certificate_of_each_ca() {
-        let [old, new] = [0, 80].map(|day| KnownClient { managed: true, ..certificate(day, Some(85)) });
+        let [old, new] = [70, 80].map(|day| KnownClient { managed: true, ..certificate(day, Some(85)) });
         assert_eq!(serials(&[new.clone(), old.clone()]), ["80"]);
-        assert_eq!(serials(&[new, KnownClient { issuer: "former".to_owned(), ..old.clone() }]), ["0", "80"]);
-        let short = KnownClient { expires_s: 600, ..old };
+        let of_former_ca = KnownClient { issuer: "former".to_owned(), ..old.clone() };
+        assert_eq!(serials(&[new.clone(), of_former_ca.clone()]), ["70", "80"]);
+        assert_eq!(serials(&[new, KnownClient { issued_s: 0, ..of_former_ca }]), ["80"]);
+        let short = KnownClient { issued_s: 0, expires_s: 600, ..old };
         assert!(!short.expires_soon(390) && short.expires_soon(410));
     }
 

@@ -65,7 +65,11 @@ pub(crate) fn complete_calls(
 }
 
 /// Closes the witnesses that were read, and returns whether none is open now. `on_failure` gets an address and a cause.
-pub fn close_witnesses(frontend: &dyn Frontend, consequences: &Consequences, on_failure: impl Fn(&str, &str)) -> bool {
+pub(crate) fn close_witnesses(
+    frontend: &dyn Frontend,
+    consequences: &Consequences,
+    on_failure: impl Fn(&str, &str),
+) -> bool {
     let is_left_open = |question: &Question| matches!(question, Question::LeaveWitnessOpen { .. });
     let mut are_closed = !consequences.questions.iter().any(is_left_open);
     for action in &consequences.actions {

@@ -239,11 +239,13 @@ impl Identity {
         let is_renewable = self.facts.renewable_since_s.is_some();
         let directory = self.directory.as_deref().filter(|_| is_ending || is_renewable || self.facts.is_managed)?;
         let next = Identity::load(directory).ok()?;
+        if next.facts.is_managed {
+            // It may replace a revoked one, have another role, or come from a successor that this client has not met.
+            return (next.facts != self.facts).then_some(next);
+        }
         let is_better = is_ending && next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
         let is_same_cluster = [self.cluster(), self.serving_cluster()].contains(&next.cluster());
-        // The cluster also replaces a certificate that was revoked, and the next one may have another role.
-        let is_replacement = next.facts.is_managed || next.subject() == self.subject() && is_better;
-        (is_same_cluster && is_replacement).then_some(next)
+        (next.subject() == self.subject() && is_same_cluster && is_better).then_some(next)
     }
 
     /// Whether this identity is renewable, and has connected to a node whose certificate is from a newer CA.
@@ -428,14 +430,14 @@ mod tests {
     fn a_running_client_takes_the_new_identity_in_its_secret() {
         let folder = tempfile::tempdir().unwrap();
         let directory = folder.path().join("identity");
-        let authority = authority();
-        let fill = |role| {
+        let fill = |role, cluster| {
+            let authority = Authority::create("demo", ClusterId(cluster)).unwrap();
             let rights = Rights::in_certificate(authority.issue_client(role, "shop").unwrap().facts()).unwrap();
             authority.issue_managed("shop", &rights, 86_400).unwrap().save(&directory).unwrap();
             Identity::load(&directory).unwrap()
         };
-        let first = fill(ClientRole::Reader);
-        let second = fill(ClientRole::Client);
+        let first = fill(ClientRole::Reader, 1);
+        let second = fill(ClientRole::Client, 2);
         assert_eq!(first.successor(jiff::Timestamp::now()).unwrap().facts(), second.facts());
     }
 

@@ -75,7 +75,7 @@ securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true,
   {{- $hosts := list (print $cluster.name "-client") $service (print $service ".svc") (print $service ".svc.cluster.local") "localhost" "127.0.0.1" }}
   {{- $ownHosts := regexSplit "[ ,]+" ($cluster.settings.etcd_name | default list | join ",") -1 }}
 - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
-- {name: RAFTCTL_NODE_ETCD, value: "0.0.0.0:{{ $cluster.etcdPodPort }}"}
+- {name: RAFTCTL_NODE_ETCD, value: "0.0.0.0:2379"}
 - {name: RAFTCTL_NODE_ETCD_NAME, value: {{ without (concat $hosts $ownHosts) "" "off" | join "," | quote }} }
 {{- else }}
 - {name: RAFTCTL_NODE_ETCD, value: "off"}

@@ -28,6 +28,8 @@
     {{- $name = printf "%s-%s" $name (lower .Chart.Name | replace "_" "-") -}}
   {{- end -}}
   {{- $settings := mergeOverwrite (dict "cluster" $name "nodes" 3) $given -}}
+  {{- /* Otherwise the last client would keep its access when it is deleted from the values. */ -}}
+  {{- if not (or $file $settings.clients) }}{{ $_ := set $settings "clients" dict }}{{ end -}}
   {{- if ne (toJson $settings) (toJson $file) -}}
     {{- $text = printf "%s\n" (toYaml $settings) -}}
   {{- end -}}
@@ -59,7 +61,7 @@
   {{- /* Kubernetes does not replace pods that wait for data, so `backup.restore` changes within their ConfigMap. */ -}}
   {{- $version := list (include "raftctl.image" .) (omit $restarting "backup") (omit ($settings.backup | default dict) "restore") -}}
 
-  {{- /* All pods have one template, so the first address decides. */ -}}
+  {{- /* The Service has one port for all pods, so the first address decides. */ -}}
   {{- $etcdPort := 0 -}}
   {{- range prepend $nodes $settings -}}
     {{- if and (not $etcdPort) .etcd (ne (toString .etcd) "off") -}}
@@ -67,13 +69,12 @@
     {{- end -}}
   {{- end -}}
 
-  {{- /* The pods do not run as root, so only the Service can have a privileged port. */ -}}
   {{- dict "name" $name "text" $text "given" $given "settings" $settings "count" $count
       "checksum" (toJson $restarting | sha256sum | trunc 16)
       "configMap" (printf "%s-%s" $name (toJson $version | sha256sum | trunc 10))
       "account" ((.Values.serviceAccount).name | default $name)
       "peersSecret" (.Values.existingSecret | default (printf "%s-peers" $name))
-      "etcdPort" $etcdPort "etcdPodPort" (lt $etcdPort 1024 | ternary 2379 $etcdPort) | toJson -}}
+      "etcdPort" $etcdPort | toJson -}}
 {{- end -}}
 
 {{/* The Secrets that the leader fills, as a JSON list. Those without `client` get only the CA certificate. */}}

@@ -16,8 +16,10 @@
     {{- end }}
     {{- $configMap := dig "annotations" "raftctl/config-map" .metadata.name .spec.template.metadata }}
     {{- $file := lookup "v1" "ConfigMap" $.Release.Namespace $configMap | dig "data" "cluster.yaml" "{}" | fromYaml }}
-    {{- if and (omit $file "cluster" "nodes") (not $cluster.given) }}
+    {{- if and (omit $file "cluster" "nodes" | values | compact) (not $cluster.given) }}
       {{- fail "this release has settings, but the values have neither config nor clusterFile; repeat the values of the release, or set config.nodes to drop the settings" }}
+    {{- else if and $file.clients (not (hasKey $cluster.settings "clients")) }}
+      {{- fail "this release has clients, but the settings have no `clients`, so those would keep their access; to remove all, set `clients: {}`" }}
     {{- end }}
 
     {{- $claim := (first .spec.volumeClaimTemplates).spec }}
@@ -31,6 +33,10 @@
     {{- $manager := include "raftctl.otherManager" (dict "root" $ "set" . "field" "replicas") }}
     {{- if and $isScaled $manager (not $.Values.forceConflicts) }}
       {{- fail (printf "%s has scaled the StatefulSet to %v replicas, so Kubernetes would refuse %v from Helm; add --force-conflicts --set forceConflicts=true" $manager .spec.replicas $cluster.count) }}
+    {{- end }}
+    {{- $manager = include "raftctl.otherManager" (dict "root" $ "set" . "field" "image") }}
+    {{- if and (ne (first .spec.template.spec.containers).image (include "raftctl.image" $)) $manager (not $.Values.forceConflicts) }}
+      {{- fail (printf "%s has set the image, so Kubernetes would refuse another one from Helm; add --force-conflicts --set forceConflicts=true" $manager) }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -11,6 +11,13 @@
 {{- if and (eq (toString (.Values.serviceAccount).create) "false") (not (.Values.serviceAccount).name) }}
   {{- fail "serviceAccount.create is false, so set serviceAccount.name" }}
 {{- end }}
+{{- $type := (.Values.service).type | default "ClusterIP" }}
+{{- range $key, $value := .Values.service }}
+  {{- $needsBalancer := and (has $key (list "loadBalancerClass" "loadBalancerSourceRanges")) (ne $type "LoadBalancer") }}
+  {{- if and $value (or $needsBalancer (and (eq $key "externalTrafficPolicy") (eq $type "ClusterIP"))) }}
+    {{- fail (printf "Kubernetes refuses service.%s with the type %s" $key $type) }}
+  {{- end }}
+{{- end }}
 
 {{- if or (has (int $cluster.etcdPort) (list 7101 7180)) (gt (int $cluster.etcdPort) 65535) }}
   {{- fail "`etcd` needs a port up to 65535 other than 7101 and 7180, such as 2379" }}

@@ -74,7 +74,7 @@ spec:
             - {name: raft-tcp, containerPort: 7101, protocol: TCP}
             - {name: http, containerPort: 7180, protocol: TCP}
             {{- if $cluster.etcdPort }}
-            - {name: etcd, containerPort: {{ $cluster.etcdPodPort }}, protocol: TCP}
+            - {name: etcd, containerPort: 2379, protocol: TCP}
             {{- end }}
           resources: {{ include "raftctl.resources" . }}
           # A node without data first waits for its peers, and downloads a snapshot.

@@ -22,9 +22,9 @@ use raftctl_pods::forming::{self, DataSource, Plan, REMINDER_INTERVAL, WaitingNo
 use raftctl_pods::group::Group;
 use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop, release_test};
 use raftctl_recovery::archives::{folders_in, refuse_history};
-use raftctl_recovery::manual::close_witnesses;
 use raftctl_recovery::of_pod;
 use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::Handover;
 use rustix::process::Signal;
 
 use super::{Args, group};
@@ -209,7 +209,7 @@ impl DataSource for NewNode<'_> {
         Ok(())
     }
 
-    fn recover(&self, directory: &Path, plan: &Plan) -> Result<(), Failure> {
+    fn recover(&self, directory: &Path, plan: &Plan, handovers: &[Handover]) -> Result<(), Failure> {
         let Group { cluster, name, file, .. } = self.group;
         let context = self.context;
         let request = of_pod::Request {
@@ -219,13 +219,15 @@ impl DataSource for NewNode<'_> {
             is_damaged: plan.survivor.is_damaged,
             archive: &file.as_ref().map(Spec::backup).unwrap_or_default(),
             program: file.as_ref().and_then(|file| Some(file.common.program.as_ref()?.command.as_str())),
-            may_still_run: plan.has_silent_pods,
+            has_silent_pods: plan.has_silent_pods,
+            handovers,
         };
         let of_pod::Beginning { backup, is_from_archive, consequences } = request.read(context)?;
         Findings::default().add_takeover(context, cluster, &backup.takeover, Some(&backup));
         warn_of_witnesses(context, &consequences.questions).iter().for_each(|step| context.printer.note(step));
         // Once the new node exists, a restart would not come back here.
-        close_witnesses(context, &consequences, |address, cause| warn_of_open_witness(context, address, cause));
+        request
+            .close_witnesses(context, &consequences, |address, cause| warn_of_open_witness(context, address, cause))?;
         self.create_with(Some(&backup))?;
         let source = if is_from_archive { "the continuous backup" } else { "its own data" };
         let keys = counted(backup.loaded.image.map().len(), "key");

@@ -57,7 +57,15 @@ fn an_application_outlives_its_namespace_its_majority_and_its_certificate() {
     reader.ok("helm template shop shop -f key.yaml --no-hooks | kubectl apply -f -");
     assert_eq!(reader.ok(CERTIFICATE), certificate, "a sync keeps the Secret");
 
-    reader.ok("kubectl logs -f web >first.log & kubectl delete namespace shop && wait");
+    reader.ok("kubectl logs -f web >first.log & kubectl delete namespace shop --wait=false && wait");
+    // If the pods stop slowly, only a change makes Kubernetes look at the namespace again soon.
+    wait_until("the namespace is gone", || {
+        reader
+            .run("sleep 3; kubectl annotate --overwrite namespace shop checked=$SECONDS")
+            .0
+            .concat()
+            .contains("NotFound")
+    });
     let began = Instant::now();
     reader.ok(INSTALL);
     let written = wait_for_writes(reader, 1);
