@@ -14,6 +14,7 @@ use raftctl_observe::client_meter::Protocol;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
+use crate::gzip;
 use crate::http::{self, Body, Connection};
 use crate::limits::ROOM_WAIT_MAX;
 use crate::requests::Requests;
@@ -46,6 +47,7 @@ pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Res
             connection.service.meter.count_error(failure.code.word());
             let mut response = Response::new(Body::short(Bytes::new()));
             *response.headers_mut() = status(Some(&failure));
+            response.headers_mut().insert("grpc-accept-encoding", HeaderValue::from_static("gzip"));
             response
         }
     };
@@ -66,7 +68,7 @@ async fn answer(
     request: Request<Incoming>,
     metered: &mut Option<MeteredCall>,
 ) -> Result<Body, Failure> {
-    let Connection { service, caller, progress, new_calls, wrote_in } = connection;
+    let Connection { service, caller, progress, new_calls, wrote_in, .. } = connection;
     if request.version() != Version::HTTP_2 {
         return Err(Failure::garbled("gRPC needs HTTP/2"));
     }
@@ -88,9 +90,13 @@ async fn answer(
     if needs_leader {
         Box::pin(service.check_leader()).await?;
     }
-    let message =
-        timeout_at(deadline, http::read(body, login.request_bytes_max(REQUEST_BYTES_MAX) + PREFIX_BYTES)).await;
-    let message = message.map_err(|_| Failure::TIMED_OUT)?.ok_or(Failure::TOO_LARGE)?;
+    let bytes_max = login.request_bytes_max(REQUEST_BYTES_MAX);
+    let message = timeout_at(deadline, http::read(body, bytes_max + PREFIX_BYTES)).await;
+    let mut message = message.map_err(|_| Failure::TIMED_OUT)?.ok_or(Failure::TOO_LARGE)?;
+    if gzip::is_compressed(&message) {
+        let inflated = Box::pin(timeout_at(deadline, service.inflate(message, bytes_max)));
+        message = inflated.await.unwrap_or(Err(Failure::TIMED_OUT))?;
+    }
     let mut reserved = None;
     loop {
         match service.call(Call { path, deadline, right: caller_right, login: &login }, message.clone()).await? {
@@ -127,24 +133,27 @@ pub fn status(failure: Option<&Failure>) -> HeaderMap {
 /// # Errors
 /// The request is not a message of this kind, or it is compressed.
 pub fn decode<M: Message + Default>(request: Bytes) -> Result<M, Failure> {
-    let length = message_length(&request)?.ok_or_else(|| Failure::garbled("the request has no message"))?;
-    if request.len() != PREFIX_BYTES + length {
-        return Err(Failure::garbled("the length of the message is wrong"));
+    check_length(&request)?;
+    if request[0] != 0 {
+        return Err(gzip::unknown_compression());
     }
     M::decode(request.slice(PREFIX_BYTES..)).map_err(|error| Failure::garbled(&error.to_string()))
 }
 
-/// The length of a message, from its prefix; none when the prefix is not complete yet.
-pub fn message_length(bytes: &[u8]) -> Result<Option<usize>, Failure> {
-    let Some((is_compressed, length)) = bytes.split_first_chunk::<PREFIX_BYTES>().map(|(prefix, _)| prefix.split_at(1))
-    else {
-        return Ok(None);
-    };
-    if is_compressed != [0] {
-        return Err(Failure::missing("compressed requests are not supported"));
+/// # Errors
+/// The request is not exactly one message with its prefix.
+pub fn check_length(request: &[u8]) -> Result<(), Failure> {
+    let length = message_length(request).ok_or_else(|| Failure::garbled("the request has no message"))?;
+    if request.len() != PREFIX_BYTES + length {
+        return Err(Failure::garbled("the length of the message is wrong"));
     }
-    let length = u32::from_be_bytes(length.try_into().expect("four bytes are four bytes"));
-    Ok(Some(length as usize))
+    Ok(())
+}
+
+/// The length of a message, from its prefix; none when the prefix is not complete yet.
+pub fn message_length(bytes: &[u8]) -> Option<usize> {
+    let [_, length @ ..] = *bytes.first_chunk::<PREFIX_BYTES>()?;
+    Some(u32::from_be_bytes(length) as usize)
 }
 
 /// Encodes a message with its prefix.

@@ -14,17 +14,19 @@ use hyper::{Method, Request, Response, StatusCode};
 use raftctl_etcd_protocol::{CLUSTER_VERSION, Failure, Shape, VERSION};
 use raftctl_kv::api::Consistency;
 use raftctl_kv::state_machine::Need;
-use raftctl_node::Page;
+use raftctl_node::{Page, Reply};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 use crate::access::Caller;
 use crate::calls::NewCalls;
 use crate::progress::{OpenRequest, Progress, Unread};
 use crate::service::Service;
-use crate::{grpc, json, plain};
+use crate::streams::Stream;
+use crate::websocket::{self, Handshake};
+use crate::{grpc, health, json, plain};
 
-/// Pages that only show whether a node is healthy. Load balancers may request them under any host name.
-const OPEN_PAGES: [&str; 5] = ["/version", "/health", "/livez", "/healthz", "/readyz"];
+/// Pages that only show whether a node is healthy, like those of `health`. Load balancers may use any host name.
+const OPEN_PAGES: [&str; 3] = ["/version", "/health", "/healthz"];
 
 /// Size of the parts in which a long answer is sent, so that `Progress` sees whether the client takes them.
 const PART_BYTES_MAX: usize = 256 * 1024;
@@ -172,6 +174,8 @@ pub struct Connection {
     pub new_calls: NewCalls,
     /// For `EtcdMeter::note_writer`.
     pub wrote_in: AtomicU64,
+    /// Takes the WebSocket that the connection becomes after its last HTTP response.
+    pub websocket: websocket::Slot,
 }
 
 /// Answers any request.
@@ -191,30 +195,36 @@ pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Res
 async fn respond_plainly(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
     let Connection { service, caller, .. } = connection;
     let path = request.uri().path();
+    let checks = health::checks_of(path);
+    let is_open = checks.is_some() || OPEN_PAGES.contains(&path);
     if let Err(suspicion) = caller.check_sender(&request)
-        && !OPEN_PAGES.contains(&path)
+        && !is_open
     {
         return page(StatusCode::FORBIDDEN, "text/plain", format!("{suspicion}\n"));
     }
     if let Some(method) = json::method(path) {
-        return match *request.method() {
-            Method::POST => json::respond(connection, method, request).await,
-            _ => not_allowed("POST"),
-        };
+        let handshake = Stream::of(method).and_then(|_| Handshake::of(&request));
+        if handshake.is_none() && request.method() != Method::POST {
+            return not_allowed("POST");
+        }
+        return json::respond(connection, method, request, handshake).await;
     }
     if plain::is_path(path) {
         return plain::respond(connection, request).await;
     }
-    let needs = || if OPEN_PAGES.contains(&path) { Vec::new() } else { vec![Need::Cluster] };
-    let lacks_login = !OPEN_PAGES.contains(&path) && caller.login.needs_password();
+    let needs = || if is_open { Vec::new() } else { vec![Need::Cluster] };
+    let lacks_login = !is_open && caller.login.needs_password();
     if caller.right.is_none() || lacks_login || caller.login.permit(needs, None).is_err() {
         return page(StatusCode::FORBIDDEN, "text/plain", "permission denied\n");
     }
-    if !OPEN_PAGES.contains(&path) && path != "/metrics" {
+    if !is_open && path != "/metrics" {
         return page(StatusCode::NOT_FOUND, "text/plain", "there is no such page\n");
     }
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         return not_allowed("GET, HEAD");
+    }
+    if let Some(checks) = checks {
+        return reply_page(service.run_checks(checks, request.uri().query().unwrap_or_default()).await);
     }
     match path {
         "/version" => {
@@ -233,14 +243,12 @@ async fn respond_plainly(connection: &Connection, request: Request<Incoming>) ->
             let is_healthy = service.is_healthy(consistency).await;
             page(status(is_healthy), "application/json", format!(r#"{{"health":"{is_healthy}"}}"#))
         }
-        "/livez" | "/healthz" => node_page(service, Page::Health).await,
-        "/readyz" => node_page(service, Page::Readiness).await,
-        _ => node_page(service, Page::Metrics).await,
+        "/healthz" => reply_page(service.page(Page::Health).await),
+        _ => reply_page(service.page(Page::Metrics).await),
     }
 }
 
-async fn node_page(service: &Service, which: Page) -> Response<Body> {
-    let reply = service.page(which).await;
+fn reply_page(reply: Reply) -> Response<Body> {
     page(status(reply.is_good), "text/plain; version=0.0.4; charset=utf-8", reply.text)
 }
 

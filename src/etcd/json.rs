@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hyper::body::Incoming;
-use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::{Request, Response, StatusCode};
 use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Code, Failure, METHODS, Shape, to_json, to_message};
 use raftctl_kv::codec::text::json::in_one_line;
@@ -18,6 +18,7 @@ use crate::limits::ROOM_WAIT_MAX;
 use crate::requests::Requests;
 use crate::service::{Answer, Call, Service};
 use crate::streams::Stream;
+use crate::websocket::{self, Handshake};
 
 /// Largest request in bytes: a gRPC request of the largest size, with its values in base64.
 const JSON_BYTES_MAX: usize = REQUEST_BYTES_MAX / 3 * 4 + 64 * 1024;
@@ -41,13 +42,21 @@ pub fn method(path: &str) -> Option<&'static str> {
     supported.or_else(unsupported)
 }
 
-/// Answers a request for `method`.
-pub async fn respond(connection: &Connection, method: &'static str, request: Request<Incoming>) -> Response<Body> {
+/// Answers a request for `method`. With a handshake, its stream uses a WebSocket.
+pub async fn respond(
+    connection: &Connection,
+    method: &'static str,
+    request: Request<Incoming>,
+    handshake: Option<Handshake>,
+) -> Response<Body> {
     let mut metered = connection.service.meter_call(method);
-    let answer = answer(connection, method, request, &mut metered).await;
+    let answer = match handshake {
+        Some(handshake) => websocket::accept(connection, method, request, handshake, &mut metered).await,
+        None => answer(connection, method, request, &mut metered).await.map(Response::new),
+    };
     grpc::end_call(metered, answer.as_ref().err());
     let mut response = match answer {
-        Ok(body) => Response::new(body),
+        Ok(response) => response,
         Err(failure) => {
             connection.service.meter.count_error(failure.code.word());
             let (text, code) = (Value::from(&*failure.text), failure.code as u16);
@@ -76,8 +85,7 @@ async fn answer(
     let (head, body) = request.into_parts();
     let admission = async { Ok((service.admit(method, caller)?, service.login(method, &head.headers, caller).await?)) };
     let ((caller_right, login), body) = http::admitted(admission, body).await?;
-    // etcd's gateway passes headers with this prefix on to gRPC.
-    let needs_leader = head.headers.get("grpc-metadata-hasleader").is_some_and(|value| value == "true");
+    let needs_leader = needs_leader(&head.headers);
     let described = raftctl_etcd_protocol::method(method)?;
     let (request_shape, answer_shape) = ((described.request)(), (described.answer)());
     if let Some(stream) = Stream::of(method) {
@@ -108,6 +116,11 @@ async fn answer(
         }
         deadline = Instant::now() + Service::time_max(method);
     }
+}
+
+/// Whether a stream must end when the node has no leader. etcd's gateway passes headers with this prefix on to gRPC.
+pub fn needs_leader(headers: &HeaderMap) -> bool {
+    headers.get("grpc-metadata-hasleader").is_some_and(|value| value == "true")
 }
 
 /// Reads a request, and converts it to a gRPC message.

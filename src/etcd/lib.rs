@@ -21,7 +21,10 @@ mod authority;
 mod backups;
 mod browsers;
 mod calls;
+mod deletions;
 mod grpc;
+mod gzip;
+mod health;
 mod http;
 mod json;
 mod leases;
@@ -47,6 +50,7 @@ mod test_node;
 mod testing;
 mod users;
 mod watches;
+mod websocket;
 mod writes;
 
 use std::io;

@@ -5,7 +5,7 @@
 //! their open requests.
 
 use core::convert::Infallible;
-use core::future::{Future as _, poll_fn};
+use core::future::poll_fn;
 use core::pin::pin;
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::task::Poll;
@@ -15,7 +15,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use hyper::body::Incoming;
 use hyper::service::service_fn;
+use hyper::{Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use raftctl_node::StateHandle;
@@ -29,9 +31,10 @@ use tokio::time::{sleep, timeout};
 
 use crate::access::Caller;
 use crate::calls::{Calls, NewCalls};
-use crate::http::{self, Connection};
+use crate::http::{self, Body, Connection};
 use crate::progress::{HEAD_TIME_MAX, ObservedStream, Progress};
 use crate::service::{CALLS_MAX, Service};
+use crate::websocket;
 
 /// Maximum number of connections at a time; further ones are refused, also when they would take descriptors that are
 /// reserved for the node.
@@ -156,20 +159,11 @@ async fn serve_http(
     let (io, mut calls) = (TokioIo::new(ObservedStream::new(stream, &progress)), Calls::default());
     let new_calls = calls.new_calls();
     let builder = builder(new_calls.clone());
-    let shared = Arc::new(Connection { service, caller, progress, new_calls, wrote_in: 0.into() });
+    let websocket = websocket::Slot::default();
+    let shared = Arc::new(Connection { service, caller, progress, new_calls, wrote_in: 0.into(), websocket });
     let Connection { service, caller, progress, .. } = &*shared;
-    let connection = builder.serve_connection(
-        io,
-        service_fn(|request| {
-            let (open, shared) = (progress.begin_request(), Arc::clone(&shared));
-            async move {
-                let mut response = http::respond(&shared, request).await;
-                response.body_mut().set_request(open);
-                Ok::<_, Infallible>(response)
-            }
-        }),
-    );
-    let mut connection = pin!(connection);
+    let respond = service_fn(|request| respond(Arc::clone(&shared), request));
+    let mut connection = pin!(builder.serve_connection_with_upgrades(io, respond));
     let (is_stopping, is_noted) = (AtomicBool::new(false), AtomicBool::new(false));
     let note_unreadable = || {
         if progress.is_unreadable() && !is_noted.swap(true, Ordering::Relaxed) {
@@ -214,6 +208,27 @@ async fn serve_http(
     .await;
     // A client that gets errors may give up long before the next check.
     note_unreadable();
+    if let Some(websocket) = shared.websocket.take() {
+        tokio::select! {
+            // The set is empty, and so ready, if it has ended the connection already.
+            biased;
+            _ = reasons_to_end.next() => {}
+            () = Box::pin(websocket.run()) => {}
+        }
+    }
+}
+
+/// The request counts as open from this call on, before the future is polled.
+fn respond(
+    shared: Arc<Connection>,
+    request: Request<Incoming>,
+) -> impl Future<Output = Result<Response<Body>, Infallible>> {
+    let open = shared.progress.begin_request();
+    async move {
+        let mut response = http::respond(&shared, request).await;
+        response.body_mut().set_request(open);
+        Ok(response)
+    }
 }
 
 fn builder(new_calls: NewCalls) -> Builder<NewCalls> {

@@ -6,17 +6,19 @@
 use core::task::Poll;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bytes::{Buf as _, Bytes, BytesMut};
+use bytes::{Buf as _, BytesMut};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use hyper::rt::Executor as _;
 use prost::Message;
 use raftctl_etcd_protocol::{Failure, Shape, to_message};
+use raftctl_kv::read_cost::SHORT_BYTES_MAX;
 use serde_json::{Deserializer, Value};
 use tokio::sync::{Notify, oneshot};
 
 use crate::calls::NewCalls;
 use crate::grpc::{PREFIX_BYTES, REQUEST_BYTES_MAX, decode, message_length};
+use crate::gzip;
 
 /// Maximum size of the requests that wait in one stream, in bytes: enough for 32,768 watches of long keys, or 200,000
 /// renewals.
@@ -27,6 +29,8 @@ pub struct Requests {
     arrived: Arc<Arrived>,
     /// None for gRPC.
     json: Option<&'static Shape>,
+    /// Bytes that were inflated since the stream last let other tasks run.
+    inflated_bytes: usize,
 }
 
 /// Receives the failure that ends a stream because too many of its requests wait.
@@ -34,7 +38,7 @@ pub type Overflow = oneshot::Receiver<Failure>;
 
 /// The queue between the connection's task and the stream's task.
 #[derive(Default)]
-struct Arrived {
+pub struct Arrived {
     waiting: Mutex<Waiting>,
     has_arrived: Notify,
 }
@@ -52,7 +56,7 @@ impl Arrived {
 
     /// # Errors
     /// Too many bytes wait already.
-    fn add(&self, data: &Bytes) -> Result<(), Failure> {
+    pub fn add(&self, data: &[u8]) -> Result<(), Failure> {
         let mut waiting = self.waiting();
         if waiting.buffer.len() + data.len() > WAITING_BYTES_MAX {
             return Err(Failure::TOO_MANY);
@@ -70,14 +74,19 @@ impl Arrived {
 }
 
 impl Requests {
+    /// Requests whose bytes the caller adds to the returned queue.
+    pub fn new(json: Option<&'static Shape>) -> (Requests, Arc<Arrived>) {
+        let arrived = Arc::<Arrived>::default();
+        (Requests { arrived: Arc::clone(&arrived), json, inflated_bytes: 0 }, arrived)
+    }
+
     /// The requests in a body; none for `json` means gRPC.
     ///
     /// The task of the connection reads the body, between two reads of the connection: on a busy machine, another task
     /// might run too late.
     pub fn of(body: Incoming, json: Option<&'static Shape>, new_calls: &NewCalls) -> (Requests, Overflow) {
-        let arrived = Arc::<Arrived>::default();
+        let (requests, arrived) = Requests::new(json);
         let (mut overflow, failure) = oneshot::channel();
-        let requests = Requests { arrived: Arc::clone(&arrived), json };
         new_calls.execute(async move {
             let read = tokio::select! {
                 read = read_body(body, &arrived) => read,
@@ -96,6 +105,10 @@ impl Requests {
     /// # Errors
     /// It is not a message of this kind; no later one can be read then.
     pub async fn next<M: Message + Default>(&mut self) -> Result<Option<M>, Failure> {
+        if self.inflated_bytes > SHORT_BYTES_MAX {
+            tokio::task::yield_now().await;
+            self.inflated_bytes = 0;
+        }
         loop {
             if let Poll::Ready(next) = self.take()? {
                 return Ok(next);
@@ -104,15 +117,18 @@ impl Requests {
         }
     }
 
-    /// The next request, if it has arrived.
+    /// The next request, if it has arrived. After much was inflated, only `next` continues.
     ///
     /// # Errors
     /// As `next`.
     pub fn take<M: Message + Default>(&mut self) -> Result<Poll<Option<M>>, Failure> {
+        if self.inflated_bytes > SHORT_BYTES_MAX {
+            return Ok(Poll::Pending);
+        }
         let mut waiting = self.arrived.waiting();
         let Waiting { buffer, has_ended } = &mut *waiting;
         let next = match self.json {
-            None => take_message(buffer)?,
+            None => take_message(buffer, &mut self.inflated_bytes)?,
             Some(shape) => take_json(shape, buffer)?,
         };
         if buffer.is_empty() {
@@ -140,13 +156,20 @@ async fn read_body(mut body: Incoming, arrived: &Arrived) -> Result<(), Failure>
 }
 
 /// The first message, once it is complete.
-fn take_message<M: Message + Default>(buffer: &mut BytesMut) -> Result<Option<M>, Failure> {
-    let Some(length) = message_length(buffer)? else { return Ok(None) };
+fn take_message<M: Message + Default>(buffer: &mut BytesMut, inflated_bytes: &mut usize) -> Result<Option<M>, Failure> {
+    let Some(length) = message_length(buffer) else { return Ok(None) };
     if length > REQUEST_BYTES_MAX {
         return Err(Failure::TOO_LARGE);
     }
-    let is_whole = buffer.len() >= PREFIX_BYTES + length;
-    is_whole.then(|| decode(buffer.split_to(PREFIX_BYTES + length).freeze())).transpose()
+    if buffer.len() < PREFIX_BYTES + length {
+        return Ok(None);
+    }
+    let mut message = buffer.split_to(PREFIX_BYTES + length).freeze();
+    if gzip::is_compressed(&message) {
+        message = gzip::inflate(&message, REQUEST_BYTES_MAX)?;
+        *inflated_bytes += message.len();
+    }
+    decode(message).map(Some)
 }
 
 /// The first JSON value, whose end is known only once it is complete.
@@ -183,7 +206,7 @@ mod tests {
             for byte in bytes {
                 buffer.extend_from_slice(&[byte]);
                 let next = match shape {
-                    None => take_message::<WatchRequest>(&mut buffer),
+                    None => take_message::<WatchRequest>(&mut buffer, &mut 0),
                     Some(shape) => take_json::<WatchRequest>(shape, &mut buffer),
                 };
                 found.extend(next.expect("it is a part of a request"));
@@ -193,6 +216,6 @@ mod tests {
         let mut broken = BytesMut::from(&b"{]"[..]);
         assert!(take_json::<WatchRequest>(shape, &mut broken).is_err());
         let mut long = BytesMut::from(&[0, 0xff, 0xff, 0xff, 0xff][..]);
-        assert_eq!(take_message::<WatchRequest>(&mut long), Err(Failure::TOO_LARGE));
+        assert_eq!(take_message::<WatchRequest>(&mut long, &mut 0), Err(Failure::TOO_LARGE));
     }
 }

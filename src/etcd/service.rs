@@ -11,14 +11,15 @@ use bytes::{Bytes, BytesMut};
 use prost::Message;
 use raftctl_client::{encode as encode_update, encode_request};
 use raftctl_etcd_protocol::messages::{
-    CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, Empty, HeaderOnly, HealthCheckResponse,
-    LeaseRevokeRequest, MemberListRequest, MemberListResponse, PutRequest, PutResponse, RangeRequest, RangeResponse,
-    ResponseHeader, ServingStatus, StatusResponse, TxnRequest, TxnResponse,
+    CompactionRequest, Empty, HeaderOnly, HealthCheckResponse, LeaseRevokeRequest, MemberListRequest,
+    MemberListResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader, ServingStatus,
+    StatusResponse, TxnRequest, TxnResponse,
 };
 use raftctl_etcd_protocol::txn;
 use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Failure, RangeQuery, TxnQuery, missing, needed_user, signed};
 use raftctl_kv::api::{Consistency, NodeStatus, Right};
 use raftctl_kv::codec::entry::{append_user, decode_command, refused_user, unpack_response_as_of};
+use raftctl_kv::state_machine::requests::ENTRY_VERSION_OF_LONG_TXNS;
 use raftctl_kv::state_machine::{
     self as store, ENTRY_VERSION_OF_AUTHORS, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, StateMachine, StepResponse,
     StoreRequest, StoreResponse, Txn, TxnStep, Update, UsersError, Verdict,
@@ -97,7 +98,7 @@ pub enum Answer {
 /// State that all calls share.
 pub struct Service {
     cluster_id: u64,
-    node: NodeId,
+    pub node: NodeId,
     pub turn: StateHandle,
     pub reads: Reads,
     pub writes: Writes,
@@ -219,7 +220,7 @@ impl Service {
             self.check_user(needed, call.login).await?;
         }
         match call.path {
-            "etcdserverpb.KV/DeleteRange" => answered(self.delete_range(call, decode(request)).await),
+            "etcdserverpb.KV/DeleteRange" => self.delete_range(call, decode(request)?).await,
             "etcdserverpb.KV/Compact" => answered(self.compact(call, decode(request)).await),
             "etcdserverpb.Lease/LeaseGrant" => answered(self.grant_lease(call, decode(request)).await),
             "etcdserverpb.Lease/LeaseRevoke" => answered(self.revoke_lease(call, decode(request)).await),
@@ -320,15 +321,6 @@ impl Service {
         Ok(PutResponse { header: Some(header), ..txn::put_response(step) })
     }
 
-    async fn delete_range(
-        &self,
-        call: Call<'_>,
-        request: Result<DeleteRangeRequest, Failure>,
-    ) -> Result<DeleteRangeResponse, Failure> {
-        let (header, step) = self.write(call, txn::delete(request?)?).await?;
-        Ok(DeleteRangeResponse { header: Some(header), ..txn::delete_response(step) })
-    }
-
     async fn txn(&self, call: Call<'_>, request: Result<TxnRequest, Failure>) -> Result<Answer, Failure> {
         let query = TxnQuery::of(&request?)?;
         if query.is_read() {
@@ -343,6 +335,9 @@ impl Service {
         }
         if call.right < Right::Write {
             return Err(call.login.refuse(Failure::DENIED, "its role is not allowed to write"));
+        }
+        if query.txn.has_long_lists() {
+            self.check_capable(ENTRY_VERSION_OF_LONG_TXNS).await?;
         }
         self.check_known(query.newest_revision()).await?;
         let (header, response) = self.transact(call, query.txn).await?;
@@ -419,7 +414,7 @@ impl Service {
         step.map(|step| (header, step)).ok_or(Failure::TIMED_OUT)
     }
 
-    async fn transact(&self, call: Call<'_>, txn: Txn) -> Result<(ResponseHeader, store::TxnResponse), Failure> {
+    pub async fn transact(&self, call: Call<'_>, txn: Txn) -> Result<(ResponseHeader, store::TxnResponse), Failure> {
         match self.request(call, &StoreRequest::Txn(txn)).await? {
             (header, StoreResponse::Txn(response)) => Ok((header, response)),
             _ => Err(Failure::TIMED_OUT),

@@ -24,6 +24,7 @@ pub enum Stream {
     KeepAlive,
     Observe,
     Backup,
+    Health,
 }
 
 impl Stream {
@@ -34,6 +35,7 @@ impl Stream {
             "etcdserverpb.Lease/LeaseKeepAlive" => Stream::KeepAlive,
             "v3electionpb.Election/Observe" => Stream::Observe,
             "etcdserverpb.Maintenance/Snapshot" => Stream::Backup,
+            "grpc.health.v1.Health/Watch" => Stream::Health,
             _ => return None,
         })
     }
@@ -62,6 +64,7 @@ impl Stream {
                         Stream::Watch => OpenStream::new(&service).run(requests, &login, &messages).await,
                         Stream::KeepAlive => service.keep_alive(requests, &login, &messages).await,
                         Stream::Observe => service.observe(requests, &login, &messages).await,
+                        Stream::Health => service.watch_health(&messages).await,
                         Stream::Backup => {
                             service.check_user(NeededUser::Root, &login).await?;
                             service.send_backup(requests, &messages).await

@@ -54,6 +54,12 @@ impl Failure {
     pub const NO_KEY: Failure = Failure::of(Code::InvalidArgument, "etcdserver: key is not provided");
     pub const BAD_SORTING: Failure = Failure::of(Code::InvalidArgument, "etcdserver: invalid sort option");
     pub const TOO_LARGE: Failure = Failure::of(Code::InvalidArgument, "etcdserver: request is too large");
+    pub const RESPONSE_TOO_LARGE: Failure = Failure::of(
+        Code::InvalidArgument,
+        "raftctl: the response would be too large, so nothing was changed: name fewer keys, or omit prev_kv",
+    );
+    pub const PREVIOUS_VALUES_LOST: Failure =
+        Failure::of(Code::Unknown, "raftctl: the keys were deleted, but their previous values are not available");
     /// Error for a put that keeps the old value or lease of a missing key, and for an empty step of a transaction.
     pub const KEY_NOT_FOUND: Failure = Failure::of(Code::InvalidArgument, "etcdserver: key not found");
     pub const VALUE_GIVEN: Failure = Failure::of(Code::InvalidArgument, "etcdserver: value is provided");
@@ -103,7 +109,8 @@ impl Failure {
             StoreError::LeaseExists => Failure::LEASE_EXISTS,
             StoreError::Compacted { .. } => Failure::COMPACTED,
             StoreError::FutureRevision { .. } => Failure::FUTURE,
-            StoreError::ValueTooLarge { .. } | StoreError::ResponseTooLarge { .. } => Failure::TOO_LARGE,
+            StoreError::ValueTooLarge { .. } => Failure::TOO_LARGE,
+            StoreError::ResponseTooLarge { .. } => Failure::RESPONSE_TOO_LARGE,
             StoreError::Users(error) => Failure::of_users(*error),
             later => Failure::garbled(&later.to_string()),
         }
@@ -172,7 +179,6 @@ mod tests {
             (StoreError::Compacted { oldest: 7 }, Code::OutOfRange, "compacted"),
             (StoreError::FutureRevision { newest: 7 }, Code::OutOfRange, "future revision"),
             (StoreError::ValueTooLarge { size_bytes, limit_bytes }, Code::InvalidArgument, "too large"),
-            (StoreError::ResponseTooLarge { limit_bytes }, Code::InvalidArgument, "too large"),
         ];
         for (error, code, ending) in rows {
             let failure = Failure::of_store(&error);

@@ -239,6 +239,9 @@ fn wrong(name: &str, expected: &str) -> Failure {
 }
 
 #[cfg(test)]
+mod published_tests;
+
+#[cfg(test)]
 mod tests {
     use prost::Message as _;
     use raftctl_kv::state_machine::{self as store, CompareTo, KeyRange, LeaseId, Put, Relation, Txn, TxnStep};

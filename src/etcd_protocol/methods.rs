@@ -104,6 +104,7 @@ methods! {
     }
     "grpc.health.v1.Health" {
         Check: Read Nothing Empty -> HealthCheckResponse,
+        Watch: Read Nothing Empty -> HealthCheckResponse,
     }
 }
 

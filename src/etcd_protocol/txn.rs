@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use prost::Message;
 use raftctl_kv::read_cost::ReadCost;
-use raftctl_kv::state_machine::requests::{TXN_PARTS_IN_ALL_MAX, TXN_PARTS_MAX};
+use raftctl_kv::state_machine::requests::{TXN_DEPTH_MAX, TXN_PARTS_IN_ALL_MAX};
 use raftctl_kv::state_machine::{
     self as store, CompareTo, DeleteRange, Entry, KeyRange, KeyRevisions, KeyValueMap, LeaseId, Put, Relation,
     StepResponse, StoreRequestError, Txn, TxnPart, TxnStep,
@@ -72,7 +72,7 @@ impl TxnQuery {
     /// The request exceeds a bound, or its parts contradict each other. Reports the first error in etcd's order.
     pub fn of(request: &TxnRequest) -> Result<TxnQuery, Failure> {
         let mut reader = Reader { parts_left: TXN_PARTS_IN_ALL_MAX, ranges: 0, serializable_ranges: 0 };
-        let txn = reader.txn(request, TXN_PARTS_MAX)?;
+        let txn = reader.txn(request, TXN_DEPTH_MAX)?;
         txn.check().map_err(|error| match error {
             StoreRequestError::EmptyKey => Failure::NO_KEY,
             StoreRequestError::TooManyParts => Failure::TOO_MANY_STEPS,
@@ -217,18 +217,17 @@ struct Reader {
 }
 
 impl Reader {
-    /// Each nested transaction reduces `parts_max`, so the recursion ends.
-    fn txn(&mut self, request: &TxnRequest, parts_max: usize) -> Result<Txn, Failure> {
-        let lengths = [&request.compare, &request.success, &request.failure].map(Vec::len);
-        let longest = lengths.into_iter().max().unwrap_or(0);
-        let parts_max = parts_max.checked_sub(longest).ok_or(Failure::TOO_MANY_STEPS)?;
-        self.parts_left = self.parts_left.checked_sub(lengths.iter().sum()).ok_or(Failure::TOO_MANY_STEPS)?;
+    /// Each nested transaction reduces `depth_max`, so the recursion ends.
+    fn txn(&mut self, request: &TxnRequest, depth_max: usize) -> Result<Txn, Failure> {
+        let parts = request.compare.len() + request.success.len() + request.failure.len();
+        let depth_max = depth_max.checked_sub(usize::from(parts > 0)).ok_or(Failure::TOO_MANY_STEPS)?;
+        self.parts_left = self.parts_left.checked_sub(parts).ok_or(Failure::TOO_MANY_STEPS)?;
         let compares = request.compare.iter().map(compare).collect::<Result<_, _>>()?;
-        let mut steps = |list: &[Bytes]| list.iter().map(|part| self.step(part, parts_max)).collect::<Result<_, _>>();
+        let mut steps = |list: &[Bytes]| list.iter().map(|part| self.step(part, depth_max)).collect::<Result<_, _>>();
         Ok(Txn::new(compares, steps(&request.success)?, steps(&request.failure)?))
     }
 
-    fn step(&mut self, part: &Bytes, parts_max: usize) -> Result<TxnStep, Failure> {
+    fn step(&mut self, part: &Bytes, depth_max: usize) -> Result<TxnStep, Failure> {
         let RequestOp { request } = decoded(part)?;
         // An empty step has the same error as in etcd.
         Ok(match request.ok_or(Failure::KEY_NOT_FOUND)? {
@@ -240,7 +239,7 @@ impl Reader {
             }
             RequestStep::Put(put) => TxnStep::Put(put_step(put)?),
             RequestStep::DeleteRange(deletion) => TxnStep::DeleteRange(delete_step(deletion)?),
-            RequestStep::Txn(inner) => TxnStep::Txn(self.txn(&decoded(&inner)?, parts_max)?),
+            RequestStep::Txn(inner) => TxnStep::Txn(self.txn(&decoded(&inner)?, depth_max)?),
         })
     }
 }
@@ -332,8 +331,8 @@ mod tests {
         let numbered = |count: usize| (0..count).map(|number| put_op(&number.to_string())).collect::<Vec<_>>();
         let kept = PutRequest { key: key("k"), value: key("v"), ignore_value: true, ..PutRequest::default() };
         for (steps, expected) in [
-            (numbered(128), None),
-            (numbered(129), Some(Failure::TOO_MANY_STEPS)),
+            (numbered(4_096), None),
+            (numbered(4_097), Some(Failure::TOO_MANY_STEPS)),
             (vec![put_op("a"), put_op("a")], Some(Failure::DUPLICATE_KEY)),
             (vec![put_op("")], Some(Failure::NO_KEY)),
             (vec![range_op("", false)], Some(Failure::NO_KEY)),
@@ -342,7 +341,7 @@ mod tests {
         ] {
             assert_eq!(TxnQuery::of(&then(steps.clone())).err(), expected);
             let inner = TxnRequest { failure: vec![txn_op(steps)], ..TxnRequest::default() };
-            // The inner transaction is itself a step, so 128 steps in it are one too many.
+            // The inner transaction is itself a step, so 4,096 steps in it are one too many.
             let expected = if expected.is_none() { Some(Failure::TOO_MANY_STEPS) } else { expected };
             assert_eq!(TxnQuery::of(&inner).err(), expected);
         }

@@ -95,6 +95,24 @@ fn requests_are_refused_until_every_member_understands_them_and_leases_go_on() {
 }
 
 #[test]
+fn long_transactions_are_refused_until_every_member_can_read_them() {
+    let config = Config { entry_version: 14, ..Config::of((1..=3).map(NodeId).map(member).collect(), Vec::new()) };
+    let mut world = World::founded(config, Limits::default(), Settings::default());
+    let leader = world.elect();
+    let names: Vec<String> = (0..129).map(|number| number.to_string()).collect();
+    let keys: Vec<&str> = names.iter().map(String::as_str).collect();
+    assert!(result(ask(&mut world, leader, encoded(&put(&keys[..128], 0)))).is_ok());
+    let refused = ask(&mut world, leader, encoded(&put(&keys, 0)));
+    assert!(matches!(refused, Some(Answer::Refused(Refused::Unavailable { .. }))), "{refused:?}");
+    for node in (1..=3).map(NodeId) {
+        world.step(leader, Input::Introduced { node, address: String::new(), speaks: ENTRY_VERSION_NEWEST });
+    }
+    world.pass(Duration::from_secs(1));
+    assert!(result(ask(&mut world, leader, encoded(&put(&keys, 0)))).is_ok());
+    assert_states_equal(&mut world);
+}
+
+#[test]
 fn a_repeated_request_of_a_session_gets_its_first_answer() {
     let (mut world, leader) = World::led();
     let tagged = |serial| {

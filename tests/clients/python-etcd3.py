@@ -64,7 +64,7 @@ assert succeeded and found[0][0] == b"0"
 assert client.get(keys + "u")[0] == b"2", "comparisons see the state before the transaction"
 assert client.put_if_not_exists(keys + "t", "1") is False and client.replace(keys + "t", "0", "1") is True
 count = 128
-many = [txn.put(f"{keys}many/{number}", "1") for number in range(count + 1)]
+many = [txn.put(f"{keys}many/{number}", "1") for number in range(4097)]
 assert client.transaction([], many[:count], [])[0]
 
 
@@ -77,7 +77,7 @@ def refusal(steps):
 
 
 assert refusal(many) == "etcdserver: too many operations in txn request"
-assert refusal([txn.txn([], many[:count], [])]) == "etcdserver: too many operations in txn request"
+assert refusal([txn.txn([], many[:-1], [])]) == "etcdserver: too many operations in txn request"
 assert refusal([txn.put(keys + "t", "1"), txn.delete(keys + "t")]) == "etcdserver: duplicate key given in txn request"
 assert client.delete_prefix(keys + "many/").deleted == count
 

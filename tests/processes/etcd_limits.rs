@@ -59,6 +59,16 @@ fn a_range_is_streamed_as_etcd_does_it() {
 }
 
 #[test]
+fn gzip_websockets_health_checks_and_large_writes_work_on_the_etcd_port() {
+    if is_given(Path::new("/usr/lib/python3/dist-packages/etcd3").exists(), "python3-etcd3 is not installed") {
+        let home = Home::alone(&ETCD);
+        let endpoint = served_at(&node_dir(&home, "n1"));
+        client("large-writes.py", &endpoint);
+        client("transports.py", &endpoint);
+    }
+}
+
+#[test]
 fn an_amount_that_is_left_empty_is_refused_over_http() {
     let home = Home::alone(&ETCD);
     let endpoint = served_at(&node_dir(&home, "n1"));

@@ -13,9 +13,15 @@ use super::users::UserChange;
 /// First entry version that has requests. From it on, all leases have ids.
 pub const ENTRY_VERSION_OF_REQUESTS: u16 = 5;
 
-/// Maximum length of each list of a transaction: its comparisons, and the steps of one branch. If transactions are
-/// nested in each other, the lengths of their longest lists are added up.
+/// First entry version in which a transaction may exceed `TXN_PARTS_MAX`.
+pub const ENTRY_VERSION_OF_LONG_TXNS: u16 = 15;
+
+/// Maximum length of each list of a transaction before `ENTRY_VERSION_OF_LONG_TXNS`: its comparisons, and the steps of
+/// one branch. If transactions are nested in each other, the lengths of their longest lists are added up.
 pub const TXN_PARTS_MAX: usize = 128;
+
+/// Maximum number of levels of nested transactions. An empty transaction is not a level.
+pub const TXN_DEPTH_MAX: usize = 128;
 
 /// Maximum number of comparisons and steps of a transaction, including all inner transactions.
 pub const TXN_PARTS_IN_ALL_MAX: usize = 4_096;
@@ -208,7 +214,7 @@ pub enum StoreRequestError {
     #[error("a key is empty")]
     EmptyKey,
     #[error(
-        "a transaction has more than {TXN_PARTS_MAX} comparisons or steps, or {TXN_PARTS_IN_ALL_MAX} with those of inner ones"
+        "a transaction has more than {TXN_PARTS_IN_ALL_MAX} comparisons and steps, or more than {TXN_DEPTH_MAX} levels"
     )]
     TooManyParts,
     #[error("the key {} is written twice", key.escape_ascii())]
@@ -333,19 +339,31 @@ impl Txn {
     /// The transaction exceeds a limit, names the empty key, or puts a key twice, or puts and deletes it, in steps that
     /// can run together.
     pub fn check(&self) -> Result<(), StoreRequestError> {
-        self.check_parts(TXN_PARTS_MAX, &mut { TXN_PARTS_IN_ALL_MAX })?;
+        self.check_parts(TXN_DEPTH_MAX, &mut { TXN_PARTS_IN_ALL_MAX })?;
         for steps in [&self.then, &self.otherwise] {
             WrittenKeys::by(steps)?;
         }
         Ok(())
     }
 
-    fn check_parts(&self, parts_max: usize, left_in_all: &mut usize) -> Result<(), StoreRequestError> {
-        let lengths = [self.compares.len(), self.then.len(), self.otherwise.len()];
-        let longest = lengths.into_iter().max().unwrap_or(0);
-        let left = left_in_all.checked_sub(lengths.iter().sum());
-        *left_in_all = left.ok_or(StoreRequestError::TooManyParts)?;
-        let parts_left = parts_max.checked_sub(longest).ok_or(StoreRequestError::TooManyParts)?;
+    /// Whether only members with `ENTRY_VERSION_OF_LONG_TXNS` can read this transaction.
+    pub fn has_long_lists(&self) -> bool {
+        !self.lists_fit(TXN_PARTS_MAX)
+    }
+
+    fn lists_fit(&self, parts_max: usize) -> bool {
+        let longest = self.compares.len().max(self.then.len()).max(self.otherwise.len());
+        let Some(parts_left) = parts_max.checked_sub(longest) else { return false };
+        self.then.iter().chain(&self.otherwise).all(|step| match step {
+            TxnStep::Txn(inner) => inner.lists_fit(parts_left),
+            _ => true,
+        })
+    }
+
+    fn check_parts(&self, depth_max: usize, left_in_all: &mut usize) -> Result<(), StoreRequestError> {
+        let parts = self.compares.len() + self.then.len() + self.otherwise.len();
+        *left_in_all = left_in_all.checked_sub(parts).ok_or(StoreRequestError::TooManyParts)?;
+        let depth_left = depth_max.checked_sub(usize::from(parts > 0)).ok_or(StoreRequestError::TooManyParts)?;
         if self.compares.iter().any(|compare| compare.keys.key.is_empty()) {
             return Err(StoreRequestError::EmptyKey);
         }
@@ -355,7 +373,7 @@ impl Txn {
                 TxnStep::Put(put) => &put.key,
                 TxnStep::DeleteRange(deletion) => &deletion.keys.key,
                 TxnStep::Txn(inner) => {
-                    inner.check_parts(parts_left, left_in_all)?;
+                    inner.check_parts(depth_left, left_in_all)?;
                     continue;
                 }
             };
@@ -377,24 +395,27 @@ struct WrittenKeys<'a> {
 impl<'a> WrittenKeys<'a> {
     fn by(steps: &'a [TxnStep]) -> Result<WrittenKeys<'a>, StoreRequestError> {
         let mut all = WrittenKeys::default();
-        for step in steps {
-            let mut one = WrittenKeys::default();
-            match step {
-                TxnStep::Range(_) => continue,
-                TxnStep::Put(put) => {
-                    one.puts.insert(&put.key);
-                }
-                TxnStep::DeleteRange(deletion) => one.deletions.push(&deletion.keys),
-                TxnStep::Txn(inner) => {
-                    // Only one of the two branches runs, so both may write the same key.
-                    one = WrittenKeys::by(&inner.then)?;
-                    one.add(WrittenKeys::by(&inner.otherwise)?);
-                }
+        match steps {
+            [] | [TxnStep::Range(_)] => {}
+            [TxnStep::Put(put)] => {
+                all.puts.insert(&put.key);
             }
-            if let Some(key) = all.conflict(&one) {
-                return Err(StoreRequestError::DuplicateKey { key: key.to_vec() });
+            [TxnStep::DeleteRange(deletion)] => all.deletions.push(&deletion.keys),
+            [TxnStep::Txn(inner)] => {
+                // Only one of the two branches runs, so both may write the same key.
+                all = WrittenKeys::by(&inner.then)?;
+                all.add(WrittenKeys::by(&inner.otherwise)?);
             }
-            all.add(one);
+            _ => {
+                // Comparing each put with all deletions before it would take quadratic time.
+                let (first_half, second_half) = steps.split_at(steps.len() / 2);
+                all = WrittenKeys::by(first_half)?;
+                let later = WrittenKeys::by(second_half)?;
+                if let Some(key) = all.conflict(&later) {
+                    return Err(StoreRequestError::DuplicateKey { key: key.to_vec() });
+                }
+                all.add(later);
+            }
         }
         Ok(all)
     }
@@ -563,13 +584,16 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_lists_of_nested_transactions_are_limited_together() {
+    fn transactions_are_limited_in_parts_and_depth_and_long_lists_are_recognised() {
         let numbered = |count: usize| (0..count).map(|number| put(&number.to_string())).collect::<Vec<_>>();
         let check = |then: Vec<TxnStep>| Txn::new(Vec::new(), then, Vec::new()).check();
-        assert_eq!(check(numbered(128)), Ok(()));
-        assert_eq!(check(numbered(129)), Err(StoreRequestError::TooManyParts));
-        assert_eq!(check(vec![txn(numbered(127), numbered(127))]), Ok(()));
-        assert_eq!(check(vec![txn(numbered(128), Vec::new())]), Err(StoreRequestError::TooManyParts));
+        assert_eq!(check(numbered(4_096)), Ok(()));
+        assert_eq!(check(numbered(4_097)), Err(StoreRequestError::TooManyParts));
+        let is_long = |then: Vec<TxnStep>| Txn::new(Vec::new(), then, Vec::new()).has_long_lists();
+        assert!(!is_long(numbered(128)));
+        assert!(is_long(numbered(129)));
+        assert!(!is_long(vec![txn(numbered(127), numbered(127))]));
+        assert!(is_long(vec![txn(Vec::new(), numbered(128))]));
         let deep = (0..128).fold(Vec::new(), |steps, _| vec![txn(steps, Vec::new())]);
         assert_eq!(check(deep.clone()), Ok(()));
         assert_eq!(check(vec![txn(deep, Vec::new())]), Err(StoreRequestError::TooManyParts));

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use raftctl_kv::api::{KEY_SIZE_MAX, Refused};
 use raftctl_kv::codec::entry::{LoggedWrite, decode_command, plain_call, user_of};
 use raftctl_kv::codec::record::RECORD_PAYLOAD_BYTES_MAX;
+use raftctl_kv::state_machine::requests::ENTRY_VERSION_OF_LONG_TXNS;
 use raftctl_kv::state_machine::{
     Command, CommandRef, ENTRY_VERSION_OF_CALLS, ENTRY_VERSION_OF_REQUESTS, ENTRY_VERSION_OF_USERS, ExpectRef,
     OperationRef, StateMachine, Step, StoreRequest, UpdateRef, Written,
@@ -70,15 +71,7 @@ impl Clients {
             }
             LoggedWrite::Request(write) => {
                 check_request(&write.request, members.settings().max_value_size)?;
-                match write.request {
-                    StoreRequest::Call { .. } => (ENTRY_VERSION_OF_CALLS, "calls of a program"),
-                    StoreRequest::Decide(_) => {
-                        let because = "only leaders decide about copies of the program".to_owned();
-                        return Err(Refused::Invalid { because });
-                    }
-                    StoreRequest::ChangeUsers(_) => (ENTRY_VERSION_OF_USERS, "users and passwords"),
-                    _ => (ENTRY_VERSION_OF_REQUESTS, "transactions over ranges of keys and leases with IDs"),
-                }
+                needed_version(&write.request)?
             }
         };
         let version = core.config().entry_version;
@@ -94,6 +87,22 @@ impl Clients {
         }
         Ok(known)
     }
+}
+
+/// The entry version that a request needs, and the name of the feature that needs it.
+fn needed_version(request: &StoreRequest) -> Result<(u16, &'static str), Refused> {
+    Ok(match request {
+        StoreRequest::Call { .. } => (ENTRY_VERSION_OF_CALLS, "calls of a program"),
+        StoreRequest::Decide(_) => {
+            let because = "only leaders decide about copies of the program".to_owned();
+            return Err(Refused::Invalid { because });
+        }
+        StoreRequest::ChangeUsers(_) => (ENTRY_VERSION_OF_USERS, "users and passwords"),
+        StoreRequest::Txn(txn) if txn.has_long_lists() => {
+            (ENTRY_VERSION_OF_LONG_TXNS, "transactions with more than 128 steps")
+        }
+        _ => (ENTRY_VERSION_OF_REQUESTS, "transactions over ranges of keys and leases with IDs"),
+    })
 }
 
 /// The answer to a write that is applied already.

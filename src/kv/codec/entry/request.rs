@@ -13,7 +13,7 @@ use super::{
 };
 use crate::codec::convert::{Convert, convert};
 use crate::codec::messages::{message, one_of};
-use crate::state_machine::requests::TXN_PARTS_MAX;
+use crate::state_machine::requests::{TXN_DEPTH_MAX, TXN_PARTS_IN_ALL_MAX};
 use crate::state_machine::{
     Compare, CompareTo, DeleteRange, KeyRange, Order, Put, RangeQuery, Relation, StoreRequest, Txn, TxnStep,
 };
@@ -138,27 +138,30 @@ impl Convert<Bytes> for Txn {
     }
 
     fn from_message(message: Bytes) -> Result<Txn, EntryError> {
-        txn_from_bytes(message, TXN_PARTS_MAX)
+        txn_from_bytes(message, TXN_DEPTH_MAX)
     }
 }
 
-/// Each inner transaction may use only what is left of `parts_max`, which limits the recursion.
-fn txn_from_bytes(bytes: Bytes, parts_max: usize) -> Result<Txn, EntryError> {
+/// `depth_max` limits the recursion.
+fn txn_from_bytes(bytes: Bytes, depth_max: usize) -> Result<Txn, EntryError> {
     let TxnMessage { compares, then, otherwise } = TxnMessage::decode(bytes).map_err(malformed)?;
-    let longest = compares.len().max(then.len()).max(otherwise.len());
+    let parts = compares.len() + then.len() + otherwise.len();
     let too_many = || EntryError::Malformed("a transaction has too many parts".to_owned());
-    let parts_left = parts_max.checked_sub(longest).ok_or_else(too_many)?;
+    if parts > TXN_PARTS_IN_ALL_MAX {
+        return Err(too_many());
+    }
+    let depth_left = depth_max.checked_sub(usize::from(parts > 0)).ok_or_else(too_many)?;
     let compare = |bytes: Bytes| Compare::from_message(CompareMessage::decode(bytes).map_err(malformed)?);
     let steps = |list: Vec<Bytes>| {
-        list.into_iter().map(|bytes| step_from_bytes(bytes, parts_left)).collect::<Result<Vec<_>, _>>()
+        list.into_iter().map(|bytes| step_from_bytes(bytes, depth_left)).collect::<Result<Vec<_>, _>>()
     };
     let compares = compares.into_iter().map(compare).collect::<Result<Vec<_>, _>>()?;
     Ok(Txn::new(compares, steps(then)?, steps(otherwise)?))
 }
 
-fn step_from_bytes(bytes: Bytes, parts_left: usize) -> Result<TxnStep, EntryError> {
+fn step_from_bytes(bytes: Bytes, depth_left: usize) -> Result<TxnStep, EntryError> {
     match StepMessage::decode(bytes).map_err(malformed)?.what.ok_or(EntryError::UnknownCommand)? {
-        StepWhat::Txn(bytes) => txn_from_bytes(bytes, parts_left).map(TxnStep::Txn),
+        StepWhat::Txn(bytes) => txn_from_bytes(bytes, depth_left).map(TxnStep::Txn),
         step => TxnStep::from_message(step),
     }
 }
@@ -462,7 +465,7 @@ pub(super) mod tests {
         for levels in [129, 20_000] {
             assert!(matches!(read(deep(levels)), Err(EntryError::Malformed(_))), "{levels} levels");
         }
-        let wide = TxnMessage { otherwise: vec![Bytes::new(); 129], ..TxnMessage::default() };
+        let wide = TxnMessage { otherwise: vec![Bytes::new(); 4_097], ..TxnMessage::default() };
         assert!(matches!(read(wide.encode_to_vec().into()), Err(EntryError::Malformed(_))));
         assert_eq!(decode_request(&[]), Err(EntryError::UnknownCommand), "a request of a later version");
     }

@@ -11,7 +11,7 @@ use prost::Message;
 use super::{EntryError, malformed};
 use crate::codec::convert::{Convert, convert};
 use crate::codec::messages::{message, one_of};
-use crate::state_machine::requests::TXN_PARTS_MAX;
+use crate::state_machine::requests::TXN_DEPTH_MAX;
 use crate::state_machine::{
     Branch, Current, Entry, LeaseId, Outcome, ProgramAnswer, RangeResponse, StepOutcome, StepResponse, StoreError,
     StoreResponse, StoreResult, TransactionOutcome, TxnResponse, UsersError,
@@ -119,7 +119,7 @@ impl Convert<Bytes> for TxnResponse {
     }
 
     fn from_message(message: Bytes) -> Result<TxnResponse, EntryError> {
-        txn_from_bytes(message, TXN_PARTS_MAX)
+        txn_from_bytes(message, TXN_DEPTH_MAX)
     }
 }
 

@@ -1,0 +1,113 @@
+//! `KV.DeleteRange`, also with more previous values than the outcome of a log entry can hold.
+//!
+//! Every member keeps the outcome of a write for retries, so outcomes have a small limit. Beyond it, this node deletes
+//! the keys without asking for their values, and reads those from a copy of the state that it took before. If another
+//! client has changed the range in between, it reads them from the history.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftctl_etcd_protocol::messages::{DeleteRangeRequest, DeleteRangeResponse, ResponseHeader};
+use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Failure, RangeQuery, signed, txn};
+use raftctl_kv::state_machine::{
+    self as store, Compare, CompareTo, DeleteRange, KeyRange, Relation, StateMachine, Txn, TxnStep,
+};
+use raftctl_node::View;
+
+use crate::grpc::encode;
+use crate::service::{Call, Service};
+
+impl Service {
+    /// Returns the encoded answer.
+    pub async fn delete_range(&self, call: Call<'_>, request: DeleteRangeRequest) -> Result<Bytes, Failure> {
+        match self.write(call, txn::delete(request.clone())?).await {
+            Ok((header, step)) => {
+                Ok(encode(&DeleteRangeResponse { header: Some(header), ..txn::delete_response(step) }))
+            }
+            Err(failure) if failure == Failure::RESPONSE_TOO_LARGE => {
+                let keys = KeyRange::new(request.key, request.range_end);
+                self.delete_large_range(call, keys, self.state(false).await?).await
+            }
+            Err(failure) => Err(failure),
+        }
+    }
+
+    async fn delete_large_range(
+        &self,
+        call: Call<'_>,
+        keys: KeyRange,
+        before: View<Arc<StateMachine>>,
+    ) -> Result<Bytes, Failure> {
+        let mut range = RangeQuery { query: store::RangeQuery::new(keys.clone()), is_serializable: false };
+        let count = self.count_previous(range.clone(), Arc::clone(&before.content)).await?;
+        // The comparison also makes the write need the permission to read these keys.
+        let has_no_put =
+            Compare::new(keys.clone(), Relation::Less, CompareTo::Modified(signed(before.etcd_revision + 1)));
+        let steps = vec![TxnStep::DeleteRange(DeleteRange::new(keys))];
+        let (header, mut response) = self.transact(call, Txn::new(vec![has_no_put], steps.clone(), steps)).await?;
+        let deleted = txn::delete_response(response.steps.pop().ok_or(Failure::TIMED_OUT)?).deleted;
+        let answer = move |prev_kvs| encode(&DeleteRangeResponse { header: Some(header), deleted, prev_kvs });
+        if deleted == 0 {
+            return Ok(answer(Vec::new()));
+        }
+        let state = if response.succeeded && deleted == count {
+            before.content
+        } else {
+            range.query.revision = header.revision.unsigned_abs() - 1;
+            self.state(false).await.map_err(|_| Failure::PREVIOUS_VALUES_LOST)?.content
+        };
+        let read = move || match range.answer(state.map()) {
+            Ok(previous) if previous.count == deleted => Ok(answer(previous.kvs)),
+            _ => Err(Failure::PREVIOUS_VALUES_LOST),
+        };
+        self.compute(true, read).await?
+    }
+
+    /// # Errors
+    /// The keys do not fit into an answer.
+    async fn count_previous(&self, range: RangeQuery, state: Arc<StateMachine>) -> Result<i64, Failure> {
+        let count = move || {
+            let (size_bytes, mut parts) = range.answer_in_parts(state.map(), ResponseHeader::default())?;
+            if size_bytes > ANSWER_BYTES_MAX {
+                return Err(Failure::RESPONSE_TOO_LARGE);
+            }
+            Ok(parts.next().map_or(0, |first| first.count))
+        };
+        self.compute(true, count).await?
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_kv::state_machine::Put;
+
+    use super::*;
+    use crate::grpc::decode;
+    use crate::logins::Login;
+    use crate::testing;
+
+    #[tokio::test]
+    async fn previous_values_reflect_writes_between_the_copy_and_the_deletion() {
+        let (_node, _setup, service) = testing::serve();
+        let login = Login::of_node();
+        let put = |key: &str, value: &str| TxnStep::Put(Put::new(key, value));
+        let delete = |keys| TxnStep::DeleteRange(DeleteRange::new(keys));
+        for (between, expected) in [
+            (put("other", "3"), "12"),
+            (put("k/a", "3"), "32"),
+            (put("k/c", "3"), "123"),
+            (delete(KeyRange::one("k/a")), "2"),
+            (delete(KeyRange::prefix("k/")), ""),
+        ] {
+            let call = testing::call(&login);
+            service.write(call, put("k/a", "1")).await.unwrap();
+            service.write(call, put("k/b", "2")).await.unwrap();
+            let before = service.state(false).await.unwrap();
+            service.write(call, between).await.unwrap();
+            let answer = service.delete_large_range(call, KeyRange::prefix("k/"), before).await.unwrap();
+            let answer: DeleteRangeResponse = decode(answer).unwrap();
+            let values: Vec<u8> = answer.prev_kvs.into_iter().flat_map(|previous| previous.value).collect();
+            assert_eq!(values, expected.as_bytes());
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! etcd's health checks below `/livez` and `/readyz`, and gRPC's `Health/Watch`.
+
+use core::time::Duration;
+
+use raftctl_etcd_protocol::Failure;
+use raftctl_etcd_protocol::messages::{HealthCheckResponse, ServingStatus};
+use raftctl_kv::api::Consistency;
+use raftctl_node::{Page, Reply};
+use tokio::time::{sleep, timeout};
+
+use crate::grpc::encode;
+use crate::service::{CALL_TIME_MAX, Service};
+use crate::streams::Messages;
+
+/// Interval at which a stream checks whether the node has a leader again.
+const LEADER_CHECK_EVERY: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy)]
+pub enum Check {
+    DataCorruption,
+    SerializableRead,
+    LinearizableRead,
+    NonLearner,
+}
+
+impl Check {
+    fn name(self) -> &'static str {
+        match self {
+            Check::DataCorruption => "data_corruption",
+            Check::SerializableRead => "serializable_read",
+            Check::LinearizableRead => "linearizable_read",
+            Check::NonLearner => "non_learner",
+        }
+    }
+}
+
+/// The checks of a page; none if it is another kind of page.
+pub fn checks_of(path: &str) -> Option<&'static [Check]> {
+    Some(match path {
+        "/livez" | "/livez/serializable_read" | "/readyz/serializable_read" => &[Check::SerializableRead],
+        // Unlike in etcd, a learner serves all requests, so it is ready.
+        "/readyz" => &[Check::DataCorruption, Check::SerializableRead, Check::LinearizableRead],
+        "/readyz/data_corruption" => &[Check::DataCorruption],
+        "/readyz/linearizable_read" => &[Check::LinearizableRead],
+        "/readyz/non_learner" => &[Check::NonLearner],
+        _ => return None,
+    })
+}
+
+impl Service {
+    /// Answers in etcd's format. `query` may have `verbose` and `exclude=CHECK`.
+    pub async fn run_checks(&self, checks: &[Check], query: &str) -> Reply {
+        let options: Vec<_> = query.split('&').map(|option| option.split_once('=').unwrap_or((option, ""))).collect();
+        let mut lines = Vec::new();
+        let mut is_good = true;
+        for check in checks {
+            let name = check.name();
+            if options.contains(&("exclude", name)) {
+                continue;
+            }
+            let result = timeout(CALL_TIME_MAX, self.run_check(*check)).await;
+            match result.unwrap_or_else(|_| Err("the node is too busy to answer".to_owned())) {
+                Ok(()) => lines.push(format!("[+]{name} ok\n")),
+                Err(because) => {
+                    is_good = false;
+                    lines.push(format!("[-]{name} failed: {}\n", because.trim_end()));
+                }
+            }
+        }
+        if is_good {
+            if options.iter().all(|(name, _)| *name != "verbose") {
+                lines.clear();
+            }
+            lines.push("ok\n".to_owned());
+        }
+        Reply { is_good, text: lines.concat() }
+    }
+
+    async fn run_check(&self, check: Check) -> Result<(), String> {
+        let passed = |reply: Reply| if reply.is_good { Ok(()) } else { Err(reply.text) };
+        match check {
+            // etcd looks for its alarm `CORRUPT`, which raftctl does not have.
+            Check::DataCorruption => Ok(()),
+            Check::SerializableRead => passed(self.page(Page::Health).await),
+            Check::LinearizableRead => {
+                // This fails at once without a leader, whereas a read would wait for one.
+                passed(self.page(Page::Readiness).await)?;
+                self.position(false).await.map(drop).map_err(|failure| failure.text.into_owned())
+            }
+            Check::NonLearner => {
+                let config = self.reads.view(true, |_, _| self.turn.config(Consistency::Stale)).await;
+                let config = config.map_err(|failure| failure.text.into_owned())?.content;
+                if config.is_voter(self.node) { Ok(()) } else { Err("this node is not a voter".to_owned()) }
+            }
+        }
+    }
+
+    /// Sends the health of the node, and then each change of it. Clients stop using a node that is not serving, so a
+    /// short election does not count.
+    pub async fn watch_health(&self, messages: &Messages) -> Result<(), Failure> {
+        let mut was_serving = None;
+        loop {
+            let is_serving = self.check_leader().await.is_ok();
+            if was_serving.replace(is_serving) != Some(is_serving) {
+                let status = if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };
+                if messages.send(Ok(encode(&HealthCheckResponse { status: status as i32 }))).await.is_err() {
+                    return Ok(());
+                }
+            }
+            sleep(LEADER_CHECK_EVERY).await;
+            if is_serving {
+                self.watches.until_leaderless().await;
+            }
+        }
+    }
+}
