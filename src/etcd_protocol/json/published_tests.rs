@@ -22,8 +22,12 @@ const FILES: [&str; 2] = [
     "etcd/server/etcdserver/api/v3election/v3electionpb/v3election.proto",
 ];
 
-/// Errors are sent as the status of the call, so this field would always be empty.
-const OMITTED: &str = ".etcdserverpb.LeaseGrantResponse.error";
+const OMITTED: [&str; 2] = [
+    // Errors are sent as the status of the call, so this would always be empty.
+    ".etcdserverpb.LeaseGrantResponse.error",
+    // etcd overwrites what a client sends here.
+    ".etcdserverpb.AuthUserAddRequest.hashedPassword",
+];
 
 // The parts of `google/protobuf/descriptor.proto` that the comparison needs.
 const LABEL_REPEATED: u32 = 3;
@@ -112,7 +116,7 @@ impl Files {
         let fields = &self.message(name).expect("it is defined").fields;
         let published: BTreeSet<_> = fields
             .iter()
-            .filter(|field| format!("{name}.{}", field.name) != OMITTED)
+            .filter(|field| !OMITTED.contains(&format!("{name}.{}", field.name).as_str()))
             .map(|field| (field.number, field.name.as_str(), field.type_code, field.label == LABEL_REPEATED))
             .collect();
         let ours = shape.fields().map(|field| (field.number, field.name, type_code(&field.kind), field.is_list));
