@@ -29,8 +29,9 @@ const COPIES: u64 = 4;
 /// small containers are useful, too.
 const NEEDED_BYTES_MIN: u64 = 32 << 20;
 
-/// Memory that each key takes in addition to its bytes.
-const KEY_BYTES: u64 = 128;
+/// Memory that each key takes in addition to its bytes: 32 in its entry, about 16 in the allocator, and about
+/// 32 in the tree.
+const KEY_BYTES: u64 = 80;
 
 /// The tightest memory limit, and the memory that is free below it.
 #[derive(Clone, Debug)]

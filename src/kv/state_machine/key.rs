@@ -1,6 +1,6 @@
-//! Keys as the map orders them: by their bytes, the first 23 of which are compared as three numbers.
+//! Keys as the tables of leases order them: by their bytes, the first 23 of which are compared as three numbers.
 //!
-//! The map compares keys far more often than it does anything else. The tree itself has the start of every key, so
+//! A table compares keys far more often than it does anything else. Its tree has the start of every key, so
 //! comparing short keys, or keys that differ early, follows no pointer and calls no function.
 
 use core::cmp::Ordering;

@@ -2,24 +2,18 @@
 //!
 //! `apply` depends on the map and the command alone, so every replica that applies the same log holds the same map and
 //! gives the same outcomes (I5). A clone is a snapshot and costs the same whatever the map holds: both share the tree,
-//! and copy the parts that they change. An entry is one allocation that holds metadata, key and value, never a slice of
-//! a larger buffer; the tree holds a second copy of long keys. The map does not know where commands come from, or which
-//! client waits for them.
+//! and copy the parts that they change. The map does not know where commands come from, or which client waits for them.
 
 use core::ops::Bound;
 
-use imbl::OrdMap;
-use rapidhash::v3::rapidhash_v3;
-use triomphe::Arc;
-
-use super::command::{Current, Outcome, Rejection, UpdateRef};
+use super::command::{Outcome, Rejection, UpdateRef};
 use super::etcd_revisions::EtcdRevisions;
 use super::history::{Change, History, HistoryLimits};
-use super::key::Key;
 use super::leases::Leases;
 use super::requests::LeaseId;
 
 mod engine;
+mod entry;
 mod importing;
 mod leasing;
 mod range;
@@ -28,8 +22,11 @@ mod requests;
 mod requests_tests;
 #[cfg(test)]
 mod tests;
+mod tree;
 
+pub use entry::Entry;
 pub use importing::{ImportError, Importing};
+use tree::Tree;
 
 /// Interval in log indexes at which the digest is published, so that replicas with different applied indexes can still
 /// be compared.
@@ -45,7 +42,7 @@ pub const EXPIRED_KEYS_PER_TICK_MAX: usize = 1_024;
 /// The map as of one log index.
 #[derive(Clone, Debug)]
 pub struct KeyValueMap {
-    entries: OrdMap<Key, Slot>,
+    entries: Tree,
     applied: u64,
     value_bytes_max: u64,
     /// Sum of the hashes of all entries. It does not depend on the order of changes, and each change updates it from
@@ -59,20 +56,6 @@ pub struct KeyValueMap {
     leases: Leases,
     /// Buffer in which entries and values are built before they are copied into an allocation of their size.
     scratch: Vec<u8>,
-}
-
-/// One key with its value and history, in one shared allocation; cloning it is cheap.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry(Arc<[u8]>);
-
-/// An entry in the tree, with copies of the fields that the next write of the key needs. By then the entry itself is
-/// usually no longer in the processor's caches, and reading it would take as long as the rest of the write.
-#[derive(Clone, Debug)]
-struct Slot {
-    entry: Entry,
-    created: u64,
-    version: u64,
-    hash: u64,
 }
 
 /// Which part of the map to list.
@@ -113,7 +96,7 @@ pub struct MapFacts {
 pub struct Restoring {
     map: KeyValueMap,
     facts: MapFacts,
-    last: Option<Key>,
+    last: Option<Entry>,
 }
 
 /// Why restored entries do not make the map that the snapshot describes.
@@ -135,7 +118,7 @@ impl KeyValueMap {
     /// The empty map, as of before the first entry of a log.
     pub fn new(value_bytes_max: u64) -> KeyValueMap {
         KeyValueMap {
-            entries: OrdMap::new(),
+            entries: Tree::default(),
             applied: 0,
             value_bytes_max,
             sum: 0,
@@ -226,17 +209,17 @@ impl KeyValueMap {
     }
 
     pub fn get(&self, key: &[u8]) -> Option<&Entry> {
-        self.entries.get(&Key::new(key)).map(|slot| &slot.entry)
+        self.entries.get(key)
     }
 
     pub fn scan(&self, scan: Scan<'_>) -> Page {
         let start = match scan.after {
-            Some(after) if after >= scan.prefix => Bound::Excluded(Key::new(after)),
-            _ => Bound::Included(Key::new(scan.prefix)),
+            Some(after) if after >= scan.prefix => Bound::Excluded(after),
+            _ => Bound::Included(scan.prefix),
         };
         let mut page = Page { entries: Vec::new(), more: false };
         let mut bytes = 0_usize;
-        for (_, Slot { entry, .. }) in self.entries.range((start, Bound::Unbounded)) {
+        for entry in self.entries.range((start, Bound::Unbounded)) {
             if !entry.key().starts_with(scan.prefix) {
                 break;
             }
@@ -256,7 +239,7 @@ impl KeyValueMap {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.len() == 0
     }
 
     /// Bytes of all keys and values, and of the lease ids in their entries.
@@ -322,7 +305,7 @@ impl KeyValueMap {
 
     /// All entries, in key order.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
-        self.entries.values().map(|slot| &slot.entry)
+        self.entries.iter()
     }
 
     /// The newest changes.
@@ -378,24 +361,27 @@ impl KeyValueMap {
         if size_bytes > self.value_bytes_max {
             return Err(Rejection::ValueTooLarge { size_bytes, limit_bytes: self.value_bytes_max });
         }
-        let place = Key::new(key);
-        let scratch = &mut self.scratch;
-        let change = if let Some(slot) = self.entries.get_mut(&place) {
-            let new = Slot::build(scratch, [slot.created, revision, slot.version + 1], key, value);
-            self.sum = self.sum.wrapping_sub(slot.hash).wrapping_add(new.hash);
-            self.bytes = self.bytes - slot.entry.content_bytes() + new.entry.content_bytes();
-            let current = Some(new.entry.clone());
-            Change { revision, current, previous: Some(core::mem::replace(slot, new).entry) }
-        } else {
-            let new = Slot::build(scratch, [revision, revision, 1], key, value);
-            self.sum = self.sum.wrapping_add(new.hash);
-            self.bytes += new.entry.content_bytes();
-            let current = Some(new.entry.clone());
-            self.entries.insert(place, new);
-            Change { revision, current, previous: None }
-        };
-        self.history.push(change);
+        let mut current = None;
+        let previous = self.entries.insert_with(key, |previous| {
+            let history = previous.map_or([revision, revision, 1], |old| [old.created(), revision, old.version() + 1]);
+            current.insert(Entry::build(&mut self.scratch, history, key, value)).clone()
+        });
+        self.account(previous.as_ref(), current.as_ref());
+        self.history.push(Change { revision, current, previous });
         Ok(())
+    }
+
+    /// Updates digest and size for an entry that has left the tree, and for one that has entered it.
+    #[inline]
+    fn account(&mut self, removed: Option<&Entry>, added: Option<&Entry>) {
+        if let Some(entry) = removed {
+            self.sum = self.sum.wrapping_sub(entry.hash());
+            self.bytes -= entry.content_bytes();
+        }
+        if let Some(entry) = added {
+            self.sum = self.sum.wrapping_add(entry.hash());
+            self.bytes += entry.content_bytes();
+        }
     }
 }
 
@@ -426,19 +412,17 @@ impl Restoring {
         lease: LeaseId,
     ) -> Result<(), RestoreError> {
         let number = self.map.len() as u64 + 1;
-        let place = Key::new(key);
-        if self.last.as_ref().is_some_and(|last| *last >= place) {
+        if self.last.as_ref().is_some_and(|last| last.key() >= key) {
             return Err(RestoreError::Order { number });
         }
         let [created, revision, version] = history;
         if created < 1 || created > revision || revision > self.facts.applied || version < 1 {
             return Err(RestoreError::History { number });
         }
-        let slot = Slot::from(Entry::restored(&mut self.map.scratch, history, key, value, lease));
-        self.map.sum = self.map.sum.wrapping_add(slot.hash);
-        self.map.bytes += slot.entry.content_bytes();
-        self.last = Some(place.clone());
-        self.map.entries.insert(place, slot);
+        let entry = Entry::restored(&mut self.map.scratch, history, key, value, lease);
+        self.map.account(None, Some(&entry));
+        self.map.entries.insert(&entry);
+        self.last = Some(entry);
         Ok(())
     }
 
@@ -464,152 +448,5 @@ impl Restoring {
         self.map.published = published;
         self.map.history = History::new(HistoryLimits::default(), applied);
         Ok(self.map)
-    }
-}
-
-impl Slot {
-    #[inline]
-    fn build(scratch: &mut Vec<u8>, history: [u64; 3], key: &[u8], value: &[u8]) -> Slot {
-        Slot::from(Entry::build(scratch, history, key, value))
-    }
-}
-
-impl From<Entry> for Slot {
-    #[inline]
-    fn from(entry: Entry) -> Slot {
-        Slot { created: entry.created(), version: entry.version(), hash: entry.hash(), entry }
-    }
-}
-
-/// Layout of an entry: created, revision, version, hash, key length; then key, then value. If the highest bit of the
-/// key length is set, the id of a lease follows.
-const REVISION_AT: usize = 8;
-const VERSION_AT: usize = 16;
-const HASH_AT: usize = 24;
-const KEY_LENGTH_AT: usize = 32;
-const KEY_AT: usize = 36;
-const IS_LEASED: u32 = 1 << 31;
-const LEASE_BYTES: usize = 8;
-
-impl Entry {
-    pub fn key(&self) -> &[u8] {
-        &self.0[KEY_AT..self.value_at()]
-    }
-
-    pub fn value(&self) -> &[u8] {
-        &self.0[self.value_at()..self.value_end()]
-    }
-
-    /// The lease of the key; none before entry version 5, when leases have no ids.
-    pub fn lease(&self) -> LeaseId {
-        match self.0[self.value_end()..].first_chunk() {
-            Some(id) => LeaseId(i64::from_le_bytes(*id)),
-            None => LeaseId::NONE,
-        }
-    }
-
-    /// Index of the entry that created the key.
-    pub fn created(&self) -> u64 {
-        self.number(0)
-    }
-
-    /// Index of the entry that last changed the key.
-    pub fn revision(&self) -> u64 {
-        self.number(REVISION_AT)
-    }
-
-    /// Number of writes of the key since it was created, including the first one.
-    pub fn version(&self) -> u64 {
-        self.number(VERSION_AT)
-    }
-
-    #[doc(hidden)]
-    pub fn build(scratch: &mut Vec<u8>, history: [u64; 3], key: &[u8], value: &[u8]) -> Entry {
-        let key_length = u32::try_from(key.len()).expect("keys are far below 4 GiB");
-        let mut head = [0; KEY_AT];
-        for (at, number) in history.iter().enumerate() {
-            head[at * 8..at * 8 + 8].copy_from_slice(&number.to_le_bytes());
-        }
-        head[KEY_LENGTH_AT..].copy_from_slice(&key_length.to_le_bytes());
-        scratch.clear();
-        scratch.reserve(KEY_AT + key.len() + value.len());
-        scratch.extend_from_slice(&head);
-        scratch.extend_from_slice(key);
-        scratch.extend_from_slice(value);
-        let hash = rapidhash_v3(scratch);
-        scratch[HASH_AT..KEY_LENGTH_AT].copy_from_slice(&hash.to_le_bytes());
-        Entry(Arc::from(scratch.as_slice()))
-    }
-
-    /// A copy of the entry with this lease in place of its own.
-    pub(crate) fn with_lease(&self, scratch: &mut Vec<u8>, lease: LeaseId) -> Entry {
-        let history = [self.created(), self.revision(), self.version()];
-        if lease.is_none() {
-            return Entry::build(scratch, history, self.key(), self.value());
-        }
-        let key_length = self.key().len() as u32 | IS_LEASED;
-        scratch.clear();
-        history.iter().for_each(|number| scratch.extend_from_slice(&number.to_le_bytes()));
-        scratch.extend_from_slice(&[0; KEY_LENGTH_AT - HASH_AT]);
-        scratch.extend_from_slice(&key_length.to_le_bytes());
-        scratch.extend_from_slice(&self.0[KEY_AT..self.value_end()]);
-        scratch.extend_from_slice(&lease.0.to_le_bytes());
-        let hash = rapidhash_v3(scratch);
-        scratch[HASH_AT..KEY_LENGTH_AT].copy_from_slice(&hash.to_le_bytes());
-        Entry(Arc::from(scratch.as_slice()))
-    }
-
-    /// A copy without the value, for clients that ask for keys only.
-    fn without_value(&self, scratch: &mut Vec<u8>) -> Entry {
-        let history = [self.created(), self.revision(), self.version()];
-        Entry::restored(scratch, history, self.key(), &[], self.lease())
-    }
-
-    /// Builds an entry again from its stored parts.
-    pub(crate) fn restored(
-        scratch: &mut Vec<u8>,
-        history: [u64; 3],
-        key: &[u8],
-        value: &[u8],
-        lease: LeaseId,
-    ) -> Entry {
-        let plain = Entry::build(scratch, history, key, value);
-        if lease.is_none() { plain } else { plain.with_lease(scratch, lease) }
-    }
-
-    fn to_current(&self) -> Current {
-        Current { value: self.value().to_vec(), revision: self.revision(), version: self.version() }
-    }
-
-    fn value_at(&self) -> usize {
-        KEY_AT + (self.marked_key_length() & !IS_LEASED) as usize
-    }
-
-    fn value_end(&self) -> usize {
-        self.0.len() - if self.marked_key_length() & IS_LEASED == 0 { 0 } else { LEASE_BYTES }
-    }
-
-    fn marked_key_length(&self) -> u32 {
-        u32::from_le_bytes(self.0[KEY_LENGTH_AT..KEY_AT].try_into().expect("four bytes are four bytes"))
-    }
-
-    fn number(&self, at: usize) -> u64 {
-        u64::from_le_bytes(self.0[at..at + 8].try_into().expect("eight bytes are eight bytes"))
-    }
-
-    /// Bytes of key and value, and of the lease id if there is one. This needs only the length of the allocation, and
-    /// does not read the entry, which may have left the processor's caches.
-    pub(super) fn content_bytes(&self) -> u64 {
-        (self.0.len() - KEY_AT) as u64
-    }
-
-    /// Reads one byte from each of the first eight cache lines of the entry, so that the processor fetches them.
-    pub(super) fn prefetch(&self) -> u8 {
-        self.0.iter().step_by(64).take(8).fold(0, |all, byte| all | byte)
-    }
-
-    /// Hash of everything else in the entry.
-    pub fn hash(&self) -> u64 {
-        self.number(HASH_AT)
     }
 }

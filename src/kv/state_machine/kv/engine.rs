@@ -1,7 +1,7 @@
 //! Carries out commands and transactions. Requests use three operations of this module, too: `store`, `delete`, and
 //! `all_or_nothing`, which undoes several changes if one of them is refused.
 
-use core::ops::RangeBounds;
+use core::ops::Bound;
 
 use super::super::command::{CommandRef, Current, ExpectRef, OperationRef, Outcome, Rejection};
 use super::super::history::Change;
@@ -10,8 +10,7 @@ use super::super::transaction::{
     Branch, Condition, Step, StepOutcome, TRANSACTION_RESULT_BYTES_MAX, Test, Transaction, TransactionOutcome,
     TransactionRejection,
 };
-use super::range::places_of;
-use super::{Entry, Key, KeyValueMap, Slot};
+use super::{Entry, KeyValueMap};
 
 /// The new value of a key.
 #[derive(Clone, Copy, Debug)]
@@ -73,14 +72,10 @@ impl KeyValueMap {
     fn take_back(&mut self, changes: usize) {
         while self.history.len() > changes {
             let change = self.history.take_back();
-            let place = Key::new(change.key());
-            let hash = |entry: &Option<Entry>| entry.as_ref().map_or(0, Entry::hash);
-            self.sum = self.sum.wrapping_sub(hash(&change.current)).wrapping_add(hash(&change.previous));
-            let bytes = |entry: &Option<Entry>| entry.as_ref().map_or(0, Entry::content_bytes);
-            self.bytes = self.bytes - bytes(&change.current) + bytes(&change.previous);
-            match change.previous {
-                Some(entry) => self.entries.insert(place, entry.into()),
-                None => self.entries.remove(&place),
+            self.account(change.current.as_ref(), change.previous.as_ref());
+            match &change.previous {
+                Some(entry) => self.entries.insert(entry),
+                None => self.entries.remove(change.key()),
             };
         }
     }
@@ -122,39 +117,39 @@ impl KeyValueMap {
 
     /// Deletes a key, removes it from its lease, and returns its last entry.
     pub(super) fn delete(&mut self, revision: u64, key: &[u8]) -> Option<Entry> {
-        let old = self.entries.remove(&Key::new(key))?;
-        let entry = old.entry.clone();
-        self.note_deleted(revision, old);
+        let entry = self.entries.remove(key)?;
+        self.note_deleted(revision, entry.clone());
         Some(entry)
     }
 
     /// Deletes all keys of a range, in their order, and returns their number. Later writes wait for this, also if
     /// they are millions. So if most keys go, the others get a new tree.
     pub(super) fn delete_range(&mut self, revision: u64, keys: &KeyRange) -> usize {
-        let Some(bounds) = places_of(keys) else { return 0 };
-        let count = self.entries.range(bounds.clone()).count();
+        let Some(bounds) = keys.bounds() else { return 0 };
+        let count = self.entries.range(bounds).count();
         if count > self.len() / 2 {
-            for (place, slot) in &core::mem::take(&mut self.entries) {
-                if bounds.contains(place) {
-                    self.note_deleted(revision, slot.clone());
+            let old = core::mem::take(&mut self.entries);
+            let first = old.range((Bound::Unbounded, Bound::Excluded(&keys.key))).count();
+            for (at, entry) in old.iter().enumerate() {
+                if (first..first + count).contains(&at) {
+                    self.note_deleted(revision, entry.clone());
                 } else {
-                    self.entries.insert(place.clone(), slot.clone());
+                    self.entries.insert(entry);
                 }
             }
         } else {
-            let places: Vec<Key> = self.entries.range(bounds).map(|(place, _)| place.clone()).collect();
-            for place in &places {
-                let slot = self.entries.remove(place).expect("the key was just listed");
-                self.note_deleted(revision, slot);
+            let entries: Vec<Entry> = self.entries.range(bounds).cloned().collect();
+            for entry in entries {
+                self.entries.remove(entry.key());
+                self.note_deleted(revision, entry);
             }
         }
         count
     }
 
     /// Updates digest, size, leases and history for an entry that has left the tree.
-    fn note_deleted(&mut self, revision: u64, Slot { entry, hash, .. }: Slot) {
-        self.sum = self.sum.wrapping_sub(hash);
-        self.bytes -= entry.content_bytes();
+    fn note_deleted(&mut self, revision: u64, entry: Entry) {
+        self.account(Some(&entry), None);
         if !self.leases.is_empty() {
             self.leases.detach(entry.lease(), entry.key());
         }

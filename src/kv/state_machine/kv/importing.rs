@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::super::history::{Change, History, HistoryLimits};
 use super::super::leases::{GrantedLease, Leases};
 use super::super::requests::LeaseId;
-use super::{Entry, Key, KeyValueMap, Slot};
+use super::{Entry, KeyValueMap};
 
 /// A map that is being built, the oldest change first.
 #[derive(Debug)]
@@ -51,9 +51,7 @@ impl Importing {
         }
         self.begin(revision)?;
         let entry = Entry::restored(&mut self.map.scratch, numbers, key, value, lease);
-        self.map.sum = self.map.sum.wrapping_add(entry.hash());
-        self.map.bytes += entry.content_bytes();
-        let previous = self.map.entries.insert(Key::new(key), Slot::from(entry.clone()));
+        let previous = self.map.entries.insert(&entry);
         self.note(key, Some(entry), previous);
         Ok(())
     }
@@ -64,7 +62,7 @@ impl Importing {
     /// `Order`.
     pub fn delete(&mut self, revision: u64, key: &[u8]) -> Result<(), ImportError> {
         self.begin(revision)?;
-        if let Some(previous) = self.map.entries.remove(&Key::new(key)) {
+        if let Some(previous) = self.map.entries.remove(key) {
             self.note(key, None, Some(previous));
         }
         Ok(())
@@ -109,12 +107,8 @@ impl Importing {
 
     /// Adds a change to the history, which has at most one change of a key in each revision. If the revision has
     /// changed this key already, both changes become one.
-    fn note(&mut self, key: &[u8], current: Option<Entry>, previous: Option<Slot>) {
-        let mut previous = previous.map(|slot| slot.entry);
-        if let Some(previous) = &previous {
-            self.map.sum = self.map.sum.wrapping_sub(previous.hash());
-            self.map.bytes -= previous.content_bytes();
-        }
+    fn note(&mut self, key: &[u8], current: Option<Entry>, mut previous: Option<Entry>) {
+        self.map.account(previous.as_ref(), current.as_ref());
         if self.revision <= self.compacted_to {
             return;
         }

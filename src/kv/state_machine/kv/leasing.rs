@@ -8,7 +8,7 @@
 use super::super::leases::{GrantedLease, LEASE_MS_MAX, Lease, Leases};
 use super::super::requests::LeaseId;
 use super::super::responses::{StoreError, StoreResponse, StoreResult};
-use super::{EXPIRED_KEYS_PER_TICK_MAX, Entry, Key, KeyValueMap, VANISHED_PER_ENTRY_MAX};
+use super::{EXPIRED_KEYS_PER_TICK_MAX, Entry, KeyValueMap, VANISHED_PER_ENTRY_MAX};
 
 impl KeyValueMap {
     /// Gives every lease an id, in the order of the keys. The first id is that of the next entry (`first_id`). Does
@@ -63,8 +63,7 @@ impl KeyValueMap {
     /// Before entry version 5: deletes overdue keys, except those that this entry has changed.
     #[cold]
     pub(super) fn remove_overdue(&mut self, revision: u64, now_ms: u64) {
-        let is_untouched =
-            |key: &Vec<u8>| self.entries.get(&Key::new(key)).is_some_and(|slot| slot.entry.revision() != revision);
+        let is_untouched = |key: &Vec<u8>| self.get(key).is_some_and(|entry| entry.revision() != revision);
         let overdue = self.leases.overdue_keys(now_ms).filter(is_untouched);
         let overdue: Vec<Vec<u8>> = overdue.take(VANISHED_PER_ENTRY_MAX).collect();
         for key in overdue {
@@ -132,10 +131,8 @@ impl KeyValueMap {
     /// Replaces the entry of a key by the same entry with another lease.
     pub(super) fn replace_entry(&mut self, entry: Entry) {
         self.history.replace_entry(&entry);
-        let slot = self.entries.get_mut(&Key::new(entry.key())).expect("callers replace only entries that exist");
-        self.sum = self.sum.wrapping_sub(slot.hash).wrapping_add(entry.hash());
-        self.bytes = self.bytes - slot.entry.content_bytes() + entry.content_bytes();
-        *slot = entry.into();
+        let previous = self.entries.insert(&entry).expect("callers replace only entries that exist");
+        self.account(Some(&previous), Some(&entry));
     }
 
     pub(super) fn grant_lease(&mut self, now_ms: u64, id: LeaseId, ttl_ms: u64) -> StoreResult {

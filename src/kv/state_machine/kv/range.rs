@@ -1,12 +1,12 @@
 //! Reading ranges of keys, now and as they were: an earlier state is the present one with the later changes undone.
 
 use core::cmp::Ordering;
-use core::ops::{Bound, RangeBounds};
+use core::ops::RangeBounds;
 use std::collections::BTreeMap;
 
 use super::super::requests::{Compare, CompareTo, KeyRange, Order, RangeQuery};
 use super::super::responses::{RESPONSE_ENTRY_BYTES, RangeResponse, StoreError};
-use super::{Entry, Key, KeyValueMap};
+use super::{Entry, KeyValueMap};
 
 /// References to the entries that a query finds; nothing is copied yet.
 pub(super) struct Found<'a> {
@@ -14,11 +14,6 @@ pub(super) struct Found<'a> {
     more: bool,
     count: u64,
     keys_only: bool,
-}
-
-/// The bounds of a range in the tree; none if no key can be in it.
-pub(super) fn places_of(keys: &KeyRange) -> Option<(Bound<Key>, Bound<Key>)> {
-    keys.bounds().map(|(first, last)| (first.map(Key::new), last.map(Key::new)))
 }
 
 impl KeyValueMap {
@@ -64,7 +59,7 @@ impl KeyValueMap {
 
     /// The entries of a range, in key order.
     pub fn entries_in(&self, keys: &KeyRange) -> impl Iterator<Item = &Entry> {
-        places_of(keys).into_iter().flat_map(move |bounds| self.entries.range(bounds)).map(|(_, slot)| &slot.entry)
+        keys.bounds().into_iter().flat_map(move |bounds| self.entries.range(bounds))
     }
 
     pub(super) fn find(&self, query: &RangeQuery) -> Result<Found<'_>, StoreError> {

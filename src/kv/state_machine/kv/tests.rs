@@ -32,9 +32,8 @@ fn items(map: &KeyValueMap) -> Vec<(Vec<u8>, Known)> {
 
 fn sum_from_scratch(map: &KeyValueMap) -> u64 {
     map.entries().fold(0, |sum, entry| {
-        let mut bytes = entry.0.to_vec();
-        bytes[HASH_AT..KEY_LENGTH_AT].fill(0);
-        sum.wrapping_add(rapidhash_v3(&bytes))
+        let history = [entry.created(), entry.revision(), entry.version()];
+        sum.wrapping_add(Entry::restored(&mut Vec::new(), history, entry.key(), entry.value(), entry.lease()).hash())
     })
 }
 
