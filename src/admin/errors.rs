@@ -4,6 +4,7 @@ use raftctl_client::{Cause, ClientError};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ChangeProblem;
+use raftctl_kv::api::clients::QUOTA_REASON;
 
 /// Advice for silent nodes, besides starting them.
 pub const OPEN_THE_PORT: &str = "that firewalls allow TCP or UDP to the port of a node";
@@ -46,6 +47,11 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
                 .fix(format!("read the current keys, then continue with --from {oldest} or later"))
         }
         ClientError::Invalid { .. } => Failure::new(Code::InvalidRequest, format!("{what} was refused")).because(error),
+        ClientError::Forbidden { because } if because.starts_with(QUOTA_REASON) => {
+            Failure::new(Code::PermissionDenied, format!("{what} is not allowed"))
+                .because(error)
+                .fix(("delete keys of this client, or raise its `quota`; an admin sees its use with ", raftctl("top")))
+        }
         ClientError::Forbidden { .. } => {
             Failure::new(Code::PermissionDenied, format!("{what} is not allowed")).because(error).fix((
                 "stay within the role and the prefixes of this identity, or use one with that right: ",

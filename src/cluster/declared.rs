@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use raftctl_transport::identity::{ClientCa, Declaration, DeclarationChange, Declarations};
 
 use crate::record::FlatSettings;
+use crate::spec::size_text;
 
 pub const CLIENTS: &str = "clients";
 pub const CLIENT_CA: &str = "client_ca";
@@ -122,6 +123,7 @@ pub fn client_text(declaration: &Declaration) -> String {
         let prefixes: Vec<String> = rights.prefixes.iter().map(|prefix| scalar(prefix)).collect();
         fields.push(format!("prefixes: [{}]", prefixes.join(", ")));
     }
+    fields.extend(declaration.quota_bytes.map(|bytes| format!("quota: {}", size_text(bytes))));
     fields.extend(rights.backups.then(|| "backups: true".to_owned()));
     fields.extend(declaration.certificate_name.iter().map(|name| format!("certificate_name: {}", scalar(name))));
     format!("{{{}}}", fields.join(", "))

@@ -14,6 +14,7 @@ use raftctl_kv::read_cost::ReadCost;
 use raftctl_kv::state_machine::{
     Access, ENTRY_VERSION_OF_REQUESTS, LeaseId, RENEWALS_MAX, StoreRequest, StoreResponse,
 };
+use raftctl_node::Contention;
 use raftctl_raft::Index;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
@@ -117,6 +118,7 @@ impl Service {
 
     pub async fn grant(&self, call: Call<'_>, id: LeaseId, ttl: Duration) -> Result<ResponseHeader, Failure> {
         let ttl_ms = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
+        call.login.meter(|load| load.count_lease_requests(1));
         self.request(call, &StoreRequest::GrantLease { id, ttl_ms }).await.map(|(header, _)| header)
     }
 
@@ -130,6 +132,8 @@ impl Service {
                 ids.push(LeaseId(id));
             }
             self.permit_renewals(login, &ids).await?;
+            login.meter(|load| load.count_lease_requests(ids.len()));
+            self.principals.gate.note_present([Contention::RENEWALS]);
             login.count(ids.len(), ids.len(), size_of_val(&ids[..]));
             let Renewed { header, ttls_ms, .. } = self.renew(ids.clone()).await?;
             for (LeaseId(id), ttl_ms) in ids.into_iter().zip(ttls_ms) {

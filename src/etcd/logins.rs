@@ -20,7 +20,8 @@ use raftctl_etcd_protocol::{Failure, NeededUser};
 use raftctl_kv::api::{Consistency, Refused};
 use raftctl_kv::state_machine::users::ROOT;
 use raftctl_kv::state_machine::{Leases, Need, Users, UsersError, Verdict};
-use raftctl_node::{Principal, Principals};
+use raftctl_node::{Pass, Principal, Principals, Work};
+use raftctl_observe::client_meter::LoadCounter;
 use raftctl_raft::{Index, NodeId};
 use raftctl_transport::identity::{Identity, Signature, Subject};
 use ring::digest::{SHA256, digest};
@@ -108,6 +109,21 @@ impl Login {
         }
     }
 
+    /// Changes the counters of the client, unless this is the node itself.
+    pub fn meter(&self, count: impl FnOnce(&LoadCounter)) {
+        if let Some(principal) = self.principal() {
+            count(&principal.load);
+        }
+    }
+
+    /// Waits until the fair share of the client has room for this work.
+    pub async fn turn(&self, work: Work) -> Pass {
+        match &self.client {
+            Some(client) => client.principals.gate.enter(&client.principal, work).await,
+            None => Pass::default(),
+        }
+    }
+
     pub fn is_limited(&self) -> bool {
         self.principal().is_some_and(Principal::is_limited)
     }
@@ -128,7 +144,9 @@ impl Login {
                 Credential::Password { user, .. } => format!("an etcd request of {} as user {user:?}", principal.name),
                 _ => format!("an etcd request of {}", principal.name),
             };
-            principals.refusals.note(Code::PermissionDenied.as_str(), &who, principal.address, &because.to_string());
+            let because = because.to_string();
+            principal.load.count_refusal(Some(&because));
+            principals.refusals.note(Code::PermissionDenied.as_str(), &who, principal.address, &because);
         }
         failure
     }

@@ -24,7 +24,7 @@ use raftctl_kv::state_machine::{
     self as store, ENTRY_VERSION_OF_AUTHORS, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, StateMachine, StepResponse,
     StoreRequest, StoreResponse, Txn, TxnStep, Update, UsersError, Verdict,
 };
-use raftctl_node::{EtcdSetup, LowPriorityThreads, Page, Principals, Reply, StateHandle, View, bytes_below};
+use raftctl_node::{EtcdSetup, LowPriorityThreads, Page, Principals, Reply, StateHandle, View, Work, bytes_below};
 use raftctl_observe::client_meter::{Protocol, Timer};
 use raftctl_observe::{EtcdLimit, EtcdMeter, MeteredCall};
 use raftctl_raft::{Index, NodeId, Term};
@@ -209,6 +209,11 @@ impl Service {
                 answer.map(|answer| answer.map(|message| Answer::Whole { message, is_of_write }))
             }
         };
+        if let Ok(Ok(Answer::Whole { message, .. })) = &answer
+            && call.path.starts_with("etcdserverpb.KV/")
+        {
+            call.login.meter(|load| load.count_sent(message.len()));
+        }
         answer.unwrap_or(Err(Failure::TIMED_OUT))
     }
 
@@ -256,14 +261,18 @@ impl Service {
     async fn range(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
         let query = RangeQuery::of(request?)?;
         let Some(key) = query.only_key() else { return Box::pin(self.range_of_many(call, query)).await };
+        let pass = call.login.turn(Work::GET).await;
         let entry = |consistency, at_least| self.turn.entry(key.to_vec(), consistency, at_least);
         let View { content, etcd_revision, term, users, .. } = self.reads.view(query.is_serializable, entry).await?;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
         let header = Some(self.header(etcd_revision, term));
-        Ok(Answer::of_read(encode(&RangeResponse { header, ..query.answer_one(content.as_ref()) })))
+        let message = encode(&RangeResponse { header, ..query.answer_one(content.as_ref()) });
+        pass.finish(message.len());
+        Ok(Answer::of_read(message))
     }
 
     async fn range_of_many(&self, call: Call<'_>, query: RangeQuery) -> Result<Answer, Failure> {
+        let pass = call.login.turn(Work::QUERY).await;
         let view = self.state_with(query.query.revision, query.is_serializable).await?;
         let View { content, etcd_revision, term, users, .. } = view;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
@@ -273,23 +282,31 @@ impl Service {
             let (size_bytes, parts) = query.answer_in_parts(content.map(), header)?;
             // Kubernetes reads all objects of a kind when it starts, 10,000 at a time.
             if size_bytes > ANSWER_BYTES_MAX {
-                send_parts(parts).map(Answer::Parts)
+                send_parts(parts).map(|parts| (size_bytes, Answer::Parts(parts)))
             } else {
-                Ok(Answer::of_read(encode_parts(parts)))
+                Ok((size_bytes, Answer::of_read(encode_parts(parts))))
             }
         };
-        self.compute(is_long, answer).await?
+        let (size_bytes, answer) = self.compute(is_long, answer).await??;
+        pass.finish(size_bytes);
+        if matches!(answer, Answer::Parts(_)) {
+            call.login.meter(|load| load.count_sent(size_bytes));
+        }
+        Ok(answer)
     }
 
     async fn range_stream(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
         let query = RangeQuery::of_stream(request?)?;
+        let _pass = call.login.turn(Work::QUERY).await;
         let view = self.state_with(query.query.revision, query.is_serializable).await?;
         let View { content, etcd_revision, term, users, .. } = view;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
         let header = self.header(etcd_revision, term);
         let is_long = query.is_long(content.map());
         let chunks = self.compute(is_long, move || query.answer_in_chunks(content.map(), header)).await??;
-        Ok(Answer::Parts(send_lazily(chunks.map(|chunk| encode(&chunk)))))
+        let login = call.login.clone();
+        let count = move |message: &Bytes| login.meter(|load| load.count_sent(message.len()));
+        Ok(Answer::Parts(send_lazily(chunks.map(|chunk| encode(&chunk)).inspect(count))))
     }
 
     /// Computes a result: here if that is quick, otherwise on another thread, so that other calls continue.
@@ -324,6 +341,7 @@ impl Service {
     async fn txn(&self, call: Call<'_>, request: Result<TxnRequest, Failure>) -> Result<Answer, Failure> {
         let query = TxnQuery::of(&request?)?;
         if query.is_read() {
+            let pass = call.login.turn(Work::SCAN).await;
             let view = self.state_with(query.newest_revision(), query.is_serializable).await?;
             let View { content, etcd_revision, term, users, .. } = view;
             for part in query.txn.parts() {
@@ -331,7 +349,9 @@ impl Service {
             }
             let (header, is_long) = (Some(self.header(etcd_revision, term)), query.is_long(content.map()));
             let answer = move || query.read(content.map()).map(|answer| encode(&TxnResponse { header, ..answer }));
-            return self.compute(is_long, answer).await?.map(Answer::of_read);
+            let message = self.compute(is_long, answer).await??;
+            pass.finish(message.len());
+            return Ok(Answer::of_read(message));
         }
         if call.right < Right::Write {
             return Err(call.login.refuse(Failure::DENIED, "its role is not allowed to write"));
@@ -482,7 +502,10 @@ impl Service {
             if let Some(user) = user {
                 append_user(user, &mut command);
             }
-            let written = self.writes.write(command.freeze(), call.deadline.into_std()).await?;
+            let turn = timeout_at(call.deadline, call.login.turn(Work::write(command.len())));
+            let pass = turn.await.map_err(|_| Failure::TOO_MANY)?;
+            let written = self.writes.write(command.freeze(), call.login, call.deadline.into_std()).await?;
+            pass.finish(0);
             self.reads.note_written(written.revision);
             match refused_user(&written.outcome) {
                 None => return Ok(written),

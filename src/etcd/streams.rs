@@ -61,7 +61,7 @@ impl Stream {
             let end = {
                 let mut answer = pin!(async {
                     match self {
-                        Stream::Watch => OpenStream::new(&service).run(requests, &login, &messages).await,
+                        Stream::Watch => OpenStream::of(&service, &login).run(requests, &login, &messages).await,
                         Stream::KeepAlive => service.keep_alive(requests, &login, &messages).await,
                         Stream::Observe => service.observe(requests, &login, &messages).await,
                         Stream::Health => service.watch_health(&messages).await,

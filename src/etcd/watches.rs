@@ -4,6 +4,7 @@
 //! for a key.
 
 use core::pin::pin;
+use core::sync::atomic::{AtomicUsize, Ordering};
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,6 +19,7 @@ use raftctl_kv::watchers::{
 };
 use raftctl_node::{Changes, StateHandle, StateQueryError, View};
 use raftctl_observe::EtcdLimit;
+use raftctl_observe::client_meter::LoadCounter;
 use raftctl_raft::{Index, Rules, Term};
 use tokio::sync::{Notify, watch};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
@@ -55,6 +57,8 @@ pub struct Watches {
     is_leaderless: watch::Sender<bool>,
     /// Notified when such a stream may be the first one.
     first_listener: Notify,
+    /// Counts the node's own watches, which share their places as one identity.
+    own_load: Arc<LoadCounter>,
 }
 
 struct Hub {
@@ -68,7 +72,14 @@ impl Watches {
         let watchers = Watchers::new(WatchLimits::default(), Rules::sound());
         let hub = Hub { watchers, streams: BTreeMap::new() };
         let (is_leaderless, _) = watch::channel(false);
-        Watches { turn, hub: Mutex::new(hub), first_watch: Notify::new(), is_leaderless, first_listener: Notify::new() }
+        Watches {
+            turn,
+            hub: Mutex::new(hub),
+            first_watch: Notify::new(),
+            is_leaderless,
+            first_listener: Notify::new(),
+            own_load: Arc::default(),
+        }
     }
 
     /// Follows the applied entries while there are watches, until the node stops.
@@ -202,6 +213,9 @@ pub struct OpenStream<'a> {
     service: &'a Service,
     id: StreamId,
     woken: Arc<Notify>,
+    load: Arc<LoadCounter>,
+    /// Number of its watches that `load` includes.
+    counted: AtomicUsize,
 }
 
 impl<'a> OpenStream<'a> {
@@ -211,7 +225,21 @@ impl<'a> OpenStream<'a> {
         let id = hub.watchers.open();
         hub.streams.insert(id, Arc::clone(&woken));
         drop(hub);
-        OpenStream { service, id, woken }
+        OpenStream { service, id, woken, load: Arc::clone(&service.watches.own_load), counted: AtomicUsize::new(0) }
+    }
+
+    /// A stream whose watches count as those of this client.
+    pub fn of(service: &'a Service, login: &Login) -> OpenStream<'a> {
+        let mut stream = OpenStream::new(service);
+        if let Some(principal) = login.principal() {
+            stream.load = Arc::clone(&principal.load);
+        }
+        stream
+    }
+
+    fn count_watches(&self, watchers: &Watchers) {
+        let count = watchers.len_of(self.id);
+        self.load.change_watches(self.counted.swap(count, Ordering::Relaxed), count);
     }
 
     /// Serves a client's requests and its watches, until the client is gone.
@@ -274,7 +302,8 @@ impl<'a> OpenStream<'a> {
             }
         }
         let mut hub = watches.hub();
-        hub.watchers.ask(self.id, ask);
+        hub.watchers.ask_as(self.id, ask, self.load.watches());
+        self.count_watches(&hub.watchers);
         self.service.meter.set_watches(hub.watchers.len());
         drop(hub);
         watches.first_watch.notify_one();
@@ -288,7 +317,9 @@ impl<'a> OpenStream<'a> {
                 Next::Message(message) => {
                     let header = Some(self.service.header(message.etcd_revision, Term(0)));
                     let response = WatchResponse { header, ..meaning::message(message) };
-                    if messages.send(Ok(encode(&response))).await.is_err() {
+                    let encoded = encode(&response);
+                    self.load.count_sent(encoded.len());
+                    if messages.send(Ok(encoded)).await.is_err() {
                         return Ok(false);
                     }
                 }
@@ -305,6 +336,10 @@ impl<'a> OpenStream<'a> {
         let next = watches.hub().watchers.next(self.id);
         if let Next::Message(StreamMessage { news: MessageContent::Refused(Refusal::TooMany), .. }) = &next {
             self.service.limits.note(EtcdLimit::Watches);
+            self.load.count_refusal(Some("it has its whole share of the node's watches"));
+        }
+        if let Next::Message(StreamMessage { news: MessageContent::Compacted { .. }, .. }) = &next {
+            self.count_watches(&watches.hub().watchers);
         }
         if next == Next::Behind {
             let position = Index(watches.hub().watchers.position());
@@ -382,6 +417,7 @@ impl Drop for OpenStream<'_> {
     fn drop(&mut self) {
         let mut hub = self.service.watches.hub();
         hub.watchers.close(self.id);
+        self.count_watches(&hub.watchers);
         self.service.meter.set_watches(hub.watchers.len());
         hub.streams.remove(&self.id);
     }

@@ -12,6 +12,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use raftctl_client::{Aim, Call, Cause, Client, ClientError, ClientOptions, Endpoint, REQUESTS_OPEN_MAX, Reply};
 use raftctl_etcd_protocol::Failure;
+use raftctl_kv::api::clients::QUOTA_REASON;
 use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
 use raftctl_kv::state_machine::Outcome;
 use raftctl_node::{EtcdSetup, MemberAddress};
@@ -22,6 +23,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::timeout_at;
 
 use crate::limits::Limits;
+use crate::logins::Login;
 
 /// Maximum number of writes that wait for their outcome: as many as a node accepts from one client. Further
 /// writes wait for room.
@@ -103,7 +105,7 @@ impl Writes {
     ///
     /// # Errors
     /// The write was not applied, or its outcome is unknown at the deadline.
-    pub async fn write(&self, command: Bytes, deadline: Instant) -> Result<Written, Failure> {
+    pub async fn write(&self, command: Bytes, login: &Login, deadline: Instant) -> Result<Written, Failure> {
         // Counts also a write whose caller gives up at the deadline, and drops this future.
         let mut failed = CountsAsFailed(Some(&self.meter));
         let _room = match self.room.try_acquire() {
@@ -117,6 +119,11 @@ impl Writes {
             Ok(Ok(Reply { answer: Answer::Written { revision, term, outcome }, .. })) => {
                 failed.0.take();
                 Ok(Written { revision, term, outcome })
+            }
+            Ok(Err(ClientError::Forbidden { because })) if because.starts_with(QUOTA_REASON) => {
+                // The cluster is healthy, so etcd's alert about failed proposals must not fire.
+                failed.0.take();
+                Err(login.refuse(Failure::NO_SPACE, because))
             }
             Ok(Err(error)) => Err(failure(&error)),
             Ok(Ok(_)) | Err(_) => Err(Failure::TIMED_OUT),
@@ -240,7 +247,6 @@ mod tests {
     use raftctl_transport::identity::{Authority, ClientRole};
     use tokio::time::timeout;
 
-    use super::super::logins::Login;
     use super::super::testing;
     use super::*;
 

@@ -43,6 +43,7 @@ impl EventLoop {
     /// Applies the revocations and declarations in this configuration, also to open connections.
     pub(crate) fn follow_client_rules(&mut self, config: &Config) {
         let rules = Arc::new(ClientRules::of(config));
+        self.quotas.declare(&rules.declarations);
         if rules == self.membership.client_rules() {
             return;
         }

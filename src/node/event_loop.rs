@@ -16,8 +16,7 @@ use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
-use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse, command_bytes};
-use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
+use raftctl_kv::codec::client::{WireAnswer, WireResponse, command_bytes};
 use raftctl_observe::{Level, Log, describe, severity};
 use raftctl_raft::{Event, Fault, NodeId, Time};
 use raftctl_replica::{Input, Outputs, Replica};
@@ -45,8 +44,10 @@ use crate::noted_version::NotedVersion;
 use crate::noted_witness::NotedWitness;
 use crate::pacing::Pacing;
 use crate::program::Program;
+use crate::quotas::Quotas;
 use crate::recorder::StoryRecorder;
 use crate::report::{Counts, Readiness};
+use crate::scheduling::Scheduling;
 use crate::services::Services;
 use crate::shutdown::{Shutdown, Stopping};
 use crate::witness::WitnessLink;
@@ -114,6 +115,8 @@ pub struct EventLoop {
     pub counts: Counts,
     pub native_clients: NativeClients,
     pub pacing: Pacing,
+    pub scheduling: Scheduling,
+    pub quotas: Quotas,
     /// Whether a file in the data directory says that this node is recovering (R64).
     pub is_recovering: bool,
     /// Peers that have reported that this node was removed, and have not accepted it as a member since.
@@ -208,7 +211,7 @@ impl EventLoop {
                 return Ended::Outdated(because);
             }
             if let Some(stopping) = &stopping
-                && (stopping.has_timed_out(self.clock.now()) || self.replica.may_stop() && self.journal.is_idle())
+                && (stopping.has_timed_out(self.clock.now()) || self.may_stop())
             {
                 return Ended::Stopped;
             }
@@ -217,6 +220,10 @@ impl EventLoop {
                 self.transport.read_waiting_packets(self.facts.election_timeout / READING_TIME_DIVISOR).await;
             }
         }
+    }
+
+    fn may_stop(&self) -> bool {
+        self.replica.may_stop() && self.journal.is_idle() && self.scheduling.queues.is_empty()
     }
 
     /// Answers the waiting health checks in every turn, so that a busy node answers them, too.
@@ -316,7 +323,8 @@ impl EventLoop {
         let writes = self.pacing.next_check(|| self.clock.now());
         // A busy journal wakes the loop by itself.
         let held = batching.deadline().filter(|_| self.journal.is_idle());
-        [self.replica.next_deadline(), stop, faults, writes, held, story, self.witness.next_check()]
+        let quotas = self.quotas.deadline(&self.replica);
+        [self.replica.next_deadline(), stop, quotas, faults, writes, held, story, self.witness.next_check()]
             .into_iter()
             .flatten()
             .min()
@@ -352,6 +360,7 @@ impl EventLoop {
         if self.faults.expire(now) {
             self.apply_faults();
         }
+        self.quotas.measure(now, &self.replica);
         for (client, request) in self.pacing.release(now, self.replica.machine().map()) {
             self.replica.step(now, wall, Input::Client { client, request });
         }
@@ -366,6 +375,9 @@ impl EventLoop {
         }
         for event in arrived.drain(..) {
             self.take_event(now, wall, event);
+        }
+        if can_take {
+            self.release_requests(now, wall);
         }
         self.replica.step(now, wall, Input::Tick);
     }
@@ -400,6 +412,7 @@ impl EventLoop {
             TransportEvent::ClientClosed { client } => {
                 self.story.forget(client);
                 self.pacing.forget(client);
+                self.scheduling.queues.forget(now, client);
                 self.services.queries.long_reads.forget(client);
                 self.native_clients.remove(client);
                 self.membership.access.remove_client(client);
@@ -454,34 +467,6 @@ impl EventLoop {
         }
     }
 
-    fn take_requests(&mut self, now: Time, wall: u64, client: ClientId, mut requests: Vec<WireRequest>) {
-        let has_authors = self.replica.core().config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
-        for refusal in self.native_clients.admit(now, client, &mut requests, has_authors) {
-            self.answer(client, refusal);
-        }
-        requests.into_iter().for_each(|request| self.take_wire_request(now, wall, client, request));
-    }
-
-    fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, WireRequest { id, ask }: WireRequest) {
-        match ask {
-            WireAsk::Plain(ask) => self.take_request(now, wall, client, Request { id, ask }),
-            WireAsk::Query(query) => self.take_query(client, id, &query),
-            WireAsk::ChangeSettings(change) => self.take_settings_change(now, client, id, *change),
-            WireAsk::SetWitness(address) => self.take_witness_request(now, client, id, &address),
-            WireAsk::ProbeWitness { address, marker } => self.take_witness_probe(client, id, &address, marker),
-            WireAsk::CheckWitness => {
-                self.witness.check_soon(now);
-                self.take_request(now, wall, client, Request { id, ask: RequestBody::Status });
-            }
-            WireAsk::Story(request) => self.take_story_request(now, client, id, request),
-            WireAsk::InjectFaults(request) => self.take_fault_request(now, client, id, *request),
-            WireAsk::ReadFile(part) => self.take_file_request(client, id, part),
-            WireAsk::ListClients => self.list_clients(client, id),
-            WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),
-            WireAsk::Declare(change) => self.take_declaration_change(client, id, &change),
-        }
-    }
-
     fn report_connected(&mut self, peer: NodeId, address: SocketAddr) {
         let name = self.name_of(peer);
         self.log.line(Level::Info, &format!("peer {name} is connected, at {address}"));
@@ -514,9 +499,10 @@ impl EventLoop {
     }
 
     /// Handles requests that concern the process; the replica gets all others.
-    fn take_request(&mut self, now: Time, wall: u64, client: ClientId, request: Request) {
+    pub(crate) fn take_request(&mut self, now: Time, wall: u64, client: ClientId, request: Request) {
         self.counts.requests.add(request.ask.kind(), 1);
-        if let Err(because) = self.membership.access.judge(client, &request.ask, self.replica.core().config()) {
+        let allowed = self.membership.access.judge(client, &request.ask, self.replica.core().config());
+        if let Err(because) = allowed.and_then(|()| self.quotas.judge(&request.ask, &self.replica)) {
             return self.answer(client, Response { id: request.id, answer: Answer::Refused(because) });
         }
         let Some(request) = self.take_certificate_request(client, request) else { return };
@@ -571,6 +557,7 @@ impl EventLoop {
         };
         self.counts.answers.add(outcome, 1);
         self.pacing.note_answered(client, response.id);
+        self.scheduling.note_answered(now, client, &response);
         response.facts = self.facts_for(&response.answer);
         self.transport.answer(client, response);
     }
@@ -642,6 +629,7 @@ impl EventLoop {
                 self.log.line(level, &line);
             }
         }
+        outputs.more |= self.scheduling.queues.is_ready() && !self.journal.is_full();
         outputs.fatal.take()
     }
 

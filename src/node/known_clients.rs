@@ -147,6 +147,7 @@ impl EventLoop {
             report.certificates = self.known_clients();
             report.is_full = principals.list.0.borrow().known.certificates.len() >= CLIENTS_MAX;
             report.loads = principals.meter.loads();
+            report.quotas = self.quotas.report();
             serde_json::to_vec(&report).expect("a report is plain data")
         });
         self.answer_about_clients(client, id, json);

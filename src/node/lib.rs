@@ -22,6 +22,7 @@ mod disk_monitor;
 mod event_loop;
 mod faults;
 pub mod former_nodes;
+mod gate;
 mod hangup;
 mod http;
 mod journal_thread;
@@ -40,6 +41,7 @@ mod pending_signatures;
 mod principal;
 pub mod program;
 mod queries;
+mod quotas;
 mod recorder;
 mod report;
 mod resources;
@@ -47,6 +49,7 @@ mod retirement;
 mod round_trips;
 /// Programs of users in Rust: `raftctl::program`.
 pub mod rust_program;
+mod scheduling;
 mod services;
 mod shutdown;
 mod start;
@@ -58,6 +61,7 @@ mod worker;
 
 pub use backup::{ArchiverReport, ArchiverSetup, FinalState, StartArchiver};
 pub use clock::wall_ms;
+pub use gate::{Gate, Pass};
 pub use http::{Page, Reply};
 pub use long_reads::LowPriorityThreads;
 pub use members::{IdentityWatch, MemberAddress};
@@ -68,4 +72,5 @@ pub use services::{EtcdSetup, Running, ServeEtcd};
 pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_until, run_with_etcd};
 pub use state_queries::{Changes, StateHandle, StateQueryError, View};
 
+pub use raftctl_replica::shares::{Contention, Work};
 pub use raftctl_transport::open_files::{limit_for_children, raise_limit};

@@ -1,15 +1,17 @@
 //! The first step of every request over the native protocol. It checks the prefixes of a limited identity, adds the
 //! author to a write, counts the load, and starts the clock. `access_control` then checks the role.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::{Bytes, BytesMut};
 use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
-use raftctl_kv::codec::entry::{has_author, prefixes_of};
+use raftctl_kv::codec::entry::{WriteKind, has_author, prefixes_of};
 use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, Verdict};
+use raftctl_kv::watchers::places::{WATCHES_MAX, has_place};
 use raftctl_observe::client_meter::Durations;
 use raftctl_raft::{Extension, Time};
+use raftctl_replica::shares::content_bytes;
 use raftctl_transport::identity::Declarations;
 
 use crate::principal::Principal;
@@ -24,6 +26,8 @@ const AUTHOR_BYTES_MAX: usize = 48;
 pub struct NativeClients {
     connections: BTreeMap<ClientId, Connection>,
     buffer: BytesMut,
+    /// Number of watches of all connections.
+    watches: usize,
     pub durations: Durations,
 }
 
@@ -36,28 +40,40 @@ struct Connection {
     /// The ids and start times of open requests. The transport bounds their number. Most are answered in order.
     reads: VecDeque<(u64, Time)>,
     writes: VecDeque<(u64, Time)>,
+    /// The ids of open watches.
+    watches: BTreeSet<u64>,
 }
 
 impl NativeClients {
     pub fn add(&mut self, client: ClientId, principal: Principal, is_node: bool) {
-        let (reads, writes) = Default::default();
-        self.connections.insert(client, Connection { principal, is_node, has_other_prefixes: false, reads, writes });
+        let (reads, writes, watches) = Default::default();
+        self.connections
+            .insert(client, Connection { principal, is_node, has_other_prefixes: false, reads, writes, watches });
     }
 
     pub fn principal(&self, client: ClientId) -> Option<&Principal> {
         self.connections.get(&client).map(|connection| &connection.principal)
     }
 
+    pub fn is_node(&self, client: ClientId) -> bool {
+        self.connections.get(&client).is_some_and(|connection| connection.is_node)
+    }
+
     /// Gives an open connection the name and the prefixes that its certificate has now.
     pub fn replace(&mut self, client: ClientId, principal: Principal) {
         if let Some(connection) = self.connections.get_mut(&client) {
             connection.has_other_prefixes |= connection.principal.prefixes() != principal.prefixes();
+            connection.principal.load.change_watches(connection.watches.len(), 0);
+            principal.load.change_watches(0, connection.watches.len());
             connection.principal = principal;
         }
     }
 
     pub fn remove(&mut self, client: ClientId) {
-        self.connections.remove(&client);
+        if let Some(connection) = self.connections.remove(&client) {
+            connection.principal.load.change_watches(connection.watches.len(), 0);
+            self.watches -= connection.watches.len();
+        }
     }
 
     pub fn prefixes(&self, client: ClientId) -> Option<Prefixes> {
@@ -87,7 +103,8 @@ impl NativeClients {
                 WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => (1, command.len()),
                 _ => (0, 0),
             };
-            if let Err(because) = connection.prepare(&mut request.ask, has_authors, &mut self.buffer) {
+            let prepared = connection.prepare(&mut request.ask, has_authors, &mut self.buffer);
+            if let Err(because) = prepared.and_then(|()| connection.place_watch(request, &mut self.watches)) {
                 refusals.push(Response { id: request.id, answer: Answer::Refused(because) });
                 return false;
             }
@@ -126,7 +143,15 @@ impl NativeClients {
     }
 
     pub fn note_answered(&mut self, now: Time, client: ClientId, response: &WireResponse) {
-        let Some(Connection { reads, writes, .. }) = self.connections.get_mut(&client) else { return };
+        let Some(connection) = self.connections.get_mut(&client) else { return };
+        if connection.watches.remove(&response.id) {
+            connection.principal.load.change_watches(1, 0);
+            self.watches -= 1;
+        }
+        if !connection.is_node {
+            connection.count_answer(&response.answer);
+        }
+        let Connection { reads, writes, .. } = connection;
         let take = |open: &mut VecDeque<(u64, Time)>| match open.front() {
             Some((first, _)) if *first == response.id => open.pop_front(),
             _ => open.remove(open.iter().rposition(|(id, _)| *id == response.id)?),
@@ -157,7 +182,12 @@ impl Connection {
         let mut count = 0;
         for WireRequest { id, ask } in requests {
             match ask {
-                WireAsk::Plain(RequestBody::Write(_) | RequestBody::Traced(_)) => self.writes.push_back((*id, now)),
+                WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => {
+                    if matches!(WriteKind::of(command), WriteKind::Grant | WriteKind::Renewal) {
+                        self.principal.load.count_lease_requests(1);
+                    }
+                    self.writes.push_back((*id, now));
+                }
                 WireAsk::Plain(RequestBody::Read { .. }) | WireAsk::Query(_) => self.reads.push_back((*id, now)),
                 WireAsk::Plain(RequestBody::Watch { .. } | RequestBody::SnapshotPart { .. }) | WireAsk::ReadFile(_) => {
                 }
@@ -166,6 +196,34 @@ impl Connection {
             count += 1;
         }
         self.principal.load.count_requests(count);
+    }
+
+    fn count_answer(&self, answer: &WireAnswer) {
+        let load = &self.principal.load;
+        match answer {
+            WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) => load.count_refusal(Some(because)),
+            WireAnswer::Plain(Answer::Refused(Refused::Busy)) => load.count_refusal(None),
+            WireAnswer::Plain(Answer::SnapshotPart(part)) => load.count_sent(part.len()),
+            WireAnswer::Plain(answer) => load.count_sent(content_bytes(answer)),
+            // Reports about clients have this form too, and monitoring does not appear as load.
+            WireAnswer::Found { result, .. } if !self.reads.is_empty() => load.count_sent(result.len()),
+            WireAnswer::Found { .. } | WireAnswer::Story(_) => {}
+        }
+    }
+
+    /// If the request is a watch, gives it a place among `all` those of the node.
+    fn place_watch(&mut self, request: &WireRequest, all: &mut usize) -> Result<(), Refused> {
+        if !matches!(request.ask, WireAsk::Plain(RequestBody::Watch { .. })) {
+            return Ok(());
+        }
+        if !has_place(self.principal.load.watches(), *all, WATCHES_MAX) {
+            return Err(Refused::Busy);
+        }
+        if self.watches.insert(request.id) {
+            self.principal.load.change_watches(0, 1);
+            *all += 1;
+        }
+        Ok(())
     }
 
     fn prepare(&self, ask: &mut WireAsk, has_authors: bool, buffer: &mut BytesMut) -> Result<(), Refused> {
@@ -219,6 +277,7 @@ mod tests {
             has_other_prefixes: false,
             reads: VecDeque::new(),
             writes: VecDeque::new(),
+            watches: BTreeSet::new(),
         };
         connection.prepare(&mut ask, has_authors, &mut BytesMut::new()).map_err(|refused| refused.code())?;
         Ok(if let WireAsk::Plain(RequestBody::Write(command)) = ask { command } else { Bytes::new() })
@@ -252,6 +311,25 @@ mod tests {
         assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
         clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
         assert_eq!(meter.render("", &clients.durations, None), meter.render("", &Durations::default(), None));
+    }
+
+    #[test]
+    fn identities_that_leak_watches_leave_places_for_the_next_and_return_theirs() {
+        let meter = ClientMeter::default();
+        let mut clients = NativeClients::default();
+        let leak = |clients: &mut NativeClients, client, name: &str| {
+            clients.add(ClientId(client), Principal::new(meter.counter(name), name.to_owned(), None), false);
+            let keys = raftctl_kv::api::Keys::One(Vec::new());
+            let watch = RequestBody::Watch { keys, after: Index(0), previous: false, wait: Default::default() };
+            let mut requests = (0..33_000).map(|id| WireRequest { id, ask: WireAsk::Plain(watch.clone()) }).collect();
+            clients.admit(Time::default(), ClientId(client), &mut requests, true);
+            requests.len()
+        };
+        let placed = [(1, "a"), (2, "a"), (3, "b"), (4, "c")].map(|(client, name)| leak(&mut clients, client, name));
+        assert_eq!(placed, [32_768, 0, 8_192, 4_096]);
+        (1..=4).for_each(|client| clients.remove(ClientId(client)));
+        assert_eq!(leak(&mut clients, 5, "a"), 32_768);
+        assert_eq!(meter.counter("b").watches(), 0);
     }
 
     #[test]

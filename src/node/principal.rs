@@ -12,17 +12,23 @@ use raftctl_kv::codec::entry::{append_author, append_prefixes};
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Leases, Need, Prefixes, Verdict};
 use raftctl_observe::RefusalLog;
 use raftctl_observe::client_meter::{ClientMeter, LoadCounter};
+use raftctl_replica::shares::IdentityId;
 use raftctl_transport::identity::{CertificateFacts, Subject};
 use tokio::sync::watch;
 
+use crate::gate::Gate;
 use crate::known_clients::ClientList;
 
 /// The name of all etcd clients without a certificate. No certificate can have it.
 const ANONYMOUS: &str = "(anonymous)";
 
+/// Number of bytes of a refused key that messages show.
+const SHOWN_KEY_BYTES_MAX: usize = 128;
+
 /// What the event loop and the etcd service share about clients.
 pub struct Principals {
     pub meter: ClientMeter,
+    pub gate: Arc<Gate>,
     pub refusals: RefusalLog,
     pub(crate) list: ClientList,
     has_authors: AtomicBool,
@@ -46,7 +52,14 @@ pub struct Principal {
 impl Principals {
     pub(crate) fn new(list: ClientList, refusals: RefusalLog) -> Principals {
         let needs_users = watch::Sender::new(false);
-        Principals { meter: ClientMeter::default(), refusals, list, has_authors: AtomicBool::new(false), needs_users }
+        Principals {
+            gate: Gate::new(),
+            meter: ClientMeter::default(),
+            refusals,
+            list,
+            has_authors: AtomicBool::new(false),
+            needs_users,
+        }
     }
 
     /// Notes a new connection, whose certificate the caller has verified. `subject` and `prefixes` are those that
@@ -91,6 +104,10 @@ impl Principal {
         Principal { name, address: None, prefixes: RwLock::new(prefixes), load, _in_use: None }
     }
 
+    pub(crate) fn identity(&self) -> IdentityId {
+        IdentityId(self.load.number())
+    }
+
     /// None if the client may use all keys.
     pub fn prefixes(&self) -> Option<Prefixes> {
         self.prefixes.read().unwrap_or_else(PoisonError::into_inner).clone()
@@ -111,10 +128,14 @@ impl Principal {
     pub fn permit(&self, needs: impl FnOnce() -> Vec<Need>, leases: Option<&Leases>) -> Result<Verdict, Refused> {
         let prefixes = self.prefixes.read().unwrap_or_else(PoisonError::into_inner);
         let Some(prefixes) = &*prefixes else { return Ok(Verdict::Allowed) };
-        match prefixes.decide(&needs(), leases) {
+        let needs = needs();
+        match prefixes.decide(&needs, leases) {
             verdict @ (Verdict::Allowed | Verdict::DependsOnLeases) => Ok(verdict),
             _ => {
-                Err(Refused::Denied { because: format!("{} is limited to keys that begin with {prefixes}", self.name) })
+                let is_denied = |need: &&Need| prefixes.decide(core::slice::from_ref(*need), leases) == Verdict::Denied;
+                let wanted = needs.iter().find(is_denied).map(wanted_text).unwrap_or_default();
+                let because = format!("{} is limited to keys that begin with {prefixes}{wanted}", self.name);
+                Err(Refused::Denied { because })
             }
         }
     }
@@ -127,5 +148,24 @@ impl Principal {
         {
             append_prefixes(&prefixes, command);
         }
+    }
+}
+
+/// The end of a refusal, which names the keys. Libraries add prefixes of their own, so users may not know them.
+fn wanted_text(need: &Need) -> String {
+    let shown = |key: &[u8]| {
+        let cut = if key.len() > SHOWN_KEY_BYTES_MAX { "..." } else { "" };
+        format!("\"{}{cut}\"", key[..key.len().min(SHOWN_KEY_BYTES_MAX)].escape_ascii())
+    };
+    match need {
+        Need::Keys(_, keys) if keys.is_one() => format!(", but asked for {}", shown(&keys.key)),
+        Need::Keys(_, keys) if keys.key.iter().all(|byte| *byte == 0) && keys.range_end == [0] => {
+            ", but asked for all keys".to_owned()
+        }
+        Need::Keys(_, keys) => {
+            format!(", but asked for the range from {} to {}", shown(&keys.key), shown(&keys.range_end))
+        }
+        Need::Lease(..) | Need::Renewal(_) => ", but asked for a lease that has other keys".to_owned(),
+        _ => String::new(),
     }
 }

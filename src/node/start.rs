@@ -452,6 +452,8 @@ async fn run_until_stopped(
         readiness: Readiness::default(),
         counts: Counts::default(),
         native_clients: super::native_clients::NativeClients::default(),
+        scheduling: super::scheduling::Scheduling::default(),
+        quotas: super::quotas::Quotas::default(),
         pacing: super::pacing::Pacing::default(),
         is_recovering,
         removed_by: BTreeSet::new(),

@@ -2,7 +2,7 @@
 //!
 //! The load is reported only on request, and is no metric: a label for each client would have no useful bound.
 
-use core::sync::atomic::{AtomicU64, Ordering};
+use core::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -35,9 +35,15 @@ pub struct Durations {
 /// The load of all connections with one name.
 #[derive(Debug, Default)]
 pub struct LoadCounter {
+    number: u64,
     requests: AtomicU64,
     writes: AtomicU64,
     written_bytes: AtomicU64,
+    sent_bytes: AtomicU64,
+    watches: AtomicUsize,
+    lease_requests: AtomicU64,
+    refusals: AtomicU64,
+    last_refusal: Mutex<Option<String>>,
 }
 
 /// The counters that the event loop shares with the etcd service.
@@ -75,6 +81,37 @@ impl Durations {
 }
 
 impl LoadCounter {
+    /// No other counter of the meter has this number.
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
+    pub fn watches(&self) -> usize {
+        self.watches.load(Ordering::Relaxed)
+    }
+
+    /// Notes that the number of watches of one connection or stream has changed.
+    pub fn change_watches(&self, before: usize, after: usize) {
+        self.watches.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
+    }
+
+    pub fn count_sent(&self, bytes: usize) {
+        if bytes > 0 {
+            self.sent_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        }
+    }
+
+    pub fn count_lease_requests(&self, count: usize) {
+        self.lease_requests.fetch_add(count as u64, Ordering::Relaxed);
+    }
+
+    pub fn count_refusal(&self, because: Option<&str>) {
+        self.refusals.fetch_add(1, Ordering::Relaxed);
+        if let Some(because) = because {
+            *self.last_refusal.lock().unwrap_or_else(PoisonError::into_inner) = Some(because.to_owned());
+        }
+    }
+
     pub fn count_requests(&self, count: u64) {
         self.requests.fetch_add(count, Ordering::Relaxed);
     }
@@ -89,7 +126,9 @@ impl ClientMeter {
     pub fn counter(&self, name: &str) -> Arc<LoadCounter> {
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
         let name = if loads.len() < CLIENTS_MAX || loads.contains_key(name) { name } else { OTHERS };
-        Arc::clone(loads.entry(name.to_owned()).or_default())
+        let number = loads.len() as u64;
+        let new = || Arc::new(LoadCounter { number, ..LoadCounter::default() });
+        Arc::clone(loads.entry(name.to_owned()).or_insert_with(new))
     }
 
     pub fn loads(&self) -> Vec<ClientLoad> {
@@ -99,6 +138,11 @@ impl ClientMeter {
             load.requests = counter.requests.load(Ordering::Relaxed);
             load.writes = counter.writes.load(Ordering::Relaxed);
             load.written_bytes = counter.written_bytes.load(Ordering::Relaxed);
+            load.sent_bytes = counter.sent_bytes.load(Ordering::Relaxed);
+            load.watches = counter.watches() as u64;
+            load.lease_requests = counter.lease_requests.load(Ordering::Relaxed);
+            load.refusals = counter.refusals.load(Ordering::Relaxed);
+            load.last_refusal.clone_from(&counter.last_refusal.lock().unwrap_or_else(PoisonError::into_inner));
             load
         };
         self.loads.lock().unwrap_or_else(PoisonError::into_inner).iter().map(read).collect()

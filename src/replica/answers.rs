@@ -71,15 +71,24 @@ pub(crate) fn answer_query(map: &KeyValueMap, query: &Query, at: Index) -> Answe
 }
 
 /// The work of making and encoding an answer to a read or a watch, in bytes.
-pub(crate) fn cost_bytes(answer: &Answer) -> usize {
-    let of_item = |item: &Item| KEY_COST_BYTES + item.key.len() + item.value.len();
+pub fn cost_bytes(answer: &Answer) -> usize {
+    size_with(answer, KEY_COST_BYTES)
+}
+
+/// Size of the keys and values in an answer to a read or a watch.
+pub fn content_bytes(answer: &Answer) -> usize {
+    size_with(answer, 0)
+}
+
+fn size_with(answer: &Answer, per_key: usize) -> usize {
+    let of_item = |item: &Item| per_key + item.key.len() + item.value.len();
     let of_state = |state: &Option<State>| state.as_ref().map_or(0, |state| state.value.len());
     match answer {
         Answer::Value { item, .. } => item.as_ref().map_or(0, of_item),
         Answer::Items { items, .. } => items.iter().map(of_item).sum(),
         Answer::Changes { changes, .. } => changes
             .iter()
-            .map(|change| KEY_COST_BYTES + change.key.len() + of_state(&change.current) + of_state(&change.previous))
+            .map(|change| per_key + change.key.len() + of_state(&change.current) + of_state(&change.previous))
             .sum(),
         _ => 0,
     }

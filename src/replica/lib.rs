@@ -31,6 +31,7 @@ mod members;
 mod out;
 mod program;
 mod setup;
+pub mod shares;
 mod snapshots;
 mod state;
 mod status;

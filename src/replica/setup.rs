@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use raftctl_kv::codec::Recovered;
 use raftctl_kv::state_machine::{HistoryLimits, SessionLimits};
+use raftctl_kv::watchers::places;
 use raftctl_raft::{BootFault, Rules};
 
 /// Everything `Replica::boot` needs to know.
@@ -91,7 +92,7 @@ impl Default for Limits {
             tail_copy_bytes_max: 4 << 10,
             waiting_writes_max: 64 << 10,
             waiting_reads_max: 64 << 10,
-            waiting_watches_max: 32 << 10,
+            waiting_watches_max: places::with_reserve(places::WATCHES_MAX),
             open_calls_max: 64 << 10,
             read_wait_max: Duration::from_secs(10),
             apply_bytes_max: 1 << 20,

@@ -85,6 +85,11 @@ impl Replica {
         })
     }
 
+    /// Takes the verdict of `shares::Contention`. With contention, a turn answers fewer watches.
+    pub fn set_contended(&mut self, is_contended: bool) {
+        self.clients.set_contended(is_contended);
+    }
+
     /// Called once if this node runs a program. The program begins with the state in the snapshot, and gets all calls
     /// after it.
     pub fn run_program(&mut self) {

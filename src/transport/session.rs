@@ -76,6 +76,8 @@ pub(crate) struct ClientSlot {
     dirty: AtomicBool,
     /// The node wants no further requests of this client for now.
     is_paused: AtomicBool,
+    /// The same, because too many of its requests wait for their turn.
+    is_queue_full: AtomicBool,
     usage: Mutex<Usage>,
 }
 
@@ -105,6 +107,13 @@ impl ClientFlow {
     /// Whether the client has left more than its share of answers unread.
     pub fn is_behind(&self) -> bool {
         self.slot.is_behind(&self.shared)
+    }
+
+    /// As `set_paused`, and independent of it.
+    pub fn set_queue_full(&self, is_full: bool) {
+        if self.slot.is_queue_full.swap(is_full, Ordering::Relaxed) && !is_full {
+            self.slot.outbox.wake_waiter();
+        }
     }
 
     /// Stops reading requests, or goes on.
@@ -137,6 +146,7 @@ impl ClientSlot {
             large_bytes,
             dirty,
             is_paused: AtomicBool::new(false),
+            is_queue_full: AtomicBool::new(false),
             usage: Mutex::new(Usage { is_kept: speaks < ENTRY_VERSION_OF_UNUSED, ..Usage::default() }),
         }
     }
@@ -249,6 +259,7 @@ impl ClientSlot {
             && !self.usage.lock().expect("no holder of this lock panics").is_closed
             && !self.is_behind(shared)
             && !self.is_paused.load(Ordering::Relaxed)
+            && !self.is_queue_full.load(Ordering::Relaxed)
     }
 }
 

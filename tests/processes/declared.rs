@@ -9,6 +9,7 @@ use crate::sharing::assert_prints;
 
 mod company;
 mod passwords;
+mod quotas;
 mod requests;
 
 /// A shell in which `apply TEXT [OPTION]…` applies a file with this text after its first lines.

@@ -128,7 +128,7 @@ fn top_prints_one_picture_where_there_is_no_terminal() {
     assert!(node.contains("leader") && node.contains('━') && node.contains('|'), "{node}");
     assert!(lines.iter().any(|line| line.ends_with("n1    became leader in term 2 with 1 vote")), "{lines:#?}");
     assert!(lines.iter().all(|line| line.chars().count() <= 80 && !line.contains('\x1b')), "{lines:#?}");
-    assert_eq!(home.run(&["top", "-o", "json"]).exit, 2);
+    assert_eq!(home.json(&["top"])["schema"], "raftctl.top/v1");
 }
 
 #[test]

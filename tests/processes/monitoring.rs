@@ -28,13 +28,13 @@ fn the_alerts_fire_when_they_should_and_are_silent_otherwise() {
 #[test]
 #[ignore = "thorough"]
 fn one_prometheus_watches_two_clusters_and_an_alert_names_the_one_without_a_majority() {
-    if !has_program("prometheus") {
+    if !["prometheus", "curl"].into_iter().all(has_program) {
         return;
     }
     let home = Home::new();
     let files = home.0.path().join("monitoring");
     for (cluster, nodes) in [("shop", "1"), ("web", "2")] {
-        home.ok(&["cluster", "up", "-d", "--name", cluster, "--nodes", nodes]);
+        home.ok(&["cluster", "up", "-d", "--name", cluster, "--nodes", nodes, "--etcd", "127.0.0.1:0"]);
         let files = files.to_str().expect("a path of ASCII");
         home.ok(&["generate", "prometheus", "--cluster", cluster, "--out", files]);
     }
@@ -68,6 +68,9 @@ fn one_prometheus_watches_two_clusters_and_an_alert_names_the_one_without_a_majo
 
 fn every_query_of_the_dashboard_finds_data(home: &Home, files: &Path, address: &str) {
     home.reader().ok("raftctl cert issue --cluster shop --role client --name app --out app");
+    // The series of an error exists only once it has happened. Here, the key is missing.
+    let status = home.json(&["status", "--cluster", "shop"]);
+    home.reader().ok(&format!("curl -sS --noproxy '*' -d '{{}}' {}/v3/kv/put", status["members"][0]["etcd"]));
     let dashboard: Value = serde_json::from_slice(&fs::read(files.join("raftctl-dashboard.json")).unwrap()).unwrap();
     for panel in dashboard["panels"].as_array().unwrap() {
         // The default value would hide a misspelled metric.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use raftctl_kv::codec::text;
@@ -15,7 +16,9 @@ use super::walk::{Checked, Walk, below, kind, path};
 use crate::declared::{CLIENTS, OFF};
 
 /// The keys of one client.
-pub(super) const CLIENT_KEYS: &[&str] = &["role", "prefixes", "backups", "certificate_name"];
+pub(super) const CLIENT_KEYS: &[&str] = &["role", "prefixes", "backups", "certificate_name", "quota"];
+
+pub(super) const QUOTA_BYTES: RangeInclusive<u64> = (1 << 10)..=(1 << 40);
 
 pub(super) const ROLES: [&str; 3] = ["reader", "client", "admin"];
 
@@ -81,7 +84,11 @@ impl Walk {
         let certificate_name = entry.get("certificate_name").map(|value| self.text(value, &name_at)).transpose()?;
         // An admin may save backups anyway.
         let backups = backups == Some(true) && role != ClientRole::Admin;
-        Ok(Declaration::new(Rights::new(role, prefixes.unwrap_or_default(), backups), certificate_name))
+        let mut declaration =
+            Declaration::new(Rights::new(role, prefixes.unwrap_or_default(), backups), certificate_name);
+        declaration.quota_bytes =
+            entry.get("quota").map(|value| self.size(value, &below(at, "quota"), &QUOTA_BYTES)).transpose()?;
+        Ok(declaration)
     }
 
     /// An empty list is refused: the user may expect no key, and would allow all of them.

@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::clients::ROLES;
+use super::clients::{QUOTA_BYTES, ROLES};
 use super::read::EXTENSION;
 use super::table::{self, Described, SECTIONS, Slot};
 use super::{MemberRole, NAME_LENGTH_MAX, NODES_MAX};
@@ -29,6 +29,7 @@ const KEYS: &[(&str, &str)] = &[
     ("nodes.storage", "Storage settings of this node, if different from the others"),
     ("clients.role", "A reader can read, a client can also write, and an admin can also change the cluster"),
     ("clients.prefixes", "The client may use only keys that begin with one of these; without them, all keys"),
+    ("clients.quota", "Size of the keys and values below its prefixes from which the client may add no data"),
     ("clients.backups", "Whether a client without prefixes may save backups and read the log"),
     ("clients.certificate_name", "The name in certificates of `client_ca`, if it is not that of the client"),
 ];
@@ -116,6 +117,7 @@ fn clients() -> Value {
         "properties": {
             "role": described(one_of(&ROLES), about("clients.role")),
             "prefixes": described(prefixes, about("clients.prefixes")),
+            "quota": described(Slot::Size(&mut 0, QUOTA_BYTES).schema(), about("clients.quota")),
             "backups": described(Slot::Truth(&mut false).schema(), about("clients.backups")),
             "certificate_name": described(json!({"type": "string"}), about("clients.certificate_name")),
         },

@@ -666,7 +666,7 @@ impl Walk {
         Err(self.error_at(at, what).hint(format!("the default is {default:?}")))
     }
 
-    fn size(&self, value: &Value, at: &[Step], limits: &RangeInclusive<u64>) -> Checked<u64> {
+    pub(super) fn size(&self, value: &Value, at: &[Step], limits: &RangeInclusive<u64>) -> Checked<u64> {
         let text = self.quantity(value, at, "64MiB")?;
         let wrong = |what: String| self.error_at(at, what).hint("for example 64MiB or 512KiB");
         let size = parse_size(&text).map_err(|error| wrong(error.to_string()))?;

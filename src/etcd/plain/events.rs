@@ -16,12 +16,13 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::{Answer, Refusal, change};
 use crate::http::Body;
+use crate::logins::Login;
 use crate::service::Service;
 use crate::streams::Messages;
 use crate::watches::{FirstResult, OpenStream};
 
 /// Begins to send changes of these keys, from a revision on, or from now on if that is none or zero.
-pub async fn begin(service: &Arc<Service>, keys: KeyRange, from: Option<u64>) -> Answer {
+pub async fn begin(service: &Arc<Service>, login: Login, keys: KeyRange, from: Option<u64>) -> Answer {
     let (open, from) = (service.open_call()?, from.filter(|from| *from > 0));
     let (messages, sent) = mpsc::channel(1);
     let (answer, began) = oneshot::channel();
@@ -30,7 +31,7 @@ pub async fn begin(service: &Arc<Service>, keys: KeyRange, from: Option<u64>) ->
         let mut turn = service.turn.clone();
         // The result does not matter: a browser reconnects, and then gets the reason for the end.
         tokio::select! {
-            _ = send_events(&service, keys, from, answer, &messages) => {}
+            _ = send_events(&service, &login, keys, from, answer, &messages) => {}
             () = messages.closed() => {}
             () = turn.stopping() => {}
         }
@@ -44,12 +45,13 @@ pub async fn begin(service: &Arc<Service>, keys: KeyRange, from: Option<u64>) ->
 
 async fn send_events(
     service: &Service,
+    login: &Login,
     keys: KeyRange,
     from: Option<u64>,
     answer: oneshot::Sender<Result<(), Refusal>>,
     messages: &Messages,
 ) -> Result<(), Failure> {
-    let stream = OpenStream::new(service);
+    let stream = OpenStream::of(service, login);
     stream.watch(keys, false, from).await;
     let (first, result) = match stream.first_message().await {
         Ok(FirstResult::Compacted { oldest }) => {

@@ -26,6 +26,7 @@ use raftctl_kv::state_machine::{
     Change, Command, Condition, DeleteRange, KeyRange, Operation, Outcome, RangeQuery, Rejection, Step, StepResponse,
     StoreRequest, StoreResponse, Transaction, Txn, TxnStep, Update,
 };
+use raftctl_node::Work;
 use raftctl_observe::client_meter::Protocol;
 use raftctl_raft::Index;
 use serde_json::{Value, json};
@@ -172,6 +173,7 @@ impl KeyRequest<'_> {
         let read = |consistency: Consistency, least: Index| {
             self.service.turn.entry(key.clone(), consistency, least.max(at_least))
         };
+        let pass = self.login.turn(Work::GET).await;
         let view = self.service.reads.view(is_stale, read).await?;
         permit_read(view.users.as_ref(), &self.login, &KeyRange::one(&key[..]))?;
         let Some((entry, _)) = view.content else {
@@ -180,6 +182,8 @@ impl KeyRequest<'_> {
         };
         let is_known = is_known(&self.headers, entry.revision());
         let value = if is_known { &[] } else { entry.value() };
+        pass.finish(value.len());
+        self.login.meter(|load| load.count_sent(value.len()));
         let room = self.service.answers.take(value.len(), self.deadline).await?;
         let mut response = Response::new(Body::new(Bytes::copy_from_slice(value), None, self.progress, room));
         *response.status_mut() = if is_known { StatusCode::NOT_MODIFIED } else { StatusCode::OK };
@@ -203,12 +207,14 @@ impl KeyRequest<'_> {
             query.keys.key = [&after[..], &[0]].concat();
         }
         let read = |consistency: Consistency, least: Index| self.service.turn.state(consistency, least.max(at_least));
+        let pass = self.login.turn(Work::QUERY).await;
         let view = self.service.reads.view(is_stale, read).await?;
         permit_read(view.users.as_ref(), &self.login, &query.keys)?;
         let (state, part) = (view.content, query.clone());
         let is_long = ReadCost::new(state.map()).and_keys(&query.keys).is_long();
         let found = self.service.compute(is_long, move || state.map().range_part(&part, 0, PART_BYTES_MAX)).await?;
         let found = found.map_err(|error| Failure::of_store(&error))?;
+        pass.finish(found.entries.iter().map(|entry| entry.key().len() + entry.value().len()).sum());
         let text = || {
             let items: Vec<ItemView> =
                 found.entries.iter().map(|entry| ItemView::of(&item_of(entry), !query.keys_only, false)).collect();
@@ -334,7 +340,7 @@ impl KeyRequest<'_> {
             self.service.check_leader().await?;
         }
         permit_read(self.service.position(true).await?.users.as_ref(), &self.login, &keys)?;
-        events::begin(self.service, keys, seen.map(|seen| seen.saturating_add(1)).or(from)).await
+        events::begin(self.service, self.login.clone(), keys, seen.map(|seen| seen.saturating_add(1)).or(from)).await
     }
 
     fn call(&self) -> Call<'_> {
@@ -357,6 +363,7 @@ impl KeyRequest<'_> {
                 break placed;
             }
         };
+        self.login.meter(|load| load.count_sent(text.len()));
         let mut response = Response::new(Body::new(text.into(), None, self.progress, room));
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         Ok(response)

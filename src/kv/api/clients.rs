@@ -56,8 +56,15 @@ pub struct KnownClients {
     pub certificates: Vec<KnownClient>,
 }
 
+/// Cost of a request in addition to its content, in bytes whose handling takes about as long.
+pub const REQUEST_COST_BYTES: u64 = 1_024;
+
+/// Beginning of the reason in `Refused::Denied` if the quota of the client is full.
+pub const QUOTA_REASON: &str = "quota exceeded: ";
+
 /// The requests of one client to one node, since that node started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct ClientLoad {
     pub name: String,
@@ -65,6 +72,31 @@ pub struct ClientLoad {
     pub requests: u64,
     pub writes: u64,
     pub written_bytes: u64,
+    /// Size of what the client has read and watched.
+    pub sent_bytes: u64,
+    /// Watches that are open now.
+    pub watches: u64,
+    /// Grants and renewals of leases.
+    pub lease_requests: u64,
+    /// Requests that were refused because of rights, a quota or a limit.
+    pub refusals: u64,
+    /// Why its rights or its quota did not allow a request the last time.
+    pub last_refusal: Option<String>,
+}
+
+/// How much of its quota a client uses, as the leader has measured it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct QuotaUse {
+    pub name: String,
+    pub stored_bytes: u64,
+    pub quota_bytes: u64,
+}
+
+impl QuotaUse {
+    pub fn new(name: String, stored_bytes: u64, quota_bytes: u64) -> QuotaUse {
+        QuotaUse { name, stored_bytes, quota_bytes }
+    }
 }
 
 /// A node's answer about its clients.
@@ -76,6 +108,9 @@ pub struct ClientReport {
     /// Whether the node has reached `CLIENTS_MAX`, and may have dropped certificates.
     pub is_full: bool,
     pub loads: Vec<ClientLoad>,
+    /// Empty unless the node leads.
+    #[serde(default)]
+    pub quotas: Vec<QuotaUse>,
 }
 
 impl KnownClient {

@@ -30,6 +30,7 @@ mod request;
 mod response;
 mod transaction;
 mod user_change;
+mod write_kind;
 
 pub use config::{
     BackupLabel, ENTRY_VERSION_OF_MARKS, OfSnapshot, append_label, config_length, configure, decode_config,
@@ -40,6 +41,7 @@ pub use config::{
 pub use author::{append_author, append_prefixes, author_of, has_author, prefixes_of};
 pub use request::encode_store_request;
 pub use response::{pack_response, pack_response_as_of, refused_user, unpack_response, unpack_response_as_of};
+pub use write_kind::WriteKind;
 
 pub(super) use request::RangeMessage;
 pub(super) use response::{result_from_bytes, result_to_bytes};

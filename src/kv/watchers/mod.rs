@@ -27,6 +27,7 @@ use crate::state_machine::{Change, ChangeRevisions, Entry, EtcdRevisions, KeyRan
 
 mod keys;
 mod past;
+pub mod places;
 #[cfg(test)]
 mod tests;
 
@@ -36,7 +37,7 @@ pub use past::Past;
 /// Limits on watches, on the changes that are kept for them, and on messages.
 #[derive(Clone, Copy, Debug)]
 pub struct WatchLimits {
-    /// Maximum number of watches of a node.
+    /// Maximum number of watches of a node, without the reserve of `places`.
     pub watches_max: usize,
     /// Maximum number of changes that are kept for all watches together.
     pub recent_max: usize,
@@ -55,7 +56,7 @@ pub struct WatchLimits {
 impl Default for WatchLimits {
     fn default() -> WatchLimits {
         WatchLimits {
-            watches_max: 32 * 1024,
+            watches_max: places::WATCHES_MAX,
             recent_max: 8 * 1024,
             recent_bytes_max: 64 << 20,
             events_max: 1_000,
@@ -351,11 +352,21 @@ impl Watchers {
         (self.recent, self.recent_bytes, self.recent_after) = (VecDeque::new(), 0, up_to);
     }
 
-    /// Takes a request; `next` gives the answer.
+    /// Number of watches of one stream.
+    pub fn len_of(&self, id: StreamId) -> usize {
+        self.streams.get(&id).map_or(0, |stream| stream.watches.len())
+    }
+
+    /// As `ask_as`, if all streams belong to one identity.
     pub fn ask(&mut self, id: StreamId, ask: StreamRequest) {
+        self.ask_as(id, ask, self.len());
+    }
+
+    /// Takes a request of an identity that has `own` watches; `next` gives the answer.
+    pub fn ask_as(&mut self, id: StreamId, ask: StreamRequest, own: usize) {
         match ask {
             StreamRequest::Create(options) => {
-                let answer = match self.create(id, options) {
+                let answer = match self.create(id, options, own) {
                     Ok(watch) => self.message(Some(watch), MessageContent::Created),
                     Err(because) => self.message(None, MessageContent::Refused(because)),
                 };
@@ -378,11 +389,11 @@ impl Watchers {
     }
 
     /// Creates a watch, and returns its id.
-    fn create(&mut self, id: StreamId, options: NewWatch) -> Result<i64, Refusal> {
+    fn create(&mut self, id: StreamId, options: NewWatch, own: usize) -> Result<i64, Refusal> {
         if options.keys.bounds().is_none() {
             return Err(Refusal::EmptyRange);
         }
-        if self.keys.len() >= self.limits.watches_max {
+        if !places::has_place(own, self.keys.len(), self.limits.watches_max) {
             return Err(Refusal::TooMany);
         }
         let (position, forgotten_to, etcd_revision) = (self.position, self.forgotten_to, self.etcd_revision);

@@ -3,6 +3,7 @@
 
 mod checks;
 mod reads;
+mod round_robin;
 mod submit;
 mod traces;
 mod waiting;
@@ -38,11 +39,16 @@ pub(crate) struct Clients {
     watches: Watches,
     /// Exists while the caller has the waiting watches. `watches` then collects new ones.
     kept_changes: Option<KeptChanges>,
+    is_contended: bool,
 }
 
 impl Clients {
     pub(crate) fn new(shown_to: Index, limits: &Limits) -> Clients {
         Clients { limits: limits.clone(), shown_to, ..Clients::default() }
+    }
+
+    pub(crate) fn set_contended(&mut self, is_contended: bool) {
+        self.is_contended = is_contended;
     }
 
     pub(crate) fn shown_to(&self) -> Index {

@@ -19,6 +19,9 @@ use crate::out::Out;
 /// Maximum size of the changes that are kept while the caller has the watches, in bytes.
 const KEPT_BYTES_MAX: u64 = 64 << 20;
 
+/// Cost of the answers to watches in one turn while several identities use the node. A write needs several turns.
+const CONTENDED_BYTES_MAX: usize = 64 << 10;
+
 /// The watches of a replica, and a copy of its state.
 #[derive(Clone, Debug)]
 pub struct WatchSearch {
@@ -68,7 +71,9 @@ impl KeptChanges {
 impl Clients {
     /// Answers waiting and new watches, or asks the caller to. Returns whether some are left for the next turn.
     pub(crate) fn serve_watches(&mut self, core: &Core, machine: &StateMachine, out: &mut Out) -> bool {
-        let (rules, bytes_max) = (core.rules(), self.limits.answer_bytes_max);
+        let rules = core.rules();
+        let usual = self.limits.answer_bytes_max;
+        let bytes_max = if self.is_contended { usual.min(CONTENDED_BYTES_MAX) } else { usual };
         !self.hand_watches_over(core, machine, out) && self.watches.serve(machine, rules, bytes_max, &mut out.answers)
     }
 

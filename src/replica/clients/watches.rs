@@ -10,7 +10,7 @@
 //! changes until their turn comes, so it does not matter what the history drops meanwhile.
 
 use core::time::Duration;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use raftctl_kv::api::{
@@ -20,6 +20,7 @@ use raftctl_kv::state_machine::{Change, Entry, History, KeyRange, StateMachine};
 use raftctl_kv::watchers::{Past, Watched, WatchedKeys};
 use raftctl_raft::{Index, Rule, Rules, Time};
 
+use super::round_robin::RoundRobin;
 use crate::answers::{Answers, cost_bytes};
 
 /// Longest time that a watch stays at a node that knows no leader.
@@ -73,8 +74,8 @@ struct Group<'a> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Watches {
     /// New watches that no turn has looked at yet, each with the end of its wait.
-    arriving: VecDeque<(Time, Watch)>,
-    due: VecDeque<DueWatch>,
+    arriving: RoundRobin<(Time, Watch)>,
+    due: RoundRobin<DueWatch>,
     by_number: BTreeMap<u64, (Time, Watch)>,
     keys: WatchedKeys<u64>,
     by_end: BTreeSet<(Time, u64)>,
@@ -116,13 +117,13 @@ impl Watches {
 
     /// Takes the watches of `other`, none of which waits yet. The caller reports the changes after `reported_to`
     /// next, so watches that need no earlier ones begin to wait now.
-    pub(super) fn add_new(&mut self, other: Watches, reported_to: u64) {
+    pub(super) fn add_new(&mut self, mut other: Watches, reported_to: u64) {
         assert!(other.is_empty(), "no turn has looked at them");
         self.reported_to = reported_to;
-        for (end, watch) in other.arriving {
+        for (end, watch) in other.arriving.drain() {
             match watch.after.0 >= reported_to {
                 true => self.push(end, watch),
-                false => self.arriving.push_back((end, watch)),
+                false => self.arriving.push(watch.client, (end, watch)),
             }
         }
     }
@@ -150,15 +151,15 @@ impl Watches {
         for number in numbers {
             self.remove(number);
         }
-        self.arriving.retain(|(_, watch)| watch.client != client);
-        self.due.retain(|due| due.watch.client != client);
+        self.arriving.forget(client);
+        self.due.forget(client);
     }
 
     fn take_all(&mut self) -> Vec<Watch> {
         let numbers: Vec<u64> = self.by_number.keys().copied().collect();
         let mut all: Vec<Watch> = numbers.into_iter().filter_map(|number| self.remove(number)).collect();
-        all.extend(self.arriving.drain(..).map(|(_, watch)| watch));
-        all.extend(self.due.drain(..).map(|due| due.watch));
+        all.extend(self.arriving.drain().map(|(_, watch)| watch));
+        all.extend(self.due.drain().map(|due| due.watch));
         all
     }
 
@@ -191,7 +192,7 @@ impl Watches {
         } else if self.len() >= waiting_max || self.key_bytes > KEY_BYTES_MAX {
             Refused::Busy
         } else {
-            return self.arriving.push_back((now + wait.min(WATCH_WAIT_MAX), watch));
+            return self.arriving.push(watch.client, (now + wait.min(WATCH_WAIT_MAX), watch));
         };
         answers.refuse(watch.client, watch.request, because);
     }
@@ -215,7 +216,7 @@ impl Watches {
     /// Answers watches that earlier turns have left. Returns what remains of `bytes_left`.
     fn answer_due(&mut self, mut bytes_left: usize, answers: &mut Answers) -> usize {
         while bytes_left > 0
-            && let Some(DueWatch { watch, changes, up_to }) = self.due.pop_front()
+            && let Some(DueWatch { watch, changes, up_to }) = self.due.pop()
         {
             bytes_left = bytes_left.saturating_sub(give_changes(&watch, changes.iter(), up_to, answers));
         }
@@ -227,7 +228,7 @@ impl Watches {
         let mut searched = 0;
         while searched < SEARCHED_CHANGES_MAX
             && bytes_left > 0
-            && let Some((end, watch)) = self.arriving.pop_front()
+            && let Some((end, watch)) = self.arriving.pop()
         {
             match known_changes(&watch, machine, rules, &mut searched) {
                 Some(answer) => {
@@ -284,7 +285,7 @@ impl Watches {
                     bytes_left = bytes_left.saturating_sub(give_changes(&watch, changes, up_to, answers));
                 } else {
                     let changes = copy.get_or_insert_with(|| changes.cloned().collect()).clone();
-                    self.due.push_back(DueWatch { watch, changes, up_to });
+                    self.due.push(watch.client, DueWatch { watch, changes, up_to });
                 }
             }
         }

@@ -58,6 +58,7 @@ mod restores;
 pub mod rng;
 mod run;
 pub mod script;
+mod shares;
 pub mod shrink;
 mod slowness;
 mod store_model;

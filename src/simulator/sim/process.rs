@@ -16,6 +16,7 @@ use raftctl_kv::watchers::{WatchLimits, Watchers};
 use raftctl_raft::{
     ClusterId, Config, ENTRY_VERSION_NEWEST, Lineage, Member, NodeId, Rules, StorageId, Time, WitnessSeen,
 };
+use raftctl_replica::shares::ConnectionQueues;
 use raftctl_replica::{BootError, Input, Limits, ProgramJob, Replica, Setup, SnapshotJob};
 use raftctl_router::Endpoint;
 use raftctl_storage::bootstrap::{self, Bootstrap};
@@ -108,6 +109,8 @@ pub struct Process {
     pub watchers: Watchers,
     /// Inputs that have arrived for the next turn.
     pub inbox: VecDeque<Input>,
+    /// Requests that wait for the fair share of their client.
+    pub queues: ConnectionQueues,
     /// Batches that wait until the disk has written the present group.
     pub waiting: Vec<WriteBatch>,
     /// The group of batches that the disk is writing.
@@ -277,6 +280,7 @@ impl Process {
     ) -> Result<Process, BootError> {
         let (reader, worker) = (journal.reader(), SnapshotWorker::new(journal.snapshots()));
         Ok(Process {
+            queues: super::shares::queues_for(&limits),
             replica: Replica::boot(Setup { seed, rules, limits, found }, local)?,
             journal,
             reader,

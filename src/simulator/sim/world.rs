@@ -536,14 +536,13 @@ impl SimulatedCluster {
             if must_wait {
                 left.push_back(input);
             } else {
-                process.replica.step(local, wall_ms, input);
+                process.take_input(local, wall_ms, input);
             }
         }
         left.append(&mut process.inbox);
         process.inbox = left;
-        process.replica.step(local, wall_ms, Input::Tick);
         let mut out = mem::take(&mut self.out);
-        process.replica.take_outputs(local, wall_ms, &mut out);
+        process.end_turn(local, wall_ms, &mut out);
         if process.replica.core().is_recovering() && !machine.is_recovering {
             // The node has just learned that it has lost entries (R120). It records that on its disk before any other
             // node can see that it knows.

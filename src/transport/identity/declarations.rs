@@ -48,6 +48,9 @@ pub struct Declaration {
     /// The name in a certificate of the company's CA, if it is not that of the client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_name: Option<String>,
+    /// Size of the keys and values below its prefixes from which the client may add no data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quota_bytes: Option<u64>,
 }
 
 /// New values for parts of the declarations. Repeating it changes nothing, and it keeps what another admin has changed
@@ -64,7 +67,7 @@ pub struct DeclarationChange {
 
 impl Declaration {
     pub fn new(rights: Rights, certificate_name: Option<String>) -> Declaration {
-        Declaration { rights, certificate_name }
+        Declaration { rights, certificate_name, quota_bytes: None }
     }
 
     /// The name by which the company's CA can certify this client. An admin has none by default: that CA may sign any
@@ -86,6 +89,9 @@ impl Declaration {
             |text: &String| (1..=CERTIFICATE_NAME_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
         if !self.certificate_name.as_ref().is_none_or(is_usable) {
             return Err(format!("`certificate_name` must be one line of 1 to {CERTIFICATE_NAME_BYTES_MAX} bytes"));
+        }
+        if self.quota_bytes.is_some() && self.rights.prefixes.is_empty() {
+            return Err("`quota` needs `prefixes`, because it limits the data below them".to_owned());
         }
         self.rights.validate()
     }

@@ -9,7 +9,7 @@ use crate::terminal::generated_files::Generated;
 const SELECTOR: &str = r#"{cluster="$cluster",namespace="$namespace"}"#;
 
 /// The title, unit, legend and query of each panel.
-const PANELS: [[&str; 4]; 15] = [
+const PANELS: [[&str; 4]; 17] = [
     ["Accepts writes", "bool_yes_no", "cluster", "max(raftctl_takes_writes{}) or vector(0)"],
     ["Failure tolerance", "short", "voters", "max(raftctl_can_lose_voters{})"],
     ["Elections in the last hour", "short", "{{instance}}", "increase(raftctl_elections_total{}[1h])"],
@@ -39,6 +39,13 @@ const PANELS: [[&str; 4]; 15] = [
         "{{outcome}}",
         "sum by (outcome) (rate(raftctl_client_answers_total{}[$__rate_interval]))",
     ],
+    [
+        "Errors of etcd clients",
+        "reqps",
+        "{{code}}",
+        "sum by (code) (rate(raftctl_etcd_errors_total{}[$__rate_interval]))",
+    ],
+    ["Watches of etcd clients", "short", "{{instance}}", "raftctl_etcd_watches{}"],
     ["Keys", "short", "keys", "max(raftctl_keys{})"],
     ["Size of keys and values", "bytes", "size", "max(raftctl_key_value_bytes{})"],
     [

@@ -27,6 +27,7 @@ use crate::connection::status_report as status;
 use crate::processes::signals::Signals;
 use crate::targets::selection;
 use crate::terminal::output::terminal_size;
+use clients::Ranking;
 use frame::Picture;
 use terminal::{Key, Terminal};
 
@@ -38,6 +39,7 @@ Examples:
   raftctl top
   raftctl top --cluster demo
   raftctl top | cat                         print one frame
+  raftctl top -o json                       the load of all clients in one second
 
 The line of each node shows its last minute: thick while it leads, dashed while it requests votes, in the colour of the
 term. LOG is the end of its log, by terms: | follows the last committed entry, ? follows each entry that is not on disk.
@@ -63,11 +65,7 @@ const KEYS: &str = "q quit  ↑↓ node  ←→ time  k kill  p pause  i isolate
 
 pub fn run(context: &Context, _: &Args) -> Result<Exit, Failure> {
     if !context.printer.is_table() {
-        return Err(Failure::new(Code::Usage, "`top` has no machine-readable output").fix((
-            raftctl("status"),
-            ", or ",
-            raftctl("events"),
-        )));
+        return remote::block_on(print_document(context));
     }
     let target = selection::target(context)?;
     remote::block_on(async {
@@ -85,17 +83,37 @@ pub fn run(context: &Context, _: &Args) -> Result<Exit, Failure> {
                 draw_until_quit(context, &mut picture, &mut live, &mut client, cluster).await
             }
             false => {
-                // A rate needs two readings.
-                let mut reading = None;
-                busiest_clients(&mut client, &first, &mut reading).await;
-                tokio::time::sleep(STATUS_INTERVAL).await;
-                picture.clients = busiest_clients(&mut client, &first, &mut reading).await;
+                picture.clients = measure(&mut client, &first).await.table();
                 print(context, &mut picture)
             }
         };
         client.close().await;
         outcome
     })
+}
+
+async fn print_document(context: &Context) -> Result<Exit, Failure> {
+    let mut client = remote::open(context, None).await?;
+    let status = status::view_within(context, &mut client, status::ANSWER_TIMEOUT).await?;
+    let mut ranking = measure(&mut client, &status).await;
+    let silent = status.members.iter().filter(|member| !member.reachable);
+    ranking.uncounted_nodes.extend(silent.map(|member| member.name.clone()));
+    client.close().await;
+    if ranking.uncounted_nodes.len() == status.members.len() {
+        return Err(Failure::new(Code::NoEffect, "no node reports its clients")
+            .cause("the nodes do not answer, or this identity is limited to prefixes")
+            .fix(raftctl("status")));
+    }
+    context.printer.document("raftctl.top/v1", &ranking)?;
+    Ok(Exit::Done)
+}
+
+/// Takes the two readings that a rate needs.
+async fn measure(client: &mut Client, status: &ClusterReport) -> Ranking {
+    let mut reading = None;
+    busiest_clients(client, status, &mut reading, status::ANSWER_TIMEOUT).await;
+    tokio::time::sleep(STATUS_INTERVAL).await;
+    busiest_clients(client, status, &mut reading, status::ANSWER_TIMEOUT).await
 }
 
 /// Prints one picture, with as many lines as it needs.
@@ -201,28 +219,29 @@ async fn keep_requesting(
         seconds.tick().await;
         let both = async {
             let status = status::view_within(context, client, STATUS_TIMEOUT).await?;
-            let clients = busiest_clients(client, &status, &mut reading).await;
+            let clients = busiest_clients(client, &status, &mut reading, STATUS_TIMEOUT).await.table();
             Ok((status, clients))
         };
         let _ = sender.send(both.await).await;
     }
 }
 
-/// Reads the counters of the members, and returns the table for the time since the `last` reading.
+/// Reads the counters of the members, and returns the ranking for the time since the `last` reading.
 async fn busiest_clients(
     client: &mut Client,
     status: &ClusterReport,
     last: &mut Option<(Instant, clients::Counters)>,
-) -> Vec<String> {
+    timeout: Duration,
+) -> Ranking {
     let answering = status.members.iter().filter(|member| member.reachable);
     let (ids, names): (Vec<_>, Vec<_>) =
         answering.filter_map(|member| Some((NodeId(member.id.parse().ok()?), member.name.clone()))).unzip();
     let now = Instant::now();
-    let reports = client.client_reports(&ids, STATUS_TIMEOUT).await;
-    let counters = names.into_iter().zip(reports.into_iter().map(|report| Some(report.ok()?.loads))).collect();
-    let lines = last.as_ref().map(|(then, before)| clients::table(before, &counters, now - *then));
+    let reports = client.client_reports(&ids, timeout).await;
+    let counters = names.into_iter().zip(reports.into_iter().map(Result::ok)).collect();
+    let ranking = last.as_ref().map(|(then, before)| Ranking::between(before, &counters, now - *then));
     *last = Some((now, counters));
-    lines.unwrap_or_default()
+    ranking.unwrap_or_default()
 }
 
 fn take(picture: &mut Picture, records: &[Record]) {

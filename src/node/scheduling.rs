@@ -1,0 +1,119 @@
+//! The way of native requests through the scheduler for fair shares.
+
+use std::collections::BTreeMap;
+
+use raftctl_kv::api::{Answer, ClientId, Request, RequestBody};
+use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
+use raftctl_kv::codec::entry::{WriteKind, author_of};
+use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
+use raftctl_raft::Time;
+use raftctl_replica::shares::{ConnectionQueues, Contention, cost_bytes};
+use raftctl_transport::ClientFlow;
+
+use crate::event_loop::EventLoop;
+
+#[derive(Default)]
+pub struct Scheduling {
+    pub queues: ConnectionQueues,
+    /// The connections from which the node does not read, because their queues are full.
+    full: BTreeMap<ClientId, ClientFlow>,
+}
+
+impl Scheduling {
+    pub fn note_answered(&mut self, now: Time, client: ClientId, response: &WireResponse) {
+        self.queues.note_answered(now, client, response.id, || match &response.answer {
+            WireAnswer::Plain(Answer::Refused(_)) | WireAnswer::Story(_) => None,
+            WireAnswer::Plain(answer) => Some(cost_bytes(answer)),
+            WireAnswer::Found { result, .. } => Some(result.len()),
+        });
+    }
+}
+
+impl EventLoop {
+    pub(crate) fn take_requests(&mut self, now: Time, wall: u64, client: ClientId, mut requests: Vec<WireRequest>) {
+        let has_authors = self.replica.core().config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
+        for refusal in self.native_clients.admit(now, client, &mut requests, has_authors) {
+            self.answer(client, refusal);
+        }
+        let Some(principal) = self.native_clients.principal(client) else { return };
+        let identity = principal.identity();
+        let is_node = self.native_clients.is_node(client);
+        // A node passes on the writes of its etcd clients. Its own reads are no reason to hold a client back.
+        let name = if is_node {
+            requests.iter().find_map(command_of).and_then(author_of)
+        } else {
+            requests.iter().any(is_about_keys).then_some(principal.name.as_str())
+        };
+        let names = name.into_iter().chain(requests.iter().any(is_renewal).then_some(Contention::RENEWALS));
+        let is_contended = self.services.principals.gate.note_present(names);
+        self.scheduling.queues.set_contended(is_contended);
+        self.replica.set_contended(is_contended);
+        for request in requests {
+            // The writes of a node come from many clients, so its renewals need not keep their place.
+            let free = if is_node && is_renewal(&request) {
+                Some(request)
+            } else {
+                self.scheduling.queues.offer(identity, client, request)
+            };
+            if let Some(request) = free {
+                self.take_wire_request(now, wall, client, request);
+            }
+        }
+        self.begin_requests(now, wall);
+        if self.scheduling.queues.is_full(client)
+            && let Some(flow) = self.transport.client_flow(client)
+        {
+            flow.set_queue_full(true);
+            self.scheduling.full.insert(client, flow);
+        }
+    }
+
+    /// Begins the requests for which answers have made room.
+    pub(crate) fn release_requests(&mut self, now: Time, wall: u64) {
+        self.begin_requests(now, wall);
+        let Scheduling { queues, full } = &mut self.scheduling;
+        full.extract_if(.., |client, _| !queues.is_full(*client)).for_each(|(_, flow)| flow.set_queue_full(false));
+    }
+
+    fn begin_requests(&mut self, now: Time, wall: u64) {
+        while let Some((client, request)) = self.scheduling.queues.pop(now) {
+            self.take_wire_request(now, wall, client, request);
+        }
+    }
+
+    fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, WireRequest { id, ask }: WireRequest) {
+        match ask {
+            WireAsk::Plain(ask) => self.take_request(now, wall, client, Request { id, ask }),
+            WireAsk::Query(query) => self.take_query(client, id, &query),
+            WireAsk::ChangeSettings(change) => self.take_settings_change(now, client, id, *change),
+            WireAsk::SetWitness(address) => self.take_witness_request(now, client, id, &address),
+            WireAsk::ProbeWitness { address, marker } => self.take_witness_probe(client, id, &address, marker),
+            WireAsk::CheckWitness => {
+                self.witness.check_soon(now);
+                self.take_request(now, wall, client, Request { id, ask: RequestBody::Status });
+            }
+            WireAsk::Story(request) => self.take_story_request(now, client, id, request),
+            WireAsk::InjectFaults(request) => self.take_fault_request(now, client, id, *request),
+            WireAsk::ReadFile(part) => self.take_file_request(client, id, part),
+            WireAsk::ListClients => self.list_clients(client, id),
+            WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),
+            WireAsk::Declare(change) => self.take_declaration_change(client, id, &change),
+        }
+    }
+}
+
+fn command_of(request: &WireRequest) -> Option<&[u8]> {
+    match &request.ask {
+        WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => Some(command),
+        _ => None,
+    }
+}
+
+fn is_renewal(request: &WireRequest) -> bool {
+    command_of(request).is_some_and(|command| WriteKind::of(command) == WriteKind::Renewal)
+}
+
+fn is_about_keys(request: &WireRequest) -> bool {
+    use RequestBody::{Read, Traced, Watch, Write};
+    matches!(request.ask, WireAsk::Plain(Write(_) | Traced(_) | Read { .. } | Watch { .. }) | WireAsk::Query(_))
+}

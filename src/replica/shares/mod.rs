@@ -1,0 +1,173 @@
+//! Fair shares: decides when the request of an identity may begin, for all protocols.
+//!
+//! A request that has begun cannot be overtaken, because the log is a queue. So a flood has to wait in front of it.
+//! While several identities use a node, each may have the same cost under way, which is called the window. So busy
+//! identities get equal throughput, and a quiet one waits only for one window of each. An identity that is alone has
+//! no limit.
+
+mod connections;
+mod contention;
+mod quota;
+#[cfg(test)]
+mod tests;
+mod window;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use raftctl_kv::api::clients::REQUEST_COST_BYTES;
+use raftctl_raft::Time;
+
+pub use connections::ConnectionQueues;
+pub use contention::Contention;
+pub use quota::{adds_data, stored_bytes};
+use window::Window;
+pub use window::WindowLimits;
+
+pub use crate::answers::{content_bytes, cost_bytes};
+
+/// Maximum number of open queries of an identity that is not alone. A node has few places for them.
+const OPEN_QUERIES_MAX: usize = 16;
+
+/// The number of an identity at this node. The caller bounds how many there are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct IdentityId(pub u64);
+
+/// Each kind has its own queues and window, because it waits for other things.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Write,
+    Read,
+    Query,
+}
+
+/// The expected work of a request. The cost is in bytes whose copying takes as long.
+#[derive(Clone, Copy, Debug)]
+pub struct Work {
+    kind: Kind,
+    cost: u64,
+}
+
+impl Work {
+    pub const GET: Work = Work { kind: Kind::Read, cost: REQUEST_COST_BYTES };
+    pub const SCAN: Work = Work { kind: Kind::Read, cost: 32 * REQUEST_COST_BYTES };
+    /// A read of a copy of the state, which may take long even if its answer is small.
+    pub const QUERY: Work = Work { kind: Kind::Query, cost: 64 * REQUEST_COST_BYTES };
+    /// A call keeps its place among the writes. It is free, so that a program that hangs does not fill the window.
+    const CALL: Work = Work { kind: Kind::Write, cost: 0 };
+
+    pub fn write(bytes: usize) -> Work {
+        Work { kind: Kind::Write, cost: REQUEST_COST_BYTES + bytes as u64 }
+    }
+}
+
+/// A request that has begun. The caller must return it to `Scheduler::end`.
+#[derive(Debug)]
+#[must_use]
+pub struct Ticket {
+    identity: IdentityId,
+    work: Work,
+    began: Time,
+}
+
+/// The waiting requests of all identities. The caller bounds their number.
+#[derive(Debug)]
+pub struct Scheduler<T> {
+    flows: BTreeMap<FlowKey, Flow<T>>,
+    /// Flows that may have room for a request, in the order of their turns.
+    ready: VecDeque<FlowKey>,
+    /// By `Kind`.
+    windows: [Window; 3],
+    is_contended: bool,
+}
+
+/// An identity, and the number of a `Kind`.
+type FlowKey = (IdentityId, usize);
+
+/// The requests of one kind from one identity.
+#[derive(Debug)]
+struct Flow<T> {
+    waiting: VecDeque<(Work, T)>,
+    open: usize,
+    open_cost: u64,
+    /// Moving average of the cost of its answers, which predicts that of the next one.
+    answer_cost: u64,
+    is_ready: bool,
+}
+
+impl<T> Default for Scheduler<T> {
+    fn default() -> Self {
+        Scheduler::new(WindowLimits::default())
+    }
+}
+
+impl<T> Scheduler<T> {
+    pub fn new(limits: WindowLimits) -> Self {
+        let windows = [(); 3].map(|()| Window::new(limits));
+        Scheduler { flows: BTreeMap::new(), ready: VecDeque::new(), windows, is_contended: true }
+    }
+
+    /// Takes the verdict of `Contention`. Without contention, the windows do not apply.
+    pub fn set_contended(&mut self, is_contended: bool) {
+        self.is_contended = is_contended;
+    }
+
+    pub fn push(&mut self, identity: IdentityId, work: Work, request: T) {
+        let key = (identity, work.kind as usize);
+        let new = || Flow { waiting: VecDeque::new(), open: 0, open_cost: 0, answer_cost: 0, is_ready: false };
+        let flow = self.flows.entry(key).or_insert_with(new);
+        flow.waiting.push_back((work, request));
+        flow.join(key, &mut self.ready);
+    }
+
+    /// The next request that may begin. Those of one kind and identity keep their order.
+    pub fn pop(&mut self, now: Time) -> Option<(Ticket, T)> {
+        while let Some(key @ (identity, kind)) = self.ready.pop_front() {
+            let flow = self.flows.get_mut(&key).expect("flows are never removed");
+            flow.is_ready = false;
+            let lacks_place = kind == Kind::Query as usize && flow.open >= OPEN_QUERIES_MAX;
+            if self.is_contended && (lacks_place || flow.open_cost >= self.windows[kind].size(now)) {
+                continue;
+            }
+            let Some((mut work, request)) = flow.waiting.pop_front() else { continue };
+            work.cost += flow.answer_cost;
+            flow.open += 1;
+            flow.open_cost += work.cost;
+            flow.join(key, &mut self.ready);
+            return Some((Ticket { identity, work, began: now }, request));
+        }
+        None
+    }
+
+    /// Ends a request. `answer_cost` is none if the request was refused or given up, so that its time means nothing.
+    pub fn end(&mut self, now: Time, Ticket { identity, work, began }: Ticket, answer_cost: Option<usize>) {
+        let key = (identity, work.kind as usize);
+        let flow = self.flows.get_mut(&key).expect("flows are never removed");
+        flow.open -= 1;
+        flow.open_cost -= work.cost;
+        if let Some(answer_cost) = answer_cost.filter(|_| work.cost > 0) {
+            flow.answer_cost = (3 * flow.answer_cost + answer_cost as u64) / 4;
+            // Only a flow that fills its window shows what that size causes.
+            if !flow.waiting.is_empty() {
+                self.windows[key.1].note(began, now, work.cost);
+            }
+        }
+        if flow.open == 0 && flow.waiting.is_empty() {
+            flow.waiting.shrink_to(1);
+        }
+        flow.join(key, &mut self.ready);
+    }
+
+    /// Drops the waiting requests that are no longer wanted.
+    pub fn retain(&mut self, is_wanted: impl Fn(&T) -> bool) {
+        self.flows.values_mut().for_each(|flow| flow.waiting.retain(|(_, request)| is_wanted(request)));
+    }
+}
+
+impl<T> Flow<T> {
+    fn join(&mut self, key: FlowKey, ready: &mut VecDeque<FlowKey>) {
+        if !self.is_ready && !self.waiting.is_empty() {
+            self.is_ready = true;
+            ready.push_back(key);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Passes the requests of simulated clients through the real scheduler for fair shares, as a node does.
+
+use raftctl_kv::api::{Answer, ClientId, Request};
+use raftctl_kv::codec::client::{WireAsk, WireRequest};
+use raftctl_raft::Time;
+use raftctl_replica::shares::{ConnectionQueues, IdentityId, WindowLimits, cost_bytes};
+use raftctl_replica::{Input, Limits, Outputs};
+
+use super::process::Process;
+
+/// Number of identities among which the connections are divided.
+const IDENTITIES: u64 = 3;
+
+/// Worlds with tiny limits have contention, and windows that a few requests fill.
+pub(super) fn queues_for(limits: &Limits) -> ConnectionQueues {
+    let mut queues = ConnectionQueues::new(WindowLimits::tiny());
+    queues.set_contended(limits.waiting_watches_max == Limits::tiny().waiting_watches_max);
+    queues
+}
+
+impl Process {
+    pub(super) fn take_input(&mut self, now: Time, wall_ms: u64, input: Input) {
+        if let Input::ClientGone(client) = &input {
+            self.queues.forget(now, *client);
+        }
+        let Input::Client { client, request } = input else { return self.replica.step(now, wall_ms, input) };
+        let request = WireRequest { id: request.id, ask: WireAsk::Plain(request.ask) };
+        if let Some(request) = self.queues.offer(IdentityId(client.0 % IDENTITIES), client, request) {
+            self.begin_request(now, wall_ms, client, request);
+        }
+        self.release_requests(now, wall_ms);
+    }
+
+    pub(super) fn end_turn(&mut self, now: Time, wall_ms: u64, out: &mut Outputs) {
+        self.release_requests(now, wall_ms);
+        self.replica.step(now, wall_ms, Input::Tick);
+        self.replica.take_outputs(now, wall_ms, out);
+        for (client, response) in &out.answers {
+            let cost = || (!matches!(response.answer, Answer::Refused(_))).then(|| cost_bytes(&response.answer));
+            self.queues.note_answered(now, *client, response.id, cost);
+        }
+        out.more |= self.queues.is_ready() && self.can_take();
+    }
+
+    fn release_requests(&mut self, now: Time, wall_ms: u64) {
+        while self.can_take()
+            && let Some((client, request)) = self.queues.pop(now)
+        {
+            self.begin_request(now, wall_ms, client, request);
+        }
+    }
+
+    fn begin_request(&mut self, now: Time, wall_ms: u64, client: ClientId, WireRequest { id, ask }: WireRequest) {
+        let WireAsk::Plain(ask) = ask else { unreachable!("simulated clients send plain requests") };
+        self.replica.step(now, wall_ms, Input::Client { client, request: Request { id, ask } });
+    }
+}
