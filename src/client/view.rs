@@ -636,15 +636,15 @@ fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Probl
     let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
     let known = known.filter_map(|status| Some((status, evidence.facts.get(&status.id)?)));
     let (leading, others): (Vec<_>, Vec<_>) = known.partition(|(status, _)| status.is_leader());
-    for problem in leading.into_iter().chain(others).flat_map(|(_, facts)| &facts.problems) {
-        // A retired node is no member, so only the message names it.
-        let is_about_member = problem.code != problems::RETIRED_NODES;
-        let has_same_subject =
-            |one: &Problem| if is_about_member { one.node == problem.node } else { one.message == problem.message };
-        let is_same = |one: &Problem| one.code == problem.code && has_same_subject(one);
-        if !problems.iter().any(is_same) {
-            let fix = evidence.wording.of_text(&problem.fix, raftctl("config set"));
-            problems.push(Problem { fix, ..problem.clone() });
+    for (_, facts) in leading.into_iter().chain(others) {
+        // One node may have several problems with the same code, such as one for each retired node.
+        let of_others = problems.len();
+        for problem in &facts.problems {
+            let is_same = |one: &Problem| one.code == problem.code && one.node == problem.node;
+            if !problems[..of_others].iter().any(is_same) {
+                let fix = evidence.wording.of_text(&problem.fix, raftctl("config set"));
+                problems.push(Problem { fix, ..problem.clone() });
+            }
         }
     }
 }

@@ -17,6 +17,10 @@ use raftctl_node::View;
 use crate::grpc::encode;
 use crate::service::{Call, Service};
 
+/// Half of the default history. A larger range is not deleted after a concurrent put, whose value could be lost.
+const FROM_HISTORY_KEYS_MAX: i64 = 32_768;
+const FROM_HISTORY_BYTES_MAX: usize = 16 << 20;
+
 impl Service {
     /// Returns the encoded answer.
     pub async fn delete_range(&self, call: Call<'_>, request: DeleteRangeRequest) -> Result<Bytes, Failure> {
@@ -39,12 +43,17 @@ impl Service {
         before: View<Arc<StateMachine>>,
     ) -> Result<Bytes, Failure> {
         let mut range = RangeQuery { query: store::RangeQuery::new(keys.clone()), is_serializable: false };
-        let count = self.count_previous(range.clone(), Arc::clone(&before.content)).await?;
+        let (count, size_bytes) = self.count_previous(range.clone(), Arc::clone(&before.content)).await?;
         // The comparison also makes the write need the permission to read these keys.
         let has_no_put =
             Compare::new(keys.clone(), Relation::Less, CompareTo::Modified(signed(before.etcd_revision + 1)));
         let steps = vec![TxnStep::DeleteRange(DeleteRange::new(keys))];
-        let (header, mut response) = self.transact(call, Txn::new(vec![has_no_put], steps.clone(), steps)).await?;
+        let fits_history = count <= FROM_HISTORY_KEYS_MAX && size_bytes <= FROM_HISTORY_BYTES_MAX;
+        let after_put = if fits_history { steps.clone() } else { Vec::new() };
+        let (header, mut response) = self.transact(call, Txn::new(vec![has_no_put], steps, after_put)).await?;
+        if !response.succeeded && !fits_history {
+            return Err(Failure::RESPONSE_TOO_LARGE);
+        }
         let deleted = txn::delete_response(response.steps.pop().ok_or(Failure::TIMED_OUT)?).deleted;
         let answer = move |prev_kvs| encode(&DeleteRangeResponse { header: Some(header), deleted, prev_kvs });
         if deleted == 0 {
@@ -63,15 +72,17 @@ impl Service {
         self.compute(true, read).await?
     }
 
+    /// Returns the number of keys, and their size in an answer.
+    ///
     /// # Errors
     /// The keys do not fit into an answer.
-    async fn count_previous(&self, range: RangeQuery, state: Arc<StateMachine>) -> Result<i64, Failure> {
+    async fn count_previous(&self, range: RangeQuery, state: Arc<StateMachine>) -> Result<(i64, usize), Failure> {
         let count = move || {
             let (size_bytes, mut parts) = range.answer_in_parts(state.map(), ResponseHeader::default())?;
             if size_bytes > ANSWER_BYTES_MAX {
                 return Err(Failure::RESPONSE_TOO_LARGE);
             }
-            Ok(parts.next().map_or(0, |first| first.count))
+            Ok((parts.next().map_or(0, |first| first.count), size_bytes))
         };
         self.compute(true, count).await?
     }

@@ -14,7 +14,6 @@ use raftctl_kv::read_cost::ReadCost;
 use raftctl_kv::state_machine::{
     Access, ENTRY_VERSION_OF_REQUESTS, LeaseId, RENEWALS_MAX, StoreRequest, StoreResponse,
 };
-use raftctl_node::Contention;
 use raftctl_raft::Index;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
@@ -133,7 +132,7 @@ impl Service {
             }
             self.permit_renewals(login, &ids).await?;
             login.meter(|load| load.count_lease_requests(ids.len()));
-            self.principals.gate.note_present([Contention::RENEWALS]);
+            self.principals.gate.note_renewal();
             login.count(ids.len(), ids.len(), size_of_val(&ids[..]));
             let Renewed { header, ttls_ms, .. } = self.renew(ids.clone()).await?;
             for (LeaseId(id), ttl_ms) in ids.into_iter().zip(ttls_ms) {

@@ -96,7 +96,7 @@ impl Service {
         loop {
             let (seen, header, leader) = self.holder(login, &name).await?;
             let next = Some(seen.0 + 1);
-            let stream = OpenStream::new(self);
+            let stream = OpenStream::of(self, login);
             let Some(leader) = leader else {
                 // If there is a new leader already, the next round finds it.
                 stream.watch(KeyRange::of_lock(&name), false, next).await;
@@ -167,7 +167,7 @@ impl Service {
             };
             let (created, mut turn) = (entered.created, service.turn.clone());
             let won = tokio::select! {
-                won = service.wait_until_first(&candidate, created, lost) => won.map(|header| (header, created)),
+                won = service.wait_until_first(&login, &candidate, created, lost) => won.map(|header| (header, created)),
                 () = answer.closed() => Err(Failure::TIMED_OUT),
                 () = turn.stopping() => Err(Failure::STOPPED),
             };
@@ -223,6 +223,7 @@ impl Service {
 
     async fn wait_until_first(
         &self,
+        login: &Login,
         candidate: &Candidate,
         created: u64,
         lost: Failure,
@@ -237,7 +238,7 @@ impl Service {
                 Place::Lost => return Err(lost),
                 Place::Behind(key) => key,
             };
-            let stream = OpenStream::new(self);
+            let stream = OpenStream::of(self, login);
             for key in [&before, &candidate.key] {
                 stream.watch(KeyRange::one(&key[..]), true, Some(seen.0 + 1)).await;
             }

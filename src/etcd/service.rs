@@ -261,7 +261,7 @@ impl Service {
     async fn range(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
         let query = RangeQuery::of(request?)?;
         let Some(key) = query.only_key() else { return Box::pin(self.range_of_many(call, query)).await };
-        let pass = call.login.turn(Work::GET).await;
+        let pass = call.login.turn(Work::GET.stale_if(query.is_serializable)).await;
         let entry = |consistency, at_least| self.turn.entry(key.to_vec(), consistency, at_least);
         let View { content, etcd_revision, term, users, .. } = self.reads.view(query.is_serializable, entry).await?;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
@@ -272,7 +272,7 @@ impl Service {
     }
 
     async fn range_of_many(&self, call: Call<'_>, query: RangeQuery) -> Result<Answer, Failure> {
-        let pass = call.login.turn(Work::QUERY).await;
+        let pass = call.login.turn(Work::QUERY.stale_if(query.is_serializable)).await;
         let view = self.state_with(query.query.revision, query.is_serializable).await?;
         let View { content, etcd_revision, term, users, .. } = view;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
@@ -297,7 +297,7 @@ impl Service {
 
     async fn range_stream(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
         let query = RangeQuery::of_stream(request?)?;
-        let _pass = call.login.turn(Work::QUERY).await;
+        let _pass = call.login.turn(Work::QUERY.stale_if(query.is_serializable)).await;
         let view = self.state_with(query.query.revision, query.is_serializable).await?;
         let View { content, etcd_revision, term, users, .. } = view;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
@@ -341,7 +341,7 @@ impl Service {
     async fn txn(&self, call: Call<'_>, request: Result<TxnRequest, Failure>) -> Result<Answer, Failure> {
         let query = TxnQuery::of(&request?)?;
         if query.is_read() {
-            let pass = call.login.turn(Work::SCAN).await;
+            let pass = call.login.turn(Work::SCAN.stale_if(query.is_serializable)).await;
             let view = self.state_with(query.newest_revision(), query.is_serializable).await?;
             let View { content, etcd_revision, term, users, .. } = view;
             for part in query.txn.parts() {
@@ -357,7 +357,9 @@ impl Service {
             return Err(call.login.refuse(Failure::DENIED, "its role is not allowed to write"));
         }
         if query.txn.has_long_lists() {
-            self.check_capable(ENTRY_VERSION_OF_LONG_TXNS).await?;
+            // Programs split their batches when they get this error, as from older members.
+            let as_before = |failure| if failure == Failure::NOT_CAPABLE { Failure::TOO_MANY_STEPS } else { failure };
+            self.check_capable(ENTRY_VERSION_OF_LONG_TXNS).await.map_err(as_before)?;
         }
         self.check_known(query.newest_revision()).await?;
         let (header, response) = self.transact(call, query.txn).await?;
@@ -504,8 +506,7 @@ impl Service {
             }
             let turn = timeout_at(call.deadline, call.login.turn(Work::write(command.len())));
             let pass = turn.await.map_err(|_| Failure::TOO_MANY)?;
-            let written = self.writes.write(command.freeze(), call.login, call.deadline.into_std()).await?;
-            pass.finish(0);
+            let written = self.writes.write(command.freeze(), call.login, pass, call.deadline.into_std()).await?;
             self.reads.note_written(written.revision);
             match refused_user(&written.outcome) {
                 None => return Ok(written),

@@ -14,8 +14,9 @@ use raftctl_client::{Aim, Call, Cause, Client, ClientError, ClientOptions, Endpo
 use raftctl_etcd_protocol::Failure;
 use raftctl_kv::api::clients::QUOTA_REASON;
 use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
+use raftctl_kv::codec::entry::WriteKind;
 use raftctl_kv::state_machine::Outcome;
-use raftctl_node::{EtcdSetup, MemberAddress};
+use raftctl_node::{EtcdSetup, MemberAddress, Pass};
 use raftctl_observe::{EtcdLimit, EtcdMeter, Level};
 use raftctl_raft::{Index, NodeId, Term};
 use raftctl_transport::{Identity, LocalNode};
@@ -55,7 +56,13 @@ struct QueuedRequest {
     ask: RequestBody,
     aim: Aim,
     deadline: Instant,
-    done: oneshot::Sender<Result<Reply, ClientError>>,
+    done: Caller,
+}
+
+struct Caller {
+    reply: oneshot::Sender<Result<Reply, ClientError>>,
+    /// A write goes on when its caller gives up, so it keeps its share until its end.
+    pass: Pass,
 }
 
 /// Counts a failed write when it is dropped, unless the meter was taken out.
@@ -105,17 +112,25 @@ impl Writes {
     ///
     /// # Errors
     /// The write was not applied, or its outcome is unknown at the deadline.
-    pub async fn write(&self, command: Bytes, login: &Login, deadline: Instant) -> Result<Written, Failure> {
+    pub async fn write(
+        &self,
+        command: Bytes,
+        login: &Login,
+        pass: Pass,
+        deadline: Instant,
+    ) -> Result<Written, Failure> {
         // Counts also a write whose caller gives up at the deadline, and drops this future.
         let mut failed = CountsAsFailed(Some(&self.meter));
         let _room = match self.room.try_acquire() {
-            Ok(room) => Ok(room),
+            Ok(room) => Some(room),
+            // A lease must not expire because of a flood.
+            Err(_) if WriteKind::of(&command) == WriteKind::Renewal => None,
             Err(_) => {
                 self.limits.note(EtcdLimit::Writes);
-                Box::pin(timeout_at(deadline.into(), self.room.acquire())).await.map_err(|_| Failure::TOO_MANY)?
+                Box::pin(timeout_at(deadline.into(), self.room.acquire())).await.map_err(|_| Failure::TOO_MANY)?.ok()
             }
         };
-        match self.begin(RequestBody::Write(command), Aim::Leader, deadline)?.await {
+        match self.begin(RequestBody::Write(command), Aim::Leader, pass, deadline)?.await {
             Ok(Ok(Reply { answer: Answer::Written { revision, term, outcome }, .. })) => {
                 failed.0.take();
                 Ok(Written { revision, term, outcome })
@@ -123,7 +138,7 @@ impl Writes {
             Ok(Err(ClientError::Forbidden { because })) if because.starts_with(QUOTA_REASON) => {
                 // The cluster is healthy, so etcd's alert about failed proposals must not fire.
                 failed.0.take();
-                Err(login.refuse(Failure::NO_SPACE, because))
+                Err(login.refuse(Failure::QUOTA_EXCEEDED, because))
             }
             Ok(Err(error)) => Err(failure(&error)),
             Ok(Ok(_)) | Err(_) => Err(Failure::TIMED_OUT),
@@ -132,7 +147,7 @@ impl Writes {
 
     /// Requests the status of another node at once. The result is none if no answer comes in time.
     pub fn begin_status(&self, node: NodeId, deadline: Instant) -> impl Future<Output = Option<Box<NodeStatus>>> {
-        let answer = self.begin(RequestBody::Status, Aim::Node(node), deadline);
+        let answer = self.begin(RequestBody::Status, Aim::Node(node), Pass::default(), deadline);
         async {
             match answer.ok()?.await {
                 Ok(Ok(Reply { answer: Answer::Status(status), .. })) => Some(status),
@@ -141,8 +156,9 @@ impl Writes {
         }
     }
 
-    fn begin(&self, ask: RequestBody, aim: Aim, deadline: Instant) -> Result<PendingReply, Failure> {
-        let (done, outcome) = oneshot::channel();
+    fn begin(&self, ask: RequestBody, aim: Aim, pass: Pass, deadline: Instant) -> Result<PendingReply, Failure> {
+        let (reply, outcome) = oneshot::channel();
+        let done = Caller { reply, pass };
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.try_send(QueuedRequest { ask, aim, deadline, done }).map_err(|_| Failure::TOO_MANY)?;
         Ok(outcome)
@@ -176,22 +192,24 @@ async fn drive(mut client: Client, mut writes: mpsc::Receiver<QueuedRequest>) {
     while is_open || client.open() > 0 {
         let can_take = is_open && client.open() + WRITES_MAX <= OPEN_MAX;
         tokio::select! {
-            count = writes.recv_many(&mut arrived, WRITES_MAX), if can_take => {
-                is_open = count > 0;
-                client.submit(arrived.drain(..).map(|QueuedRequest { ask, aim, deadline, done }| Call {
-                    token: waiting.push(done),
-                    ask,
-                    aim,
-                    deadline,
-                }));
-            }
-            () = client.completions(&mut done) => {
-                for completion in done.drain(..) {
-                    // The caller may have gone already.
-                    let _ = waiting.take(completion.token).send(completion.result);
+                    count = writes.recv_many(&mut arrived, WRITES_MAX), if can_take => {
+                        is_open = count > 0;
+                        client.submit(arrived.drain(..).map(|QueuedRequest { ask, aim, deadline, done }| Call {
+                            token: waiting.push(done),
+                            ask,
+                            aim,
+                            deadline,
+                        }));
+                    }
+                    () = client.completions(&mut done) => {
+                        for completion in done.drain(..) {
+        let Caller { reply, pass } = waiting.take(completion.token);
+        if completion.result.is_ok() { pass.finish(0); }
+                            // The caller may have gone already.
+                            let _ = reply.send(completion.result);
+                        }
+                    }
                 }
-            }
-        }
     }
     client.close().await;
 }
@@ -199,12 +217,12 @@ async fn drive(mut client: Client, mut writes: mpsc::Receiver<QueuedRequest>) {
 /// The waiting caller of each token. Tokens are reused, so the list is only as long as the number of open requests.
 #[derive(Default)]
 struct Waiting {
-    slots: Vec<Option<oneshot::Sender<Result<Reply, ClientError>>>>,
+    slots: Vec<Option<Caller>>,
     free: Vec<usize>,
 }
 
 impl Waiting {
-    fn push(&mut self, done: oneshot::Sender<Result<Reply, ClientError>>) -> u64 {
+    fn push(&mut self, done: Caller) -> u64 {
         let at = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() - 1
@@ -213,7 +231,7 @@ impl Waiting {
         at as u64
     }
 
-    fn take(&mut self, token: u64) -> oneshot::Sender<Result<Reply, ClientError>> {
+    fn take(&mut self, token: u64) -> Caller {
         let at = usize::try_from(token).expect("it was a place");
         self.free.push(at);
         self.slots[at].take().expect("a write completes once")
@@ -250,6 +268,10 @@ mod tests {
     use super::super::testing;
     use super::*;
 
+    fn caller() -> Caller {
+        Caller { reply: oneshot::channel().0, pass: Pass::default() }
+    }
+
     #[tokio::test]
     async fn requests_whose_callers_have_given_up_are_limited() {
         let cluster = ClusterId(7);
@@ -263,8 +285,7 @@ mod tests {
         let driving = tokio::spawn(drive(client, writes));
         let deadline = Instant::now() + Duration::from_secs(600);
         for _ in 0..OPEN_MAX / WRITES_MAX + 2 {
-            let given_up =
-                || QueuedRequest { ask: RequestBody::Status, aim: Aim::Leader, deadline, done: oneshot::channel().0 };
+            let given_up = || QueuedRequest { ask: RequestBody::Status, aim: Aim::Leader, deadline, done: caller() };
             while queue.try_send(given_up()).is_ok() {}
             // Lets the client take what is in the queue, if it may.
             tokio::task::yield_now().await;
@@ -290,7 +311,7 @@ mod tests {
     #[test]
     fn tokens_are_used_again() {
         let mut waiting = Waiting::default();
-        let push = |waiting: &mut Waiting| waiting.push(oneshot::channel().0);
+        let push = |waiting: &mut Waiting| waiting.push(caller());
         assert_eq!([push(&mut waiting), push(&mut waiting), push(&mut waiting)], [0, 1, 2]);
         waiting.take(1);
         assert_eq!([push(&mut waiting), push(&mut waiting)], [1, 3]);

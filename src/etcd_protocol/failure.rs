@@ -90,6 +90,10 @@ impl Failure {
     pub const NOBODY_ELECTED: Failure = Failure::of(Code::Unknown, "election: no leader");
     pub const NO_LEADER_KEY: Failure = Failure::of(Code::Unknown, "\"leader\" field must be provided");
     pub const NO_SPACE: Failure = Failure::of(Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded");
+    pub const QUOTA_EXCEEDED: Failure = Failure::of(
+        Code::ResourceExhausted,
+        "raftctl: quota exceeded: this client must delete keys, or get a larger quota",
+    );
     pub const TOO_MANY: Failure = Failure::of(Code::ResourceExhausted, "etcdserver: too many requests");
     pub const COMPACTED: Failure =
         Failure::of(Code::OutOfRange, "etcdserver: mvcc: required revision has been compacted");

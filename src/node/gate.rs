@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use raftctl_raft::Time;
-use raftctl_replica::shares::{Contention, Scheduler, Ticket, Work};
+use raftctl_replica::shares::{Contention, Limited, Scheduler, Ticket, Work};
 use tokio::sync::oneshot;
 
 use crate::principal::Principal;
@@ -40,17 +40,23 @@ impl Gate {
         Arc::new(Gate { started: Instant::now(), contention: Mutex::default(), waiting: Mutex::default() })
     }
 
-    /// Notes that these identities use the node. Returns whether there is contention.
-    pub fn note_present<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
+    /// Notes that the identity with this name uses the node.
+    pub(crate) fn note_present(&self, name: Option<&str>) -> Limited {
         let now = self.now();
         let mut contention = self.contention.lock().unwrap_or_else(PoisonError::into_inner);
-        names.into_iter().for_each(|name| contention.note(now, name));
-        contention.exists(now)
+        if let Some(name) = name {
+            contention.note(now, name);
+        }
+        contention.limited(now)
+    }
+
+    pub fn note_renewal(&self) {
+        self.contention.lock().unwrap_or_else(PoisonError::into_inner).note_renewal(self.now());
     }
 
     /// Waits until the work may begin. Cancel safe.
     pub async fn enter(self: &Arc<Self>, principal: &Principal, work: Work) -> Pass {
-        if !self.note_present([principal.name.as_str()]) {
+        if !work.is_among(self.note_present(Some(&principal.name))) {
             return Pass::default();
         }
         let (sender, pass) = oneshot::channel();
@@ -123,7 +129,7 @@ mod tests {
         let gate = Gate::new();
         let context = &mut Context::from_waker(Waker::noop());
         let enter = |principal| Box::pin(gate.enter(principal, Work::write(1 << 20)));
-        gate.note_present(["billing"]);
+        gate.note_present(Some("billing"));
         let first = enter(&shop).as_mut().poll(context);
         let mut later = [enter(&shop), enter(&shop), enter(&shop)];
         assert!(later.iter_mut().all(|call| call.as_mut().poll(context).is_pending()));

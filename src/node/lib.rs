@@ -72,5 +72,5 @@ pub use services::{EtcdSetup, Running, ServeEtcd};
 pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_until, run_with_etcd};
 pub use state_queries::{Changes, StateHandle, StateQueryError, View};
 
-pub use raftctl_replica::shares::{Contention, Work};
+pub use raftctl_replica::shares::Work;
 pub use raftctl_transport::open_files::{limit_for_children, raise_limit};

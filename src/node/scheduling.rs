@@ -7,7 +7,7 @@ use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{WriteKind, author_of};
 use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
 use raftctl_raft::Time;
-use raftctl_replica::shares::{ConnectionQueues, Contention, cost_bytes};
+use raftctl_replica::shares::{ConnectionQueues, Limited, cost_bytes};
 use raftctl_transport::ClientFlow;
 
 use crate::event_loop::EventLoop;
@@ -44,10 +44,13 @@ impl EventLoop {
         } else {
             requests.iter().any(is_about_keys).then_some(principal.name.as_str())
         };
-        let names = name.into_iter().chain(requests.iter().any(is_renewal).then_some(Contention::RENEWALS));
-        let is_contended = self.services.principals.gate.note_present(names);
-        self.scheduling.queues.set_contended(is_contended);
-        self.replica.set_contended(is_contended);
+        let gate = &self.services.principals.gate;
+        if requests.iter().any(is_renewal) {
+            gate.note_renewal();
+        }
+        let limited = gate.note_present(name);
+        self.scheduling.queues.set_limited(limited);
+        self.replica.set_contended(limited == Limited::Everything);
         for request in requests {
             // The writes of a node come from many clients, so its renewals need not keep their place.
             let free = if is_node && is_renewal(&request) {

@@ -173,7 +173,7 @@ impl KeyRequest<'_> {
         let read = |consistency: Consistency, least: Index| {
             self.service.turn.entry(key.clone(), consistency, least.max(at_least))
         };
-        let pass = self.login.turn(Work::GET).await;
+        let pass = self.login.turn(Work::GET.stale_if(is_stale)).await;
         let view = self.service.reads.view(is_stale, read).await?;
         permit_read(view.users.as_ref(), &self.login, &KeyRange::one(&key[..]))?;
         let Some((entry, _)) = view.content else {
@@ -207,7 +207,7 @@ impl KeyRequest<'_> {
             query.keys.key = [&after[..], &[0]].concat();
         }
         let read = |consistency: Consistency, least: Index| self.service.turn.state(consistency, least.max(at_least));
-        let pass = self.login.turn(Work::QUERY).await;
+        let pass = self.login.turn(Work::QUERY.stale_if(is_stale)).await;
         let view = self.service.reads.view(is_stale, read).await?;
         permit_read(view.users.as_ref(), &self.login, &query.keys)?;
         let (state, part) = (view.content, query.clone());

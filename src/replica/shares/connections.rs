@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use raftctl_kv::api::{ClientId, Query, RequestBody};
+use raftctl_kv::api::{ClientId, Consistency, Query, RequestBody};
 use raftctl_kv::codec::client::{WireAsk, WireRequest, decode_query};
 use raftctl_kv::codec::entry::WriteKind;
 use raftctl_kv::state_machine::StoreQuery;
 use raftctl_raft::Time;
 
-use super::{IdentityId, Scheduler, Ticket, WindowLimits, Work};
+use super::{IdentityId, Kind, Limited, Scheduler, Ticket, WindowLimits, Work};
 
 /// Size of a connection's waiting requests from which the node stops reading from it, in bytes.
 const WAITING_BYTES_MAX: usize = 1 << 20;
@@ -26,6 +26,7 @@ struct Backlog {
     /// It stays while requests wait, so that they keep their order if the client gets another name.
     identity: IdentityId,
     count: usize,
+    writes: usize,
     bytes: usize,
 }
 
@@ -34,20 +35,22 @@ impl ConnectionQueues {
         ConnectionQueues { scheduler: Scheduler::new(limits), ..ConnectionQueues::default() }
     }
 
-    pub fn set_contended(&mut self, is_contended: bool) {
-        self.scheduler.set_contended(is_contended);
+    pub fn set_limited(&mut self, limited: Limited) {
+        self.scheduler.set_limited(limited);
     }
 
     /// Returns the request if it needs no turn. Otherwise `pop` returns it later.
     #[inline]
     pub fn offer(&mut self, identity: IdentityId, client: ClientId, request: WireRequest) -> Option<WireRequest> {
-        let has_backlog = self.backlogs.contains_key(&client);
-        if !self.scheduler.is_contended && !has_backlog {
+        let backlog = self.backlogs.get(&client);
+        if self.scheduler.limited == Limited::Nothing && backlog.is_none() {
             return Some(request);
         }
-        let Some(work) = work_of(&request.ask, has_backlog) else { return Some(request) };
-        let backlog = self.backlogs.entry(client).or_insert(Backlog { identity, count: 0, bytes: 0 });
+        let has_waiting_writes = backlog.is_some_and(|backlog| backlog.writes > 0);
+        let Some(work) = work_of(&request.ask, has_waiting_writes) else { return Some(request) };
+        let backlog = self.backlogs.entry(client).or_insert(Backlog { identity, count: 0, writes: 0, bytes: 0 });
         backlog.count += 1;
+        backlog.writes += usize::from(work.kind == Kind::Write);
         backlog.bytes += held_bytes(&request.ask);
         self.scheduler.push(backlog.identity, work, (client, request));
         None
@@ -58,6 +61,7 @@ impl ConnectionQueues {
         let (ticket, (client, request)) = self.scheduler.pop(now)?;
         let backlog = self.backlogs.get_mut(&client).expect("the request has waited");
         backlog.count -= 1;
+        backlog.writes -= usize::from(ticket.work.kind == Kind::Write);
         backlog.bytes -= held_bytes(&request.ask);
         if backlog.count == 0 {
             self.backlogs.remove(&client);
@@ -103,16 +107,18 @@ impl ConnectionQueues {
 }
 
 /// None for a request that never waits.
-fn work_of(ask: &WireAsk, has_backlog: bool) -> Option<Work> {
+fn work_of(ask: &WireAsk, has_waiting_writes: bool) -> Option<Work> {
     match ask {
         WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => match WriteKind::of(command) {
             // The writes of a connection keep their order: the grant of this lease may be waiting.
-            WriteKind::Renewal if !has_backlog => None,
+            WriteKind::Renewal if !has_waiting_writes => None,
             WriteKind::Call => Some(Work::CALL),
             _ => Some(Work::write(command.len())),
         },
-        WireAsk::Plain(RequestBody::Read { query: Query::Get { .. }, .. }) => Some(Work::GET),
-        WireAsk::Plain(RequestBody::Read { .. }) => Some(Work::SCAN),
+        WireAsk::Plain(RequestBody::Read { query, consistency, at_least }) => {
+            let work = if matches!(query, Query::Get { .. }) { Work::GET } else { Work::SCAN };
+            Some(work.stale_if(*consistency == Consistency::Stale && at_least.0 == 0))
+        }
         // Reads of the program have their own limit, because it may hang.
         WireAsk::Query(query) => {
             (!matches!(decode_query(query).ok()?.query, StoreQuery::Program { .. })).then_some(Work::QUERY)

@@ -8,17 +8,28 @@ use raftctl_raft::Time;
 /// request of a quiet client arrives.
 const PRESENT_FOR: Duration = Duration::from_secs(15);
 
+/// The requests that must keep to their window.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limited {
+    Nothing,
+    /// One identity is present, and it renews leases. Those renewals must not wait behind its own writes.
+    Writes,
+    Everything,
+}
+
 #[derive(Debug, Default)]
 pub struct Contention {
     latest_name: String,
     latest_until: Time,
     /// Until when any other identity is present.
     other_until: Time,
+    renewals_until: Time,
 }
 
 impl Contention {
-    /// Renewals of leases count as an identity of their own, so that they do not wait behind their owner's flood.
-    pub const RENEWALS: &str = "(renewals)";
+    pub fn note_renewal(&mut self, now: Time) {
+        self.renewals_until = now + PRESENT_FOR;
+    }
 
     pub fn note(&mut self, now: Time, name: &str) {
         if self.latest_name != name {
@@ -28,7 +39,13 @@ impl Contention {
         self.latest_until = now + PRESENT_FOR;
     }
 
-    pub fn exists(&self, now: Time) -> bool {
-        now < self.other_until
+    pub fn limited(&self, now: Time) -> Limited {
+        if now < self.other_until {
+            Limited::Everything
+        } else if now < self.renewals_until {
+            Limited::Writes
+        } else {
+            Limited::Nothing
+        }
     }
 }

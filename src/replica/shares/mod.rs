@@ -18,7 +18,7 @@ use raftctl_kv::api::clients::REQUEST_COST_BYTES;
 use raftctl_raft::Time;
 
 pub use connections::ConnectionQueues;
-pub use contention::Contention;
+pub use contention::{Contention, Limited};
 pub use quota::{adds_data, stored_bytes};
 use window::Window;
 pub use window::WindowLimits;
@@ -38,6 +38,8 @@ enum Kind {
     Write,
     Read,
     Query,
+    /// It needs no leader, so it must not wait behind reads that do.
+    StaleRead,
 }
 
 /// The expected work of a request. The cost is in bytes whose copying takes as long.
@@ -58,6 +60,15 @@ impl Work {
     pub fn write(bytes: usize) -> Work {
         Work { kind: Kind::Write, cost: REQUEST_COST_BYTES + bytes as u64 }
     }
+
+    #[must_use]
+    pub fn stale_if(self, is_stale: bool) -> Work {
+        if is_stale { Work { kind: Kind::StaleRead, ..self } } else { self }
+    }
+
+    pub fn is_among(self, limited: Limited) -> bool {
+        limited == Limited::Everything || limited == Limited::Writes && self.kind == Kind::Write
+    }
 }
 
 /// A request that has begun. The caller must return it to `Scheduler::end`.
@@ -76,8 +87,8 @@ pub struct Scheduler<T> {
     /// Flows that may have room for a request, in the order of their turns.
     ready: VecDeque<FlowKey>,
     /// By `Kind`.
-    windows: [Window; 3],
-    is_contended: bool,
+    windows: [Window; 4],
+    limited: Limited,
 }
 
 /// An identity, and the number of a `Kind`.
@@ -102,13 +113,13 @@ impl<T> Default for Scheduler<T> {
 
 impl<T> Scheduler<T> {
     pub fn new(limits: WindowLimits) -> Self {
-        let windows = [(); 3].map(|()| Window::new(limits));
-        Scheduler { flows: BTreeMap::new(), ready: VecDeque::new(), windows, is_contended: true }
+        let windows = [(); 4].map(|()| Window::new(limits));
+        Scheduler { flows: BTreeMap::new(), ready: VecDeque::new(), windows, limited: Limited::Everything }
     }
 
-    /// Takes the verdict of `Contention`. Without contention, the windows do not apply.
-    pub fn set_contended(&mut self, is_contended: bool) {
-        self.is_contended = is_contended;
+    /// Takes the verdict of `Contention`.
+    pub fn set_limited(&mut self, limited: Limited) {
+        self.limited = limited;
     }
 
     pub fn push(&mut self, identity: IdentityId, work: Work, request: T) {
@@ -125,7 +136,8 @@ impl<T> Scheduler<T> {
             let flow = self.flows.get_mut(&key).expect("flows are never removed");
             flow.is_ready = false;
             let lacks_place = kind == Kind::Query as usize && flow.open >= OPEN_QUERIES_MAX;
-            if self.is_contended && (lacks_place || flow.open_cost >= self.windows[kind].size(now)) {
+            let is_limited = flow.waiting.front().is_some_and(|(work, _)| work.is_among(self.limited));
+            if is_limited && (lacks_place || flow.open_cost >= self.windows[kind].size(now)) {
                 continue;
             }
             let Some((mut work, request)) = flow.waiting.pop_front() else { continue };

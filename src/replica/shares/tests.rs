@@ -71,9 +71,28 @@ fn contention_lasts_while_two_identities_are_present() {
     let requests = [(1, "shop"), (2, "shop"), (3, "billing"), (17, "shop"), (18, "shop"), (60, "billing")];
     let verdicts = requests.map(|(second, name)| {
         contention.note(Time::from_millis(second * 1_000), name);
-        contention.exists(Time::from_millis(second * 1_000))
+        contention.limited(Time::from_millis(second * 1_000)) == Limited::Everything
     });
     assert_eq!(verdicts, [false, false, true, true, false, false]);
+}
+
+#[test]
+fn stale_reads_pass_those_that_wait_for_a_leader_and_renewals_limit_only_writes() {
+    let now = Time::default();
+    let mut contention = Contention::default();
+    contention.note_renewal(now);
+    for (limited, reads) in [(Limited::Everything, 4), (contention.limited(now), 9)] {
+        let mut scheduler = Scheduler::default();
+        scheduler.set_limited(limited);
+        for _ in 0..9 {
+            scheduler.push(IdentityId(1), Work::QUERY, "read");
+            scheduler.push(IdentityId(1), Work::write(1 << 20), "write");
+        }
+        scheduler.push(IdentityId(1), Work::QUERY.stale_if(true), "stale");
+        let begun: Vec<&str> = core::iter::from_fn(|| scheduler.pop(now)).map(|(_, name)| name).collect();
+        let count = |kind| begun.iter().filter(|name| **name == kind).count();
+        assert_eq!(["read", "write", "stale"].map(count), [reads, 1, 1]);
+    }
 }
 
 fn write(id: u64, command: impl Into<bytes::Bytes>) -> WireRequest {
@@ -107,7 +126,7 @@ fn a_renewal_overtakes_all_but_its_own_connection() {
 #[test]
 fn writes_keep_their_order_when_contention_ends() {
     let mut queues = flooded();
-    queues.set_contended(false);
+    queues.set_limited(Limited::Nothing);
     assert!(queues.offer(IdentityId(1), ClientId(1), write(3, "")).is_none());
     assert_eq!(begun(&mut queues), [1, 2, 3]);
     assert!(queues.offer(IdentityId(1), ClientId(1), write(4, "")).is_some());

@@ -3,7 +3,7 @@
 use raftctl_kv::api::{Answer, ClientId, Request};
 use raftctl_kv::codec::client::{WireAsk, WireRequest};
 use raftctl_raft::Time;
-use raftctl_replica::shares::{ConnectionQueues, IdentityId, WindowLimits, cost_bytes};
+use raftctl_replica::shares::{ConnectionQueues, IdentityId, Limited, WindowLimits, cost_bytes};
 use raftctl_replica::{Input, Limits, Outputs};
 
 use super::process::Process;
@@ -14,7 +14,8 @@ const IDENTITIES: u64 = 3;
 /// Worlds with tiny limits have contention, and windows that a few requests fill.
 pub(super) fn queues_for(limits: &Limits) -> ConnectionQueues {
     let mut queues = ConnectionQueues::new(WindowLimits::tiny());
-    queues.set_contended(limits.waiting_watches_max == Limits::tiny().waiting_watches_max);
+    let is_tiny = limits.waiting_watches_max == Limits::tiny().waiting_watches_max;
+    queues.set_limited(if is_tiny { Limited::Everything } else { Limited::Nothing });
     queues
 }
 

@@ -35,7 +35,7 @@ fn a_full_quota_refuses_only_growth_until_its_client_deletes() {
         shell.ok("tls='--cacert shop/ca.pem --cert shop/cert.pem --key shop/key.pem'");
         for member in home.json(&["status"])["members"].as_array().unwrap() {
             let put = format!(r#"url={}; http v3/kv/put -d '{{"key":"c2hvcC9i"}}'"#, member["etcd"]);
-            assert_prints(&mut shell, &put, "database space exceeded");
+            assert_prints(&mut shell, &put, "quota exceeded");
         }
     }
     shell.ok(r#"raftctl put shop/other 1 && shop put shop/a "$(printf %02000d 2)" && shop submit delete shop/a"#);
