@@ -134,8 +134,10 @@ impl NativeClients {
                 let Some(connection) = limited().filter(|connection| connection.has_other_prefixes) else { return };
                 let needs =
                     || changes.iter().map(|change| Need::Keys(Access::Read, KeyRange::one(&change.key[..]))).collect();
-                if let Err(because) = connection.principal.permit(needs, None) {
-                    *answer = WireAnswer::Plain(Answer::Refused(because));
+                if connection.principal.permit(needs, None).is_err() {
+                    // The usual reason would name a key that the client may not know.
+                    let because = format!("{} may no longer read all keys of this watch", connection.principal.name);
+                    *answer = WireAnswer::Plain(Answer::Refused(Refused::Denied { because }));
                 }
             }
             _ => {}

@@ -303,7 +303,7 @@ fn applications_share_a_cluster_as_the_guide_shows() {
     shell.follow("docs/operate/client-access.md", &["## 1.", "## 2.", "## Limit", "## List the clients"]);
     shell.follow("docs/operate/diagnose.md", &["## Who deleted", "## Which prefix"]);
     shell.ok("while raftctl put shop/busy 1 --identity shop &>/dev/null; do sleep 0.1; done &");
-    wait_until("top shows the client", || shell.ok("raftctl top").contains("BYTES/S\nshop "));
+    wait_until("top shows the client", || shell.ok("raftctl top").contains("REFUSED/S\nshop "));
     shell.ok("kill $!");
 }
 
