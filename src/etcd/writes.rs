@@ -14,7 +14,6 @@ use raftctl_client::{Aim, Call, Cause, Client, ClientError, ClientOptions, Endpo
 use raftctl_etcd_protocol::Failure;
 use raftctl_kv::api::clients::QUOTA_REASON;
 use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
-use raftctl_kv::codec::entry::WriteKind;
 use raftctl_kv::state_machine::Outcome;
 use raftctl_node::{EtcdSetup, MemberAddress, Pass};
 use raftctl_observe::{EtcdLimit, EtcdMeter, Level};
@@ -122,12 +121,10 @@ impl Writes {
         // Counts also a write whose caller gives up at the deadline, and drops this future.
         let mut failed = CountsAsFailed(Some(&self.meter));
         let _room = match self.room.try_acquire() {
-            Ok(room) => Some(room),
-            // A lease must not expire because of a flood.
-            Err(_) if WriteKind::of(&command) == WriteKind::Renewal => None,
+            Ok(room) => Ok(room),
             Err(_) => {
                 self.limits.note(EtcdLimit::Writes);
-                Box::pin(timeout_at(deadline.into(), self.room.acquire())).await.map_err(|_| Failure::TOO_MANY)?.ok()
+                Box::pin(timeout_at(deadline.into(), self.room.acquire())).await.map_err(|_| Failure::TOO_MANY)?
             }
         };
         match self.begin(RequestBody::Write(command), Aim::Leader, pass, deadline)?.await {

@@ -323,7 +323,8 @@ impl EventLoop {
         let writes = self.pacing.next_check(|| self.clock.now());
         // A busy journal wakes the loop by itself.
         let held = batching.deadline().filter(|_| self.journal.is_idle());
-        let quotas = self.quotas.deadline(&self.replica);
+        // A write makes a measurement due at once. That must not look like a late turn.
+        let quotas = self.quotas.deadline(&self.replica).map(|due| due.max(self.clock.now()));
         [self.replica.next_deadline(), stop, quotas, faults, writes, held, story, self.witness.next_check()]
             .into_iter()
             .flatten()

@@ -105,7 +105,8 @@ impl Connections {
         let answer = if place == self.settings.store {
             self.ask_store(request).await
         } else {
-            within(LOGIN_TIME_MAX, self.ask_login_service(&place, is_encrypted, request)).await
+            // Every request would otherwise carry this large future on its stack.
+            within(LOGIN_TIME_MAX, Box::pin(self.ask_login_service(&place, is_encrypted, request))).await
         };
         let answer = answer.map_err(Failure::NoAnswer)?;
         if answer.status.is_success() { Ok(answer) } else { Err(Failure::Refused(place, answer)) }

@@ -123,7 +123,7 @@ fn azure_files_have_a_connection_string_or_variables() {
         ("AZURE_TENANT_ID=t\nAZURE_CLIENT_ID=c\nAZURE_CLIENT_SECRET=s\n", "s c t"),
     ] {
         for bytes in saved(text) {
-            assert_eq!(in_file("az://b/k?account=a", &bytes).unwrap(), [secret], "{text}");
+            assert_eq!(in_file("az://b/k?account=a&endpoint=https://a.example", &bytes).unwrap(), [secret], "{text}");
         }
     }
 }

@@ -40,4 +40,6 @@ fn a_full_quota_refuses_only_growth_until_its_client_deletes() {
     }
     shell.ok(r#"raftctl put shop/other 1 && shop put shop/a "$(printf %02000d 2)" && shop submit delete shop/a"#);
     wait_until("there is room again", || shell.run("shop put shop/b 1").1 == 0);
+    // The clock of a node starts at one hour, and a measurement that was never due must not count as late by that.
+    assert_eq!(shell.run("raftctl cluster logs | grep -E 'woke up [0-9]{7}'").0, [""; 0]);
 }

@@ -45,7 +45,7 @@ fn an_application_outlives_its_namespace_its_majority_and_its_certificate() {
     bed.ok("image", &["etcdctl:bed", "etcdctl"]);
     reader.ok(&format!(
         "set -e; unset XDG_CONFIG_HOME XDG_STATE_HOME; install -d -m 777 -o 200000 -g 200000 '{}/root/archive'
-        cp -r '{PROJECT}/tests/clients/parent-chart' shop; cp -r '{PROJECT}/packaging/helm' shop/charts
+        cp -r '{PROJECT}/tests/beds/parent-chart' shop; cp -r '{PROJECT}/packaging/helm' shop/charts
         echo \"backupKey: '$(openssl rand -hex 32)'\" >key.yaml
         cp $KUBECONFIG kubeconfig; KUBECONFIG=kubeconfig; kubectl config set-context bed --namespace shop; set +e",
         bed.directory().display()
