@@ -317,6 +317,7 @@ window.TOPICS = {
     top: "etcdctl, grpc, etcd api/compatible/v3/client/port/endpoint/library, enable/turn/expose/configure etcd",
     "who-may-connect": "disable/without tls, turn off tls, insecure, plaintext, without certificates",
     "users-and-passwords": "username, password, rbac, enable/setup/turn authentication, root user",
+    "a-password-without-a-certificate": "password certificate, password only/alone",
     "names-in-the-certificate": "san, hostname mismatch, subject alternative",
     "migrate-from-etcd-and-back": "migrate/switch/import/move/convert etcd, mirror",
     "what-differs-from-etcd": `unsupported, unimplemented, incompatible,
