@@ -18,7 +18,8 @@ fn writes(log: &str) -> Vec<(u64, String)> {
 }
 
 fn wait_for_writes(reader: &mut Reader, count: usize) -> Vec<(u64, String)> {
-    let mut read = || writes(&reader.ok("sleep 2; kubectl logs web"));
+    // The annotation makes the kubelet deliver a renewed Secret now, instead of within two minutes.
+    let mut read = || writes(&reader.ok("sleep 3; kubectl annotate --overwrite pod web at=$SECONDS; kubectl logs web"));
     let wanted = read().len() + count;
     wait_for("the application writes", || Some(read()).filter(|all| all.len() >= wanted))
 }
@@ -27,9 +28,9 @@ fn assert_stored(reader: &mut Reader, written: &[(u64, String)], seconds_at_risk
     let address = reader.ok("kubectl get service shop-raftctl-client -o jsonpath='{.spec.clusterIP}:7101'");
     reader.ok(&format!(
         "kubectl get secret shop-raftctl-web-identity -o json |
-            raftctl context add shop --force --endpoint {address} --identity -"
+            raftctl context add shop --endpoint {address} --identity -"
     ));
-    let stored = reader.ok("raftctl scan web/ --cluster shop --timeout 60s");
+    let stored = reader.ok("raftctl scan web/ --cluster shop --timeout 60s && raftctl context rm shop");
     let times = written.iter().map(|(time, _)| *time);
     let end = times.clone().max().unwrap();
     let lost: Vec<u64> = times.filter(|time| !stored.contains(&format!("web/{time}"))).collect();
@@ -76,11 +77,7 @@ fn an_application_outlives_its_namespace_its_majority_and_its_certificate() {
 
     lose_and_recover_the_majority(reader);
 
-    // The annotation makes the kubelet look at the Secret now, instead of within two minutes.
-    wait_until("the application has a new certificate", || {
-        reader.ok("kubectl annotate --overwrite pod web checked=$SECONDS");
-        wait_for_writes(reader, 2).pop().unwrap().1 != written[0].1
-    });
+    wait_until("the application has a new certificate", || wait_for_writes(reader, 2).pop().unwrap().1 != written[0].1);
     wait_for_writes(reader, 2);
     reader.ok("helm test shop --logs");
     for request in ["get secret/backup", "patch secret/shop-raftctl-peers", "list secrets", "create secrets"] {
