@@ -241,7 +241,8 @@ fn pages() -> Vec<(PathBuf, String)> {
     for folder in ["docs", "src"] {
         collect(&root().join(folder), &["md"], &mut found);
     }
-    for page in ["README.md", "CONTRIBUTING.md", "SECURITY.md", "tests/scripts/README.md"] {
+    let chart = "packaging/helm/raftctl/README.md";
+    for page in ["README.md", "CONTRIBUTING.md", "SECURITY.md", "tests/scripts/README.md", chart] {
         found.push((PathBuf::from(page), fs::read_to_string(root().join(page)).expect("the page is there")));
     }
     found

@@ -280,7 +280,7 @@ impl Process {
     ) -> Result<Process, BootError> {
         let (reader, worker) = (journal.reader(), SnapshotWorker::new(journal.snapshots()));
         Ok(Process {
-            queues: super::shares::queues_for(&limits),
+            queues: super::shares::new_queues(),
             replica: Replica::boot(Setup { seed, rules, limits, found }, local)?,
             journal,
             reader,

@@ -6,17 +6,26 @@ use raftctl_raft::Time;
 use raftctl_replica::shares::{ConnectionQueues, IdentityId, Limited, WindowLimits, cost_bytes};
 use raftctl_replica::{Input, Limits, Outputs};
 
+use super::plan::Plan;
 use super::process::Process;
 
 /// Number of identities among which the connections are divided.
 const IDENTITIES: u64 = 3;
 
-/// Worlds with tiny limits have contention, and windows that a few requests fill.
-pub(super) fn queues_for(limits: &Limits) -> ConnectionQueues {
+/// Contention leaves few requests open at a time. Most worlds have none, so that they reach the replica's own limits.
+const SEEDS_PER_CONTENTION: u64 = 6;
+
+/// Queues without contention, with windows that a few requests fill.
+pub(super) fn new_queues() -> ConnectionQueues {
     let mut queues = ConnectionQueues::new(WindowLimits::tiny());
-    let is_tiny = limits.waiting_watches_max == Limits::tiny().waiting_watches_max;
-    queues.set_limited(if is_tiny { Limited::Everything } else { Limited::Nothing });
+    queues.set_limited(Limited::Nothing);
     queues
+}
+
+/// Some of the worlds with tiny limits have contention.
+pub(super) fn limited_in(plan: &Plan) -> Limited {
+    let is_tiny = plan.limits.waiting_watches_max == Limits::tiny().waiting_watches_max;
+    if is_tiny && plan.seed.is_multiple_of(SEEDS_PER_CONTENTION) { Limited::Everything } else { Limited::Nothing }
 }
 
 impl Process {

@@ -442,9 +442,10 @@ impl SimulatedCluster {
         });
         let local = machine.clock.local(now);
         let (limits, rules, watch_limits) = (self.plan.limits.clone(), self.plan.rules, self.watch_clients.limits);
-        let process = Process::boot(journal, found, limits, rules, seed, local, watch_limits).map_err(|error| {
+        let mut process = Process::boot(journal, found, limits, rules, seed, local, watch_limits).map_err(|error| {
             Violation { rule: "R4 start", what: format!("{id} does not start from what was proven: {error}") }
         })?;
+        process.queues.set_limited(super::shares::limited_in(&self.plan));
         let machine = &mut self.machines[at];
         machine.process = Some(process);
         machine.is_rotten &= is_recovering || machine.is_damaged();
