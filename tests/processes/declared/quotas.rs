@@ -14,6 +14,8 @@ fn a_full_quota_refuses_only_growth_until_its_client_deletes() {
     set_addresses(&home, &mut shell);
     assert_prints(&mut shell, "raftctl config export", "quota: 1KiB");
     assert_prints(&mut shell, "raftctl config set 'clients.web={role: client, quota: 1MiB}'", "needs `prefixes`");
+    assert_prints(&mut shell, "raftctl config set clients.shop.quota=1MiB", "as a whole");
+    assert_prints(&mut shell, "raftctl top --identity shop", "E0304");
     let raised = CLIENTS.replace("1KiB", "2MiB");
     assert_prints(
         &mut shell,

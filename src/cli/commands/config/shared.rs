@@ -130,6 +130,14 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
             raftctl("cluster up -d").with("--program").with(quoted(program)),
         )));
     }
+    let mut client_keys = arguments.settings.iter().filter_map(|one| one.strip_prefix("clients.")?.split('=').next());
+    if let Some((name, _)) = client_keys.find_map(|key| key.split_once('.')) {
+        return Err(Failure::new(Code::Usage, "a client can only be set as a whole")
+            .cause(format!(
+                "the setting has the form `clients.{name}={{role: client, prefixes: [{name}/], quota: 1GiB}}`"
+            ))
+            .fix(("to see its present values: ", raftctl("config export"))));
+    }
     if let Some(other) = arguments.settings.iter().find(|one| !is_shared(one)) {
         if ["log", "log_level", "log-level", "log.level", "loglevel"]
             .contains(&other.split('=').next().unwrap_or_default())
@@ -288,7 +296,7 @@ impl Exported {
                 text += &format!("  {key}: {value}\n");
             }
         }
-        text
+        text + "# Settings of single nodes are not exported, such as `backup`, `etcd` and `program`.\n"
     }
 }
 

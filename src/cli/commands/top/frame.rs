@@ -201,12 +201,13 @@ impl Picture {
         lines.push(Line::default());
         let leader_commit = nodes.iter().filter_map(|node| node.state.commit).max().unwrap_or(0);
         let name_width = nodes.iter().map(|node| node.name.len()).max().unwrap_or(0).max(4);
-        lines.push(Line::default().and(bold, heading(width, name_width)));
+        let widths = Widths::new(width, name_width, leader_commit);
+        lines.push(Line::default().and(bold, heading(widths)));
         // At least three lines remain for events, however many nodes there are.
         let rows = height.saturating_sub(lines.len() + 6).max(1);
         let first = (self.chosen + 1).saturating_sub(rows);
         for (at, node) in nodes.iter().enumerate().skip(first).take(rows) {
-            lines.push(node.line(width, name_width, leader_commit, at == self.chosen));
+            lines.push(node.line(widths, leader_commit, at == self.chosen));
         }
         lines.push(Line::default());
         let client_rows = height.saturating_sub(lines.len() + 6).min(self.clients.len());
@@ -251,18 +252,35 @@ fn former_leader(nodes: &[Node]) -> String {
     }
 }
 
-fn past_width(width: usize) -> usize {
-    if width < WIDE { 18 } else { 44 }
+/// The widths of the screen, and of the columns that vary.
+#[derive(Clone, Copy)]
+struct Widths {
+    screen: usize,
+    name: usize,
+    commit: usize,
+    past: usize,
 }
 
-fn heading(width: usize, name_width: usize) -> String {
-    let more = if width < WIDE { "" } else { "    HEARD  DISK FREE" };
-    let past = past_width(width);
-    format!("{:name_width$}  STATE          TERM   COMMIT   LAG  SYNC MS{more}  {:past$}  LOG", "NODE", "LAST 60 s")
+impl Widths {
+    /// The indexes of a restored cluster have 16 digits, which take their room from the last minute.
+    fn new(screen: usize, name: usize, highest_commit: u64) -> Widths {
+        let commit = highest_commit.to_string().len().max(7);
+        let commit_and_past = if screen < WIDE { 25 } else { 51 };
+        Widths { screen, name, commit, past: commit_and_past - commit }
+    }
+}
+
+fn heading(Widths { screen, name, commit, past }: Widths) -> String {
+    let more = if screen < WIDE { "" } else { "    HEARD  DISK FREE" };
+    format!(
+        "{:name$}  STATE          TERM  {:>commit$}   LAG  SYNC MS{more}  {:past$}  LOG",
+        "NODE", "COMMIT", "LAST 60 s"
+    )
 }
 
 impl Node {
-    fn line(&self, width: usize, name_width: usize, leader_commit: u64, is_chosen: bool) -> Line {
+    fn line(&self, widths: Widths, leader_commit: u64, is_chosen: bool) -> Line {
+        let Widths { screen: width, name: name_width, commit: commit_width, past: cells } = widths;
         let known = |value: Option<String>| value.unwrap_or_else(|| "–".to_owned());
         let State { term, commit, up, role, .. } = &self.state;
         let is_up = *up == Some(true);
@@ -273,7 +291,7 @@ impl Node {
         };
         let lag = commit.filter(|_| is_up).map(|commit| leader_commit.saturating_sub(commit).to_string());
         let mut text = format!(
-            "  {role:13} {:>5}  {:>7}  {:>4}  {:>7}",
+            "  {role:13} {:>5}  {:>commit_width$}  {:>4}  {:>7}",
             known(term.map(|term| term.to_string())),
             known(commit.map(|commit| commit.to_string())),
             known(lag),
@@ -286,7 +304,6 @@ impl Node {
         }
         let style = if is_chosen { Style::new().bold().invert() } else { Style::new().bold() };
         let mut line = Line::default().and(style, format!("{:name_width$}", self.name)).and(Style::new(), text + "  ");
-        let cells = past_width(width);
         let seconds: Vec<Second> = self.past.iter().copied().collect();
         // The newest second is at the right; a cell covers its share of the minute.
         for cell in 0..cells {
@@ -296,7 +313,7 @@ impl Node {
             line = line.and(of_term(term), sign.to_string());
         }
         line = line.and(Style::new(), "  ");
-        let taken: usize = name_width + 2 + 13 + 1 + 5 + 2 + 7 + 2 + 4 + 2 + 7 + 2 + cells + 2;
+        let taken: usize = name_width + 2 + 13 + 1 + 5 + 2 + commit_width + 2 + 4 + 2 + 7 + 2 + cells + 2;
         self.log(line, width.saturating_sub(taken + if width < WIDE { 2 } else { 22 }))
     }
 
@@ -372,6 +389,15 @@ mod tests {
                 "{width}x{height}"
             );
         }
+    }
+
+    #[test]
+    fn long_indexes_stay_below_their_heading() {
+        let mut picture = picture();
+        picture.nodes[0].state.commit = Some(1_798_758_000_000_014);
+        let lines = picture.draw((80, 24), "00:42:09", false);
+        assert_eq!(lines[3].find("COMMIT").unwrap(), lines[4].find("000014").unwrap(), "{lines:#?}");
+        assert!(lines[3].ends_with("LOG"));
     }
 
     #[test]

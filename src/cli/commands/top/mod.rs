@@ -21,6 +21,7 @@ use tokio::time::interval;
 
 use crate::Context;
 use crate::base::facts;
+use crate::connection::events::refuse_if_denied;
 use crate::connection::live::{LiveRecords, Times};
 use crate::connection::remote;
 use crate::connection::status_report as status;
@@ -73,6 +74,7 @@ pub fn run(context: &Context, _: &Args) -> Result<Exit, Failure> {
         let mut client = remote::open_even_stopped(context, None).await?;
         let mut picture = Picture::new(target.name.unwrap_or_else(|| "cluster".to_owned()), live.nodes());
         take(&mut picture, &live.past(EVENTS_TIMEOUT).await);
+        refuse_if_denied(&live)?;
         // Without a terminal, no later picture corrects this one, so a slow node gets as much time as with `status`.
         let timeout = if context.printer.stdout_is_terminal() { STATUS_TIMEOUT } else { status::ANSWER_TIMEOUT };
         let first = status::view_within(context, &mut client, timeout).await?;
