@@ -63,6 +63,9 @@ STARTED_FIRST = ["containers::kubernetes::"]
 # Aids for people who add a rule, and a minute that `examples/explore.sh` shows as well.
 LEFT_OUT = ["of_each_bug", "loses_a_committed_entry"]
 
+# Runs a command on a loopback interface of its own, so that no other test takes the port of its stopped node.
+OWN_NETWORK = ["unshare", "--net", "sh", "-ec", 'PATH=$PATH:/usr/sbin ip link set lo up; exec "$@"', "sh"]
+
 # The simulator runs hundreds of clusters here, which is worth compiling it for speed.
 BUILD_OPTIONS = ["--config", "profile.dev.package.raftctl-simulator.opt-level = 1"]
 
@@ -150,6 +153,7 @@ class Gate:
         tests = [test for test in tests if not self.only or any(text in test.name for text in self.only)]
         if not tests:
             raise Stopped("no test is selected")
+        separate_networks([test for test in tests if stage_of(test) == "processes"])
         if "units" in self.stages and not self.only:
             # Only their names contain "(line". `--doc` would also start rustdoc for packages with `doctest = false`.
             command = [*self.cargo_test, "--no-fail-fast", "--", "--include-ignored", "(line"]
@@ -247,6 +251,14 @@ def all_tests() -> list[Job]:
             )
             (thorough if name in ignored else quick).append(test)
     return thorough + quick
+
+
+def separate_networks(tests: list[Job]) -> None:
+    if subprocess.run(["env", *OWN_NETWORK, "true"], capture_output=True, check=False).returncode != 0:
+        print("tests share their ports, because this user cannot create network namespaces")
+        return
+    for test in tests:
+        test.command = [*OWN_NETWORK, *test.command]
 
 
 def bare_python() -> Path:

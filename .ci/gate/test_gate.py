@@ -34,6 +34,7 @@ fails*) panic 'it is always wrong' ;;
 wordy*) panic "the claim $(seq 5000) the cause" ;;
 crashes*) leave_node; echo 'stack overflow'; kill -ABRT $$ ;;
 exits*) exit 0 ;;
+listens*) readlink /proc/self/ns/net >network ;;
 hangs*) leave_node; echo 'waiting for a leader'; echo 1000 >clock.new; mv clock.new clock; sleep 600 ;;
 overruns*) echo 6000 >clock.new; mv clock.new clock; sleep 600 ;;
 esac
@@ -107,6 +108,12 @@ class GateTest(unittest.TestCase):
         starts = [line.removeprefix("start ") for line in self.runs() if line.startswith("start ")]
         self.assertCountEqual(starts, [*names.split(), "d", "containers::e"])
         self.assertRegex(report, r"\n\d+ passed, 0 failed\n$")
+
+    @unittest.skipUnless(os.geteuid() == 0, "network namespaces need root")
+    def test_a_process_test_has_its_own_ports(self) -> None:
+        code, report = self.gate("", "processes", processes="listens")
+        self.assertEqual(code, 0, report)
+        self.assertNotEqual((self.root / "network").read_text().strip(), os.readlink("/proc/self/ns/net"))
 
     def test_a_listed_test_that_passes_alone_is_flaky(self) -> None:
         code, report = self.gate("flaky_a flaky_b", "tests", processes="flaky_a flaky_b c", consensus="d")
