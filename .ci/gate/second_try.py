@@ -7,7 +7,7 @@ from jobs import Job, Result, Runner
 # When more tests fail, chance is not the cause, and their second tries would use up the time of the gate.
 SECOND_TRIES_MAX = 6
 
-# `Writer` in tests/processes/common prints this. It overrules the list, in case a listed test has gained a writer.
+# `forbid_second_try` in tests/processes/common prints this. It overrules the list.
 CHECKS_DATA = "This test checks for lost or wrong data."
 
 

@@ -65,6 +65,13 @@ impl Bed {
 
 impl Drop for Bed {
     fn drop(&mut self) {
+        // The logs go with the bed.
+        if self.kind == "kubernetes"
+            && std::thread::panicking()
+            && let Ok(output) = self.command("diagnose", &[]).output()
+        {
+            println!("{}", String::from_utf8_lossy(&output.stdout));
+        }
         let removed = self.command("down", &[]).output();
         let is_removed = removed.as_ref().is_ok_and(|output| output.status.success());
         // What is left of a bed may still have mounts, which deleting the folder would follow.

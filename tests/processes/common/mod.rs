@@ -39,7 +39,7 @@ pub use small_disk::{SmallDisk, noise};
 pub use terminal::Terminal;
 pub use transcript::{assert_recorded, isolate_shell, replay, results};
 pub use wait::{TIMEOUT, wait_for, wait_until};
-pub use writer::Writer;
+pub use writer::{Writer, forbid_second_try};
 
 /// The binary in `home`, without the environment variables of the caller that it would read.
 pub fn raftctl(home: &Path, words: &[&str]) -> Command {
