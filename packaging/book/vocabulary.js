@@ -361,8 +361,11 @@ window.TOPICS = {
     top: `visualize, visualization, visualise, web ui/interface, gui, animation, graphical,
       raft/cluster browser/animation/playground/simulator, interactive demo, admin ui/console, ui`,
   },
+  "learn/walkthrough": {
+    top: "homework, implement/own raft, raft walkthrough, skeleton, starter code",
+  },
   "learn/judge": {
-    top: "homework, implement/own raft",
+    top: "test/check own raft, test raft implementation",
   },
   "learn/teaching": {
     top: "course, students, classroom, lecture, grading, university",

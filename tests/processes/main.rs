@@ -43,6 +43,7 @@ mod hunt;
 mod imports;
 mod inspection;
 mod judge;
+mod judge_course;
 mod judgement;
 mod learn;
 mod locks;

@@ -45,7 +45,7 @@ promises! {
     Clients = "clients hear the truth", "§8", "I12", "A client relies on something that is not so.";
     QuietLeader = "a leader that is heard stays", "§5.2", "R13",
         "Every needless election stops all writes for a while.";
-    Progress = "progress", "§5.2", "R13", "Nothing is wrong, but nothing can be written either.";
+    Progress = "progress", "§5.2", "R13", "A cluster must keep working while a majority can communicate.";
     Compaction = "a snapshot shortens the log", "§7", "R84", "The log grows until the disk is full.";
     ReadsAlone = "reads write nothing", "§8", "R93", "Every read costs as much as a write.";
     OneChange = "one member at a time", "§6", "R72",

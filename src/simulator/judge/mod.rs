@@ -14,6 +14,7 @@
 mod account;
 mod checks;
 mod clients;
+pub mod hints;
 mod network;
 mod plan;
 mod protocol;

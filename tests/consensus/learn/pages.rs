@@ -200,7 +200,7 @@ each entry's term. Committed entries are filled.
 - [Ten questions](../../src/simulator/learn/pages/questions.md) beyond the lessons, with answers.
 - **Riddles.** `raftctl hunt` has nine clusters that each violated one Raft rule. Find the rule from the nodes' files.
   `raftctl hunt 4 --hint` gives a hint.
-- [Write your own Raft](judge.md) in any language, and test it with `raftctl judge`.
+- [Write your own Raft](walkthrough.md) in any language, and test it with [`raftctl judge`](judge.md).
 - [Read the code](../architecture.md#where-to-start-reading), or [teach](teaching.md) with these lessons.
 "
 }

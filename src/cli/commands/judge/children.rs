@@ -11,6 +11,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
+use raftctl_simulator::judge::hints::Turn;
 use raftctl_simulator::judge::{Complaint, Programs, Take};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
@@ -46,7 +47,8 @@ const RUN_LINES_MAX: usize = 10_000;
 /// A problem with the process of one node.
 #[derive(Debug)]
 pub(super) struct Trouble {
-    pub node: usize,
+    /// The turn in which it showed.
+    pub turn: Turn,
     pub kind: TroubleKind,
 }
 
@@ -200,7 +202,11 @@ impl Programs for Children<'_> {
     }
 
     fn ask(&mut self, node: usize, line: &str, take: Take<'_>) -> Result<(), Trouble> {
-        let outcome = self.exchange_lines(node, line, take);
+        let mut turn = Turn::new(node, line);
+        let outcome = self.exchange_lines(node, line, &mut |printed| {
+            turn.push(printed);
+            take(printed)
+        });
         if let Some(stderr) = &mut self.stderr
             && let Some(Some(process)) = self.processes.get_mut(node)
         {
@@ -209,7 +215,7 @@ impl Programs for Children<'_> {
             stderr.extend(process.stderr_lines.drain(..).map(|line| (node, line)));
             stderr.drain(..stderr.len().saturating_sub(RUN_LINES_MAX));
         }
-        outcome.map_err(|kind| Trouble { node, kind })
+        outcome.map_err(|kind| Trouble { turn, kind })
     }
 }
 

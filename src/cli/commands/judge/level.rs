@@ -40,8 +40,7 @@ pub(super) struct LevelResults {
 
 pub(super) enum Problem {
     Broken(Box<FailingRun>),
-    /// Contains the last line on stderr, if the program has ended.
-    Trouble(Failure, Option<String>),
+    Trouble(Failure, Box<Trouble>),
 }
 
 /// The shortest failing run that was found.
@@ -83,7 +82,7 @@ pub(super) fn judge_levels(
                 }
                 // Without a working program or time, no other level can be judged.
                 let is_last = failure.code == Code::CannotRun || matches!(trouble.kind, TroubleKind::OutOfTime);
-                (Some(Problem::Trouble(failure, trouble::last_line(&trouble))), is_last)
+                (Some(Problem::Trouble(failure, Box::new(trouble))), is_last)
             }
         };
         let view = view(level, last, problem.as_ref());
@@ -103,8 +102,10 @@ pub(super) fn judge_levels(
 fn view(level: usize, (seeds, seed): (u64, u64), problem: Option<&Problem>) -> LevelView {
     let reason = problem.map(|problem| match problem {
         Problem::Broken(found) => format!("{}: {}", found.broken.promise.name(), found.broken.says),
-        Problem::Trouble(failure, None) => failure.what.clone(),
-        Problem::Trouble(failure, Some(line)) => format!("{}: {line}", failure.what),
+        Problem::Trouble(failure, trouble) => match trouble::last_line(trouble) {
+            Some(line) => format!("{}: {line}", failure.what),
+            None => failure.what.clone(),
+        },
     });
     let (verdict, points) = if problem.is_some() { ("failed", 0) } else { ("passed", 1) };
     LevelView { level, title: title(level), verdict, seeds, points, seed: problem.map(|_| seed), reason }

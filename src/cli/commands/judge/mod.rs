@@ -2,11 +2,14 @@
 //! which it breaks a promise.
 //!
 //! `children` runs the nodes, `level` judges one level after the other and gives points, `trouble` describes the
-//! problem of a program that violates the protocol, and `class` judges the programs of a whole class.
+//! problem of a program that violates the protocol, and `class` judges the programs of a whole class. `hints` helps
+//! with a failure, and `skeleton` has the programs to start from.
 
 mod children;
 mod class;
+mod hints;
 mod level;
+mod skeleton;
 mod trouble;
 
 use std::ffi::OsString;
@@ -19,7 +22,9 @@ use raftctl_simulator::judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use serde::Serialize;
 
 use self::children::Children;
+use self::hints::Help;
 use self::level::{FailingRun, LevelResults, Problem};
+use self::skeleton::Language;
 use crate::Context;
 use crate::base::files::{self, check_output_file};
 use crate::base::{arguments, facts};
@@ -27,8 +32,8 @@ use crate::processes::child_process::{become_command, limit_open_files};
 use crate::processes::interrupt::Interrupt;
 use crate::terminal::output::{Cell, Table, object, printable};
 
-/// Template for a program.
-const SKELETON: &str = include_str!("../../../../examples/raft-in-python/skeleton.py");
+/// Default number of seeds of each level.
+const SEEDS: u64 = 12;
 
 /// The highest level.
 const LEVELS_MAX: i64 = (LEVELS.len() + BONUS.len()) as i64;
@@ -44,7 +49,8 @@ const LOG_SHOWN_MAX: usize = 10;
 #[command(add = facts::Heading("Learn"), add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 The program runs once for each node. It reads a line of JSON and prints the lines that answer it, with the messages
-and names of the Raft paper; it needs no library, threads, clock or network. docs/learn/judge.md describes every line.
+and names of the Raft paper; it needs no library, threads, clock or network. docs/learn/walkthrough.md says what to
+write for each level, and docs/learn/judge.md describes every line.
 
 Levels: 1 a leader, 2 writes and reads, 3 lost and late messages, 4 crashes, 5 partitions, 6 all of these with five
 nodes. Only with --level or --up-to: 7 retried client commands, 8 snapshots, 9 reads that write nothing, 10 membership
@@ -53,6 +59,8 @@ changes.
 Examples:
   raftctl judge --skeleton > raft.py
   raftctl judge -- python3 raft.py
+  raftctl judge --hint -- python3 raft.py
+  raftctl judge --skeleton go > raft.go
   raftctl judge --level 3 --stderr -- ./my-node
   raftctl judge --save failure.story -- ./my-node
   raftctl view failure.story
@@ -63,7 +71,7 @@ pub struct Args {
     #[arg(long, value_name = "LEVEL", value_parser = clap::value_parser!(u8).range(1..=LEVELS_MAX))]
     pub level: Option<u8>,
 
-    /// Run the levels up to this one [default: all]
+    /// Run the levels up to this one [default: levels 1 to 6]
     #[arg(long, value_name = "LEVEL", value_parser = clap::value_parser!(u8).range(1..=LEVELS_MAX), conflicts_with = "level")]
     pub up_to: Option<u8>,
 
@@ -72,7 +80,7 @@ pub struct Args {
     pub seed: Option<u64>,
 
     /// Number of seeds of each level
-    #[arg(long, value_name = "COUNT", default_value_t = 12, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    #[arg(long, value_name = "COUNT", default_value_t = SEEDS, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub seeds: u64,
 
     /// Run the same number of additional seeds, derived from this secret, so that no program can be tuned to them
@@ -88,12 +96,16 @@ pub struct Args {
     pub time_limit: Option<Duration>,
 
     /// Run CMD in each directory below this one, and print how far each program gets
-    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, conflicts_with_all = ["save", "stderr", "skeleton"])]
+    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, conflicts_with_all = ["save", "stderr", "skeleton", "hint"])]
     pub class: Option<PathBuf>,
 
     /// With --class: programs to judge at the same time [default: the number of cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), requires = "class")]
     pub jobs: Option<u16>,
+
+    /// Give hints for a failure, up to this stage: 1 the rule, 2 the usual causes, 3 the place in your trace
+    #[arg(long, value_name = "STAGE", num_args = 0..=1, default_missing_value = "1", value_parser = clap::value_parser!(u8).range(1..=3), conflicts_with = "skeleton")]
+    pub hint: Option<u8>,
 
     /// Show what the nodes print to stderr in the failing run
     #[arg(long)]
@@ -107,9 +119,9 @@ pub struct Args {
     #[arg(long, requires = "save")]
     pub force: bool,
 
-    /// Print a Python skeleton to start from
-    #[arg(long, conflicts_with = "command")]
-    pub skeleton: bool,
+    /// Print a skeleton to start from, in Python unless you name a language
+    #[arg(long, value_name = "LANGUAGE", num_args = 0..=1, default_missing_value = "python", ignore_case = true, conflicts_with = "command")]
+    pub skeleton: Option<Language>,
 
     /// Process ID of the judge; the node exits when the judge does
     #[arg(long, value_name = "PID", hide = true)]
@@ -131,8 +143,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         }
         return become_command(judge, rustix::process::Signal::KILL, &arguments.command);
     }
-    if arguments.skeleton {
-        context.printer.bytes(SKELETON.as_bytes())?;
+    if let Some(language) = arguments.skeleton {
+        context.printer.bytes(language.skeleton().as_bytes())?;
         return Ok(Exit::Done);
     }
     if let Some(directory) = &arguments.class {
@@ -148,20 +160,33 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     if context.printer.is_table() && arguments.keep_going {
         context.printer.line(format_args!("points   {points} of {points_max}"))?;
     }
-    let judged = object! { passed: first.is_none(), points, points_max, levels };
-    match first {
-        Some(Problem::Broken(found)) => Err(report_failure(context, arguments, &judged, &found)?),
+    let help = match first.as_ref().zip(levels.iter().find(|level| level.reason.is_some())) {
+        Some((problem, failed)) => Help::collect(context, arguments, &mut children, problem, failed)?,
+        None => Help::default(),
+    };
+    let judged = object! {
+        passed: first.is_none(),
+        points,
+        points_max,
+        levels,
+        #[serde(flatten)]
+        help: &help,
+    };
+    let failure = match first {
+        Some(Problem::Broken(found)) => report_failure(context, arguments, &judged, &found)?,
         Some(Problem::Trouble(failure, _)) => {
             let Failure { code, what: message, cause, fix, .. } = &failure;
             show(context, &judged, None::<()>, Some(object! { code, message, cause, fix }))?;
             warn_unsaved(context, arguments, "only a run that violates a guarantee is saved");
-            Err(failure)
+            failure
         }
         None => {
             show(context, &judged, None::<()>, None::<()>)?;
-            Ok(Exit::Done)
+            return Ok(Exit::Done);
         }
-    }
+    };
+    help.print(&context.printer)?;
+    Err(help.advise(failure))
 }
 
 /// Prints the results as JSON or YAML; does nothing if the output is a table. `failure` is the first broken promise,

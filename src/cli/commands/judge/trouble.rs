@@ -18,7 +18,7 @@ const SHOWN_MAX: usize = 300;
 const NOT_STARTED: [i32; 2] = [126, 127];
 
 pub(super) fn failure(trouble: &Trouble, arguments: &Args, level: usize, context: &Context) -> Failure {
-    let node = name(trouble.node);
+    let node = name(trouble.turn.node);
     let failure = |what: String| Failure::new(Code::JudgeProtocol, what);
     match &trouble.kind {
         TroubleKind::Interrupted => Failure::new(Code::Interrupted, format!("level {level} was interrupted"))
