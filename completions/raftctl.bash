@@ -4095,7 +4095,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__judge)
-            opts="-o -q -v -h --level --up-to --seed --seeds --seed-from --keep-going --time-limit --class --jobs --stderr --save --force --skeleton --child-of --open-files --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --level --up-to --seed --seeds --seed-from --keep-going --time-limit --class --jobs --hint --stderr --save --force --skeleton --child-of --open-files --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -4136,6 +4136,10 @@ _raftctl() {
                     COMPREPLY=()
                     return 0
                     ;;
+                --hint)
+                    COMPREPLY=()
+                    return 0
+                    ;;
                 --save)
                     local oldifs
                     if [ -n "${IFS+x}" ]; then
@@ -4149,6 +4153,10 @@ _raftctl() {
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o filenames
                     fi
+                    return 0
+                    ;;
+                --skeleton)
+                    COMPREPLY=($(compgen -W "python go javascript rust" -- "${cur}"))
                     return 0
                     ;;
                 --child-of)

@@ -1662,14 +1662,19 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -s q -l quiet -d '
 complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand hunt" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l level -d 'Run only this level' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l up-to -d 'Run the levels up to this one [default: all]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l up-to -d 'Run the levels up to this one [default: levels 1 to 6]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l seed -d 'Run only this seed of each level' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l seeds -d 'Number of seeds of each level' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l seed-from -d 'Run the same number of additional seeds, derived from this secret, so that no program can be tuned to them' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l time-limit -d 'Time limit for all levels together, such as 5m [default: no limit]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l class -d 'Run CMD in each directory below this one, and print how far each program gets' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l jobs -d 'With --class: programs to judge at the same time [default: the number of cores]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l hint -d 'Give hints for a failure, up to this stage: 1 the rule, 2 the usual causes, 3 the place in your trace' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l save -d 'Save the failing run in this file, for `raftctl view`' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l skeleton -d 'Print a skeleton to start from, in Python unless you name a language' -r -f -a "python\t''
+go\t''
+javascript\t''
+rust\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l child-of -d 'Process ID of the judge; the node exits when the judge does' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l open-files -d 'Open file limit for the command' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
@@ -1685,7 +1690,6 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l keep-going -d 'Continue with the next level after a failure'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l stderr -d 'Show what the nodes print to stderr in the failing run'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l force -d 'Overwrite the file given with --save'
-complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l skeleton -d 'Print a Python skeleton to start from'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -s h -l help -d 'Print help (see more with \'--help\')'
