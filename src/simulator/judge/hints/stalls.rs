@@ -16,6 +16,7 @@ const ELECTION_TIMEOUT_MS: u64 = 150;
 const REFUSALS_MAX: u32 = 10;
 
 const RULES: &[Rule] = &[
+    campaigns_as_outsider,
     ignores_request,
     does_not_lead,
     stays_candidate,
@@ -41,6 +42,11 @@ pub(super) fn likeliest(steps: &[Step]) -> Option<(usize, String)> {
         .or_else(|| never_answers(steps))
         .or_else(|| fixed_timeout(steps))
         .or_else(|| WEAK_RULES.iter().find_map(first))
+}
+
+fn campaigns_as_outsider(step: &Step) -> Option<String> {
+    let is_outsider = step.before.last_index() == 0 && !step.before.members().contains(&step.node);
+    (is_outsider && step.campaigns()).then(|| "starts an election, although it is not a member".to_owned())
 }
 
 fn ignores_request(step: &Step) -> Option<String> {
