@@ -1,9 +1,12 @@
-//! The laboratory: the page of `raftctl view` in one file, with simulated nodes in place of a server.
+//! The simulator behind the page of `raftctl view --laboratory`.
 //!
-//! `site` answers the requests of the page, and `exports` are the functions that the browser calls.
+//! `site` answers the requests of the page. It runs in raftctl for a served page, and as a WebAssembly module in a saved
+//! one. `exports` are the functions of that module.
 
 #![deny(unsafe_code)]
 
+// Its names must not become symbols of raftctl. Tests compile it, so that the linter sees it.
+#[cfg(any(target_family = "wasm", test))]
 mod exports;
 mod site;
 

@@ -25,7 +25,7 @@ fn main() {
     fs::write(directory.join("laboratory.wasm.gz"), laboratory()).expect("cargo's directory can be written");
 }
 
-/// The module that `packaging/laboratory.sh` makes. Without it, the binary has no laboratory.
+/// The module that `packaging/laboratory.sh` makes. Without it, the binary can serve the laboratory, but not save it.
 fn laboratory() -> Vec<u8> {
     println!("cargo::rerun-if-env-changed=RAFTCTL_LABORATORY");
     let Some(path) = std::env::var_os("RAFTCTL_LABORATORY") else { return Vec::new() };

@@ -2,7 +2,7 @@
 
 // Gives an order, and waits for its outcome. Until then the time of the nodes goes on, even if the film is stopped.
 async function orderAndWait(order) {
-  const number = +(await askModule({ ask: "order", order }));
+  const number = +(await askSimulator({ ask: "order", order }));
   let outcome = null;
   waitingOrders.set(number, found => (outcome = found));
   while (!outcome) await passTime(20);
@@ -11,7 +11,7 @@ async function orderAndWait(order) {
 
 async function passTime(ms) {
   if (clusterStream?.isOpen) await clusterStream.advance(ms);
-  else takeOutcomes(JSON.parse((await askModule({ ask: "advance", us: ms * 1000, next: 1e12 })).split("\n")[0]));
+  else takeOutcomes(JSON.parse((await askSimulator({ ask: "advance", us: ms * 1000, next: 1e12 })).split("\n")[0]));
   await new Promise(resolve => setTimeout(resolve, Math.min(ms, STEP_MS)));
 }
 
@@ -83,10 +83,10 @@ async function joinNodes(count) {
 }
 
 async function showLog(node, tail) {
-  const state = JSON.parse(await askModule({ ask: "status" })).find(({ n }) => n == node);
+  const state = JSON.parse(await askSimulator({ ask: "status" })).find(({ n }) => n == node);
   const lines = [];
   for (let index = state.durable; index > state.durable - tail && index > 0; index--) {
-    const { term, says } = JSON.parse(await askModule({ ask: "entry", node, index }));
+    const { term, says } = JSON.parse(await askSimulator({ ask: "entry", node, index }));
     lines.unshift(`${index}@${term}  ${says}`);
   }
   return { exit: 0, prints: lines.join("\n") };

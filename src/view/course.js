@@ -17,9 +17,8 @@ function beginCourse(title, take) {
   course = begun;
   setup.lesson = true;
   document.body.classList.add("taught");
-  $("#stories").close();
   take(begun).catch(error => {
-    if (error instanceof Left) return;
+    if (course != begun) return;
     addPart(begun, { text: error.message });
     showPart(begun, { over: {} });
   });
@@ -64,11 +63,12 @@ const isFull = ({ isShown, parts }) => !isShown && JSON.stringify(parts).length 
 const startFresh = async taken => isFull(taken) && readerReply(taken, "go");
 
 async function takeLesson(number) {
-  const all = JSON.parse(await askModule({ ask: "lessons" }));
+  $("#stories").close();
+  const all = JSON.parse(await askSimulator({ ask: "lessons" }));
   const { lesson: title, ...content } = all[number - 1];
   beginCourse(`${number}. ${title}`, async taken => {
     if (content.cluster?.program) {
-      const text = "The nodes of this lesson run a program of their own, which needs an installed raftctl:";
+      const text = "The nodes of this lesson run a program of their own, so it begins in a terminal:";
       addPart(taken, { text });
       addPart(taken, { text: `\`raftctl learn ${number} --view\`` });
     } else {
@@ -109,12 +109,12 @@ async function prepareNodes({ nodes, leader, set = {} }) {
     ...("storage.retain_entries" in set && { retain_entries: set["storage.retain_entries"] }),
   };
   await beginCluster(nodes, options);
-  if (leader) await askModule({ ask: "order", order: { do: "transfer", node: leader } });
+  if (leader) await askSimulator({ ask: "order", order: { do: "transfer", node: leader } });
   await passTime(1000);
-  openStory(CLUSTER);
+  await openCluster();
 }
 
-const scenesOf = async (script, without) => JSON.parse(await askModule({ ask: "scenes", script, without }));
+const scenesOf = async (script, without) => JSON.parse(await askSimulator({ ask: "scenes", script, without }));
 
 async function showScene(taken, { says }, script, without) {
   addPart(taken, { text: says, scene: { script, without } });
@@ -159,6 +159,7 @@ async function runCommands(taken, step) {
     addPart(taken, { command: `raftctl ${line}${times}` });
     await readerReply(taken, "run");
     for (let i = 0; i < (step.times ?? 1); i++) {
+      if (course != taken) throw new Left();
       const running = runCommand(typed);
       if (typed == line) last = await running;
       else taken.background.push(running);
@@ -180,7 +181,7 @@ async function runCommands(taken, step) {
       addPart(taken, { output: prints });
     }
   }
-  const happened = JSON.parse(await askModule({ ask: "happened", from }));
+  const happened = JSON.parse(await askSimulator({ ask: "happened", from }));
   if (happened.length) addPart(taken, { happened });
   for (const { command, prints } of proofs) {
     addPart(taken, { command: `raftctl ${command}` });
@@ -207,16 +208,17 @@ async function waitForEffect({ get, is, run, prints, event, never, exit }, last,
 async function hasHappened(condition, from) {
   const [name, ...fields] = condition.split(" ");
   const node = fields.find(field => field.startsWith("node="))?.slice(5);
-  const text = await askModule({ ask: "records", from });
+  const text = await askSimulator({ ask: "records", from });
   const records = text.split("\n").filter(Boolean).map(line => JSON.parse(line));
   return records.some(record => record.what == name && (!node || record.n == node));
 }
 
 async function takeRiddle(number) {
-  const riddle = JSON.parse(await askModule({ ask: "riddles" }))[number - 1];
+  $("#stories").close();
+  const riddle = JSON.parse(await askSimulator({ ask: "riddles" }))[number - 1];
   const script = laboratory.scripts[riddle.script];
   const id = `riddle-${number}`;
-  openedTexts[id] = { story: blindStory(await askModule({ ask: "play", script, without: riddle.rule }), riddle) };
+  openedTexts[id] = { story: blindStory(await askSimulator({ ask: "play", script, without: riddle.rule }), riddle) };
   openedScripts[id] = id;
   beginCourse(`Riddle ${number}: ${riddle.title}`, async taken => {
     taken.words = { hint: riddle.hints.join(" ") };

@@ -1,8 +1,9 @@
-// The laboratory: this page in one file. A WebAssembly module has simulated nodes with the real code of raftctl, and
-// answers the requests that otherwise go to a server. Its time goes on only while the page shows the present.
+// The laboratory: this page with simulated nodes, which run the real code of raftctl. This file answers the requests
+// that otherwise go to a server. The time of the nodes goes on only while the page shows the present.
 
 const CLUSTER = "cluster"; // id of the story of the simulated nodes
 const STEP_MS = 40;
+const RETRY_MS = 2000; // pause after a step that the simulator has not answered
 const CITIES = ["Oslo", "Lima", "Rome", "Cairo", "Tokyo", "Paris"];
 
 const waitingOrders = new Map(); // what receives the outcome of an order, by the order's number
@@ -10,51 +11,35 @@ const openedTexts = {}; // stories and scripts that the user has opened, by id
 let writeCount = 0;
 let clusterStream; // the open stream of the simulated nodes
 
-let moduleLoaded = laboratory && loadModule();
-
-async function loadModule() {
-  const packed = Uint8Array.from(atob(laboratory.module), letter => letter.charCodeAt(0));
-  const unpacked = new Blob([packed]).stream().pipeThrough(new DecompressionStream("gzip"));
-  const { instance } = await WebAssembly.instantiate(await new Response(unpacked).arrayBuffer());
-  return instance.exports;
-}
+const showError = error => notify(error.message);
 
 const NODES = 3;
 
 // Starts nodes that behave in another way each time.
 const randomSeed = () => Math.floor(Math.random() * 2 ** 32);
 const beginCluster = (nodes, options = {}) =>
-  askModule({ ask: "begin", cluster: { seed: randomSeed(), nodes, options } });
-const clusterBegun = laboratory && beginCluster(+(addressPart("nodes", count => /^[1-9]$/.test(count)) ?? NODES));
+  replaceCluster({ ask: "begin", cluster: { seed: randomSeed(), nodes, options } });
+const clusterBegun = beginCluster(+(addressPart("nodes", count => /^[1-9]$/.test(count)) ?? NODES));
 
-// Asks the module, and returns its answer as text.
-async function askModule(question) {
-  const { memory, room, answer, address } = await moduleLoaded;
-  const bytes = new TextEncoder().encode(JSON.stringify(question));
-  const place = room(bytes.length); // this may replace the buffer of the memory
-  new Uint8Array(memory.buffer, place, bytes.length).set(bytes);
-  const length = callModule(answer);
-  const text = new TextDecoder().decode(new Uint8Array(memory.buffer, address(), Math.abs(length)));
-  if (length < 0) throw new Error(text);
-  return text;
+// Sends a request after which other nodes run. Their records and outcomes must not be taken for those of the old ones.
+async function replaceCluster(question) {
+  clusterStream?.close();
+  await askSimulator(question);
+  for (const receive of waitingOrders.values()) receive({ ok: false, says: "these nodes were replaced" });
+  waitingOrders.clear();
 }
 
-// If the nodes contradict themselves, the module ends, and another one takes its place.
-function callModule(answer) {
-  try {
-    return answer();
-  } catch (error) {
-    moduleLoaded = loadModule();
-    beginAgain(beginCluster(NODES));
-    throw new Error("These nodes have contradicted themselves and ended. New ones have started.", { cause: error });
-  }
+// Shows the simulated nodes, and waits until the page has their records.
+async function openCluster() {
+  openStory(CLUSTER);
+  await clusterStream.loaded;
 }
 
 // Answers like the server: each function gets the query of the address, and the body.
 const ANSWERS = {
   stories: () => JSON.stringify(laboratory.setup),
-  entry: ({ node, index }) => askModule({ ask: "entry", node, index: +index }),
-  status: () => askModule({ ask: "status" }),
+  entry: ({ node, index }) => askSimulator({ ask: "entry", node, index: +index }),
+  status: () => askSimulator({ ask: "status" }),
   do: (_, body) => giveOrder(JSON.parse(body)),
   open: openText,
   answer: (_, body) => {
@@ -66,7 +51,6 @@ const ANSWERS = {
 async function answerRequest(address, { body } = {}) {
   const [resource, query] = address.split("?");
   try {
-    await clusterBegun;
     return new Response(await ANSWERS[resource](Object.fromEntries(new URLSearchParams(query)), body));
   } catch (error) {
     return new Response(error.message, { status: 422 });
@@ -79,7 +63,7 @@ async function giveOrder(wanted) {
   if (isWrite || wanted.do == "read") order.key = WRITTEN_KEY;
   if (isWrite) order.value = CITIES[writeCount++ % CITIES.length];
   const command = commandOf(wanted).replace("…", order.value ?? "…");
-  const number = await askModule({ ask: "order", order });
+  const number = await askSimulator({ ask: "order", order });
   const outcome = await new Promise(resolve => waitingOrders.set(+number, resolve));
   return JSON.stringify({ command, ...outcome });
 }
@@ -88,7 +72,7 @@ async function giveOrder(wanted) {
 async function openText({ name }, body) {
   const text = typeof body == "string" ? body : await body.text();
   const script = text.startsWith("{") ? null : text;
-  const story = await askModule(script ? { ask: "play", script, without: "" } : { ask: "read", story: text });
+  const story = await askSimulator(script ? { ask: "play", script, without: "" } : { ask: "read", story: text });
   const { title } = JSON.parse(story.slice(0, story.indexOf("\n")));
   const id = `file-${Object.keys(openedTexts).length}`;
   openedTexts[id] = { script, story };
@@ -97,21 +81,23 @@ async function openText({ name }, body) {
 }
 
 async function storyText(id, without) {
-  if (id == CLUSTER) return askModule({ ask: "story" });
+  if (id == CLUSTER) return askSimulator({ ask: "story" });
   const script = laboratory.scripts[id] ?? openedTexts[id]?.script;
-  return script ? askModule({ ask: "play", script, without }) : openedTexts[id].story;
+  return script ? askSimulator({ ask: "play", script, without }) : openedTexts[id].story;
 }
 
 // A stream of server-sent events, as `EventSource` has it.
 class LaboratoryStream extends EventTarget {
   CLOSED = 2;
   readyState = 1;
+  inTurn = newTurns(); // each request needs `next` from the answer before it
 
   constructor(address) {
     super();
     const { story: id, without, next } = Object.fromEntries(new URLSearchParams(address.split("?")[1]));
-    const begin = id == CLUSTER ? this.follow(without, +next) : this.play(id, without);
-    begin.catch(error => this.send("failed", error.message));
+    if (id == CLUSTER) clusterStream = this;
+    this.loaded = id == CLUSTER ? this.inTurn(() => this.follow(without, +next)) : this.play(id, without);
+    this.loaded.catch(error => this.send("failed", error.message));
   }
 
   close() {
@@ -136,20 +122,23 @@ class LaboratoryStream extends EventTarget {
 
   async follow(without, next) {
     await clusterBegun;
-    clusterStream = this;
     this.next = next;
     if (!next) {
-      const answer = await askModule({ ask: "follow", without });
+      const answer = await askSimulator({ ask: "follow", without });
       const end = answer.indexOf("\n");
       this.next = +answer.slice(0, end);
       this.send("message", answer.slice(end + 1), String(this.next));
     }
-    await this.advance(0);
+    await this.step(0);
   }
 
   // Lets the time of the nodes go on, and sends what has happened.
-  async advance(ms) {
-    const answer = await askModule({ ask: "advance", us: Math.round(ms * 1000), next: this.next });
+  advance(ms) {
+    return this.inTurn(() => this.isOpen && this.step(ms));
+  }
+
+  async step(ms) {
+    const answer = await askSimulator({ ask: "advance", us: Math.round(ms * 1000), next: this.next });
     const end = answer.indexOf("\n");
     const news = JSON.parse(end < 0 ? answer : answer.slice(0, end));
     this.next = news.next;
@@ -174,21 +163,44 @@ async function letTimeGoOn() {
   steppedAt = time;
   const isShown = story?.live && story.source == clusterStream && clusterStream.isOpen;
   const goesOn = isShown && atPresent && playing && !world.broken;
-  if (goesOn) await clusterStream.advance(elapsed * $(".speed").value).catch(error => notify(error.message));
-  setTimeout(letTimeGoOn, STEP_MS);
+  // A simulator that is not asked does not count as silent.
+  if (isShown && !goesOn) story.silentMs = 0;
+  const hasFailed = goesOn && !(await advanceShown(elapsed * $(".speed").value));
+  setTimeout(letTimeGoOn, hasFailed ? RETRY_MS : STEP_MS);
+}
+
+// Lets time go on for the cluster that is shown. Returns whether the simulator has answered.
+async function advanceShown(ms) {
+  const shown = story;
+  try {
+    await clusterStream.advance(ms);
+    shown.disconnected = false;
+    return true;
+  } catch (error) {
+    shown.disconnected = error.message == NO_SERVER;
+    showError(error);
+    return false;
+  }
 }
 
 // Lets time go on up to the next event, while the film is stopped at its end.
+let isStepping = false; // a key that is held down must not pile up requests
 async function stepToNextEvent() {
+  if (isStepping) return;
+  isStepping = true;
   stopPlaying();
   const count = story.steps.length;
-  for (let i = 0; i < 200 && story.steps.length == count && !story.latest.broken; i++) await clusterStream.advance(20);
-  seek(story.steps[count] ?? story.length);
+  let hasAnswered = true;
+  for (let i = 0; i < 200 && hasAnswered && story.steps.length == count && !story.latest.broken; i++) {
+    hasAnswered = await advanceShown(20);
+  }
+  isStepping = false;
+  if (hasAnswered) seek(story.steps[count] ?? story.length);
 }
 
 // Begins again at the moment that the page shows, and forgets everything that was done after it.
 async function tryAgainFromHere() {
-  await askModule({ ask: "again", us: Math.round(story.timeAt(now)) });
+  await replaceCluster({ ask: "again", us: Math.round(story.timeAt(now)) });
   actions = actions.filter(({ position }) => position <= now);
   entryValues.clear();
   openStory(CLUSTER, story.without.join());
@@ -201,18 +213,14 @@ async function beginAgain(begin) {
   await begin;
   actions = [];
   entryValues.clear();
-  openStory(CLUSTER);
+  await openCluster();
 }
 
 // Lets simulated nodes go on from the moment of a saved story that the page shows.
 async function continueFromHere() {
   const text = await storyText(story.id, story.without.join());
   const us = Math.round(story.timeAt(now));
-  try {
-    await beginAgain(askModule({ ask: "continue", story: text, us, seed: randomSeed() }));
-  } catch (error) {
-    notify(error.message);
-  }
+  await beginAgain(replaceCluster({ ask: "continue", story: text, us, seed: randomSeed() }));
 }
 
 async function saveText({ target }) {
@@ -244,22 +252,22 @@ function laboratorySections() {
 if (laboratory) {
   document.body.classList.add("laboratory");
   Object.assign(CLICK_ACTIONS, {
-    nodes: ({ nodes }) => beginAgain(beginCluster(+nodes)),
+    nodes: ({ nodes }) => beginAgain(beginCluster(+nodes)).catch(showError),
     broken: ({ broken: rule }) => {
       endCourse();
       $("#stories").close();
       openStory(CLUSTER, rule);
     },
-    lesson: ({ lesson: number }) => takeLesson(+number),
-    riddle: ({ riddle: number }) => takeRiddle(+number),
+    lesson: ({ lesson: number }) => takeLesson(+number).catch(showError),
+    riddle: ({ riddle: number }) => takeRiddle(+number).catch(showError),
   });
   $("#all").textContent = $("#stories h2").textContent = "Lessons and stories";
   $("#stories .hint").textContent = "A .story or a .script can be opened, too, or dropped on this page.";
   $(".brand").replaceChildren("Raft ", html("span", {}, "laboratory"));
-  $("#again").onclick = () => (story.live ? tryAgainFromHere() : continueFromHere());
+  $("#again").onclick = () => (story.live ? tryAgainFromHere() : continueFromHere()).catch(showError);
   $("#save").onclick = event => {
     event.preventDefault();
-    saveText(event);
+    saveText(event).catch(showError);
   };
   letTimeGoOn();
 }

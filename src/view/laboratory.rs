@@ -1,4 +1,5 @@
-//! The laboratory: the page as one file, with a WebAssembly module in place of a server.
+//! The laboratory: the page with simulated nodes. A saved page runs them in a WebAssembly module, and a served one
+//! asks `simulators`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,12 +9,18 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::library;
-use super::page::{RulePages, page_of, with_content};
+use super::page::{RulePages, page_of, policy_of, with_content, with_json};
+use super::simulators::Simulators;
 
 /// The module, compressed by gzip. Empty if `packaging/laboratory.sh` was not there at the build.
 const MODULE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/laboratory.wasm.gz"));
 
-const SCRIPTS: &[&str] = &[include_str!("laboratory.js"), include_str!("commands.js"), include_str!("course.js")];
+const SCRIPTS: &[&str] = &[
+    include_str!("simulator.js"),
+    include_str!("laboratory.js"),
+    include_str!("commands.js"),
+    include_str!("course.js"),
+];
 
 /// What the page lists and explains.
 #[derive(Clone, Debug, Serialize)]
@@ -25,7 +32,22 @@ pub struct Course {
     pub words: BTreeMap<String, String>,
 }
 
-/// The laboratory; none if this binary was built without it.
+/// A laboratory whose nodes this binary simulates, so that it needs no module.
+pub struct ServedLaboratory {
+    pub(super) page: String,
+    pub(super) policy: String,
+    pub(super) simulators: Simulators,
+}
+
+impl ServedLaboratory {
+    /// `program` is this binary.
+    pub fn new(program: PathBuf, rules: &RulePages, course: &Course) -> ServedLaboratory {
+        let page = with_json(&page_of(SCRIPTS), "laboratory", &content(rules, course));
+        ServedLaboratory { policy: policy_of(&page), page, simulators: Simulators::new(program) }
+    }
+}
+
+/// The laboratory as one file; none if this binary was built without the module.
 pub fn laboratory_page(rules: &RulePages, course: &Course) -> Option<String> {
     (!MODULE.is_empty()).then(|| laboratory_page_with(MODULE, rules, course))
 }
@@ -40,6 +62,13 @@ pub fn laboratory_script() -> Option<PathBuf> {
 
 /// The laboratory with this module, compressed by gzip.
 pub fn laboratory_page_with(module: &[u8], rules: &RulePages, course: &Course) -> String {
+    let mut content = content(rules, course);
+    content["module"] = base64::engine::general_purpose::STANDARD.encode(module).into();
+    // Only this page has a module to run.
+    with_content(&page_of(SCRIPTS), "laboratory", &content).replacen("script-src ", "script-src 'wasm-unsafe-eval' ", 1)
+}
+
+fn content(rules: &RulePages, course: &Course) -> serde_json::Value {
     let entry = |id: &str, title: &str, group: &str, live: bool| json!({"id": id, "title": title, "group": group, "simulated": true, "live": live, "entries": live});
     let mut stories = vec![entry("cluster", "A new cluster", "opened", true)];
     stories.extend(library::all().map(|script| entry(script.name, script.title, script.group, false)));
@@ -48,12 +77,10 @@ pub fn laboratory_page_with(module: &[u8], rules: &RulePages, course: &Course) -
         "controls": true, "flags": "", "fresh": true, "lesson": false,
     });
     let scripts: BTreeMap<&str, &str> = library::all().map(|script| (script.name, script.text)).collect();
-    let module = base64::engine::general_purpose::STANDARD.encode(module);
-    let mut content = json!({"setup": setup, "scripts": scripts, "module": module});
+    let mut content = json!({"setup": setup, "scripts": scripts});
     let Ok(serde_json::Value::Object(course)) = serde_json::to_value(course) else { unreachable!("it has fields") };
     content.as_object_mut().expect("it was just made").extend(course);
-    // Only this page has a module to run.
-    with_content(&page_of(SCRIPTS), "laboratory", &content).replacen("script-src ", "script-src 'wasm-unsafe-eval' ", 1)
+    content
 }
 
 #[cfg(test)]

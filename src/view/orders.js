@@ -41,7 +41,7 @@ function commandOf(order) {
 async function carryOut(wanted) {
   const order = completeOrder(wanted);
   if (order.story) return openStory(order.story);
-  if (order.lesson) return takeLesson(order.lesson);
+  if (order.lesson) return takeLesson(order.lesson).catch(showError);
   if (order.do == "choose") return chooseLinks(order.node);
   if (order.do == "slow") return chooseSlowness(order.node);
   // A double click counts once.

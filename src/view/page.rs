@@ -53,7 +53,7 @@ pub(super) fn page_of(added: &[&str]) -> String {
 pub(super) static POLICY: LazyLock<String> = LazyLock::new(|| policy_of(&PAGE));
 
 /// The page loads nothing, and only its own script and style may run.
-fn policy_of(page: &str) -> String {
+pub(super) fn policy_of(page: &str) -> String {
     let hash = |tag: &str| {
         let digest = ring::digest::digest(&ring::digest::SHA256, inside(page, tag).as_bytes());
         base64::engine::general_purpose::STANDARD.encode(digest)
@@ -75,10 +75,14 @@ pub fn page_with(story: &Story, rules: &RulePages) -> String {
 /// A page with content inside, which needs no server: its policy lacks the parts that concern one.
 pub(super) fn with_content(page: &str, id: &str, content: &serde_json::Value) -> String {
     let policy = policy_of(page).replace("; frame-ancestors 'none'", "").replace("connect-src 'self'; ", "");
+    let policy = format!("<head>\n<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">");
+    with_json(&page.replacen("<head>", &policy, 1), id, content)
+}
+
+/// A page with JSON in an element, which its script reads.
+pub(super) fn with_json(page: &str, id: &str, content: &serde_json::Value) -> String {
     // In this JSON, `<` occurs only inside strings. Escaped, it cannot begin markup.
     let content = content.to_string().replace('<', "\\u003c");
-    let policy = format!("<head>\n<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">");
-    let page = page.replacen("<head>", &policy, 1);
     page.replacen("<script>", &format!("<script type=\"application/json\" id=\"{id}\">{content}</script>\n<script>"), 1)
 }
 

@@ -12,7 +12,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -31,8 +31,10 @@ use tokio::time::timeout;
 
 use super::RECORDS_PER_EVENT;
 use super::controls::ACTION_BYTES_MAX;
+use super::laboratory::ServedLaboratory;
 use super::page::{PAGE, POLICY, page_with};
-use super::server::STREAMS_MAX;
+use super::server::{Content, STREAMS_MAX};
+use super::simulators::{ANSWER_TIME_MAX, NoAnswer};
 use super::story_store::StoryStore;
 
 /// Longest pause between two pieces of an uploaded file. All other bodies must arrive within the time limit of a
@@ -58,19 +60,19 @@ pub(super) struct Site {
     key: hmac::Key,
     /// A second secret, which opens the page only once.
     one_time_secret: Mutex<Option<String>>,
-    story_store: StoryStore,
+    content: Content,
     streams: Arc<Semaphore>,
 }
 
 impl Site {
-    pub(super) fn new(port: u16, story_store: StoryStore) -> Site {
+    pub(super) fn new(port: u16, content: Content) -> Site {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &UnwrapErr(SysRng).random::<[u8; 32]>());
         Site {
             port,
             secret: random_secret(),
             key,
             one_time_secret: Mutex::default(),
-            story_store,
+            content,
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
         }
     }
@@ -119,7 +121,7 @@ impl Site {
         }
         let content_type = match resource {
             None | Some("" | "stories" | "status" | "follow" | "save" | "share" | "entry" | "lesson") => None,
-            Some("open") => Some("application/octet-stream"),
+            Some("open" | "start-simulator" | "simulate" | "end-simulator") => Some("application/octet-stream"),
             Some("do" | "answer") => Some("application/json"),
             Some(_) => return Err(StatusCode::NOT_FOUND),
         };
@@ -170,7 +172,6 @@ fn parameter(head: &Parts, name: &str) -> String {
 /// Answers a request. Sets `may_take_long` if the usual time limit does not apply to it.
 pub(super) async fn answer(site: &Site, request: Request<Incoming>, may_take_long: &AtomicBool) -> Response<Body> {
     let (head, body) = request.into_parts();
-    let (story, without) = (&parameter(&head, "story"), &parameter(&head, "without"));
     let resource = match site.check(&head) {
         Ok(Some(resource)) => resource,
         Ok(None) => return redirect(&format!("/{}/", site.secret)),
@@ -179,10 +180,62 @@ pub(super) async fn answer(site: &Site, request: Request<Incoming>, may_take_lon
         }
         Err(status) => return empty(status),
     };
+    let checked = Checked { resource, head: &head, body, may_take_long };
+    match &site.content {
+        Content::Stories(story_store) => answer_with_stories(site, story_store, checked).await,
+        Content::Laboratory(laboratory) => answer_in_laboratory(laboratory, checked).await,
+    }
+}
+
+/// A request that has passed `Site::check`.
+struct Checked<'a> {
+    resource: &'a str,
+    head: &'a Parts,
+    body: Incoming,
+    may_take_long: &'a AtomicBool,
+}
+
+async fn answer_in_laboratory(laboratory: &ServedLaboratory, request: Checked<'_>) -> Response<Body> {
+    let Checked { resource, head, body, may_take_long } = request;
+    let ServedLaboratory { page, policy, simulators } = laboratory;
+    match (resource, parameter(head, "id").parse().ok()) {
+        ("", _) => {
+            let mut response = text(StatusCode::OK, "text/html; charset=utf-8", page.as_bytes().to_vec());
+            response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, policy.parse().expect("it is ASCII"));
+            response
+        }
+        ("start-simulator", _) => match simulators.start(Instant::now()) {
+            Ok(id) => plain(StatusCode::OK, id.to_string()),
+            Err(why) => plain(StatusCode::SERVICE_UNAVAILABLE, why),
+        },
+        ("simulate", Some(id)) => {
+            may_take_long.store(true, Ordering::Relaxed);
+            let question = match read(body).await {
+                Ok(question) => question,
+                Err(status) => return empty(status),
+            };
+            match simulators.ask(id, &question, Instant::now(), ANSWER_TIME_MAX).await {
+                Ok(answer) => plain(StatusCode::OK, answer),
+                Err(NoAnswer::Refused(why)) => plain(StatusCode::UNPROCESSABLE_ENTITY, why),
+                Err(NoAnswer::Ended(why)) => plain(StatusCode::GONE, why),
+            }
+        }
+        ("end-simulator", Some(id)) => {
+            simulators.end(id);
+            empty(StatusCode::NO_CONTENT)
+        }
+        _ => empty(StatusCode::NOT_FOUND),
+    }
+}
+
+async fn answer_with_stories(site: &Site, story_store: &StoryStore, request: Checked<'_>) -> Response<Body> {
+    let Checked { resource, head, body, may_take_long } = request;
+    let story = &parameter(head, "story");
+    let without = &parameter(head, "without");
     match resource {
         "" => text(StatusCode::OK, "text/html; charset=utf-8", PAGE.as_bytes().to_vec()),
-        "stories" => text(StatusCode::OK, "application/json", site.story_store.setup()),
-        "status" => match site.story_store.status().await {
+        "stories" => text(StatusCode::OK, "application/json", story_store.setup()),
+        "status" => match story_store.status().await {
             Some(status) => text(StatusCode::OK, "application/json", status),
             None => empty(StatusCode::NOT_FOUND),
         },
@@ -190,13 +243,13 @@ pub(super) async fn answer(site: &Site, request: Request<Incoming>, may_take_lon
             may_take_long.store(true, Ordering::Relaxed);
             // A browser that reconnects sends the id of the last event that it has received. A page that was hidden
             // opens a new stream, and puts this id into the address.
-            let last = header(&head, HeaderName::from_static("last-event-id")).parse::<u64>().ok();
-            let next = last.or_else(|| parameter(&head, "next").parse().ok()).unwrap_or(0);
-            if let Some(live) = site.story_store.live(story) {
+            let last = header(head, HeaderName::from_static("last-event-id")).parse::<u64>().ok();
+            let next = last.or_else(|| parameter(head, "next").parse().ok()).unwrap_or(0);
+            if let Some(live) = story_store.live(story) {
                 return stream(site, || live.follow(next));
             }
             let next = usize::try_from(next).unwrap_or(usize::MAX);
-            match site.story_store.story(story, without).await {
+            match story_store.story(story, without).await {
                 Ok(story) => {
                     respond(StatusCode::OK, "text/event-stream", Body::Story { story, next, has_ended: false })
                 }
@@ -205,8 +258,8 @@ pub(super) async fn answer(site: &Site, request: Request<Incoming>, may_take_lon
         }
         "save" | "share" => {
             may_take_long.store(true, Ordering::Relaxed);
-            let file = site.story_store.story(story, without).await.map(|story| match resource {
-                "share" => page_with(&story, site.story_store.rules()),
+            let file = story_store.story(story, without).await.map(|story| match resource {
+                "share" => page_with(&story, story_store.rules()),
                 _ => story.to_string(),
             });
             // Sent as a download: if the browser opened it, scripts in it would run with the rights of this page.
@@ -215,25 +268,26 @@ pub(super) async fn answer(site: &Site, request: Request<Incoming>, may_take_lon
         "entry" => {
             // A log may be long, and its disk slow.
             may_take_long.store(true, Ordering::Relaxed);
-            let index = parameter(&head, "index").parse().unwrap_or(0);
-            answer_or_error("application/json", site.story_store.entry(story, &parameter(&head, "node"), index).await)
+            let index = parameter(head, "index").parse().unwrap_or(0);
+            answer_or_error("application/json", story_store.entry(story, &parameter(head, "node"), index).await)
         }
-        "lesson" => match site.story_store.lesson() {
+        "lesson" => match story_store.lesson() {
             Some(lesson) => {
                 may_take_long.store(true, Ordering::Relaxed);
                 stream(site, || lesson.follow())
             }
             None => empty(StatusCode::NOT_FOUND),
         },
-        "answer" => match (site.story_store.lesson(), read(body).await) {
+        "answer" => match (story_store.lesson(), read(body).await) {
             (Some(lesson), Ok(answer)) => match lesson.answer(&answer) {
                 Ok(()) => empty(StatusCode::NO_CONTENT),
                 Err(why) => text(StatusCode::UNPROCESSABLE_ENTITY, "text/plain; charset=utf-8", why.into()),
             },
             _ => empty(StatusCode::NOT_FOUND),
         },
-        "open" => open(site, body, &parameter(&head, "name"), may_take_long).await,
-        _ => run_action(site, body, may_take_long).await,
+        "open" => open(story_store, body, &parameter(head, "name"), may_take_long).await,
+        "do" => run_action(story_store, body, may_take_long).await,
+        _ => empty(StatusCode::NOT_FOUND),
     }
 }
 
@@ -260,8 +314,8 @@ fn answer_or_error(kind: &'static str, answer: Result<impl Into<Vec<u8>>, String
 }
 
 /// Runs the command of a button.
-async fn run_action(site: &Site, body: Incoming, may_take_long: &AtomicBool) -> Response<Body> {
-    let Some((live, controls)) = site.story_store.controls() else { return empty(StatusCode::FORBIDDEN) };
+async fn run_action(story_store: &StoryStore, body: Incoming, may_take_long: &AtomicBool) -> Response<Body> {
+    let Some((live, controls)) = story_store.controls() else { return empty(StatusCode::FORBIDDEN) };
     let action = match read(body).await {
         Ok(action) => action,
         Err(status) => return empty(status),
@@ -278,8 +332,7 @@ async fn run_action(site: &Site, body: Incoming, may_take_long: &AtomicBool) -> 
 }
 
 /// Opens a file that a user dropped on the page.
-async fn open(site: &Site, body: Incoming, name: &str, may_take_long: &AtomicBool) -> Response<Body> {
-    let plain = |status, why: String| text(status, "text/plain; charset=utf-8", why.into());
+async fn open(story_store: &StoryStore, body: Incoming, name: &str, may_take_long: &AtomicBool) -> Response<Body> {
     // A large file may arrive over a slow connection, and a script may take long to run.
     may_take_long.store(true, Ordering::Relaxed);
     let file = match read(body).await {
@@ -290,7 +343,7 @@ async fn open(site: &Site, body: Incoming, name: &str, may_take_long: &AtomicBoo
         }
         Err(status) => return plain(status, "This file has not arrived. Drop it again.".to_owned()),
     };
-    match site.story_store.open_file(file, name).await {
+    match story_store.open_file(file, name).await {
         Ok(id) => text(StatusCode::OK, "application/json", format!("{{\"story\":\"{id}\"}}").into()),
         Err(why) => plain(StatusCode::UNPROCESSABLE_ENTITY, why),
     }
@@ -327,6 +380,10 @@ fn redirect(place: &str) -> Response<Body> {
         .header(header::REFERRER_POLICY, "no-referrer")
         .body(Body::Once(Bytes::new()))
         .expect("the secret is ASCII")
+}
+
+fn plain(status: StatusCode, words: String) -> Response<Body> {
+    text(status, "text/plain; charset=utf-8", words.into())
 }
 
 fn text(status: StatusCode, kind: &'static str, bytes: Vec<u8>) -> Response<Body> {

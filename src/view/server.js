@@ -1,4 +1,4 @@
-// Sends the requests of the page: to the server of `raftctl view`, or in the laboratory to the module in this file.
+// Sends the requests of the page: to the server of `raftctl view`, or in the laboratory to `laboratory.js`.
 
 const laboratory = $("#laboratory") && JSON.parse($("#laboratory").textContent);
 

@@ -17,6 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
+use super::laboratory::ServedLaboratory;
 use super::requests::{self, Site};
 use super::story_store::StoryStore;
 
@@ -37,6 +38,19 @@ const REQUEST_TIME_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else 
 /// Pause after a connection could not be accepted, for example because the process has no file descriptor left.
 const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(100);
 
+/// What a server shows.
+#[non_exhaustive]
+pub enum Content {
+    Stories(Box<StoryStore>),
+    Laboratory(ServedLaboratory),
+}
+
+impl From<StoryStore> for Content {
+    fn from(story_store: StoryStore) -> Content {
+        Content::Stories(Box::new(story_store))
+    }
+}
+
 /// A server that listens.
 pub struct Server {
     listener: TcpListener,
@@ -48,9 +62,9 @@ impl Server {
     ///
     /// # Errors
     /// The port cannot be used.
-    pub async fn bind(port: u16, story_store: StoryStore) -> io::Result<Server> {
+    pub async fn bind(port: u16, content: impl Into<Content>) -> io::Result<Server> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
-        let site = Arc::new(Site::new(listener.local_addr()?.port(), story_store));
+        let site = Arc::new(Site::new(listener.local_addr()?.port(), content.into()));
         Ok(Server { listener, site })
     }
 

@@ -11,7 +11,7 @@ use raftctl_story::{Header, NODES_MAX, Record, Recorder, State, Story, What};
 
 use super::page::RulePages;
 use super::server::{CONNECTIONS_MAX, STREAMS_MAX};
-use super::{Controls, EntrySource, LiveStory, Server, Source, StoryStore};
+use super::{Content, Controls, Course, EntrySource, LiveStory, ServedLaboratory, Server, Source, StoryStore};
 
 /// The port of a server, and the secret in its path.
 struct Site {
@@ -39,7 +39,7 @@ fn site() -> Site {
 }
 
 /// A shell script that replaces this binary.
-fn program(script: &str) -> PathBuf {
+pub(super) fn program(script: &str) -> PathBuf {
     let program = tempfile::tempdir().unwrap().keep().join("raftctl");
     std::fs::write(&program, format!("#!/bin/sh\n{script}\n")).unwrap();
     std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
@@ -63,14 +63,17 @@ fn serve(first: Source) -> Site {
     serve_with("/nonexistent/raftctl".into(), first)
 }
 
-/// A server on a thread of its own, which ends with the test process.
 fn serve_with(program: PathBuf, first: Source) -> Site {
+    serve_content(StoryStore::new(program, RulePages::new(), first).into())
+}
+
+/// A server on a thread of its own, which ends with the test process.
+fn serve_content(content: Content) -> Site {
     let (sender, addresses) = mpsc::channel();
     thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
-            let story_store = StoryStore::new(program, RulePages::new(), first);
-            let server = Server::bind(0, story_store).await.expect("a port is free");
+            let server = Server::bind(0, content).await.expect("a port is free");
             sender.send((server.address(), server.one_time_address())).expect("the test waits for them");
             server.serve().await;
         });
@@ -133,6 +136,27 @@ fn answer(mut stream: TcpStream) -> (u16, String, String) {
     let (head, body) = text.split_once("\r\n\r\n").expect("a head ends");
     let status = head.split(' ').nth(1).and_then(|word| word.parse().ok()).expect("a status");
     (status, head.to_lowercase(), body.to_owned())
+}
+
+#[test]
+fn only_the_page_of_a_laboratory_reaches_its_simulators() {
+    let program = program(r#"while read -r request; do echo '{"Ok":"done"}'; done"#);
+    let course = Course { lessons: Vec::new(), riddles: Vec::new(), words: [].into() };
+    let laboratory = serve_content(Content::Laboratory(ServedLaboratory::new(program, &RulePages::new(), &course)));
+    let own = "Host: localhost\r\nOrigin: http://localhost\r\nContent-Type: application/octet-stream\r\n";
+    let post = |site: &Site, page: &str, headers: &str| site.ask(&format!("POST /{}/{page}", site.secret), headers).0;
+    for (page, status) in [("start-simulator", 200), ("simulate?id=1", 200), ("end-simulator?id=1", 204)] {
+        assert_eq!(laboratory.ask(&format!("POST /wrong/{page}"), own).0, 404);
+        assert_eq!(laboratory.get(page).0, 405);
+        assert_eq!(post(&laboratory, page, &own.replace("localhost", "other.test")), 421);
+        assert_eq!(post(&laboratory, page, &own.replace("//localhost", "//other.test")), 403);
+        assert_eq!(post(&laboratory, page, &own.replace("application/octet-stream", "text/plain")), 403);
+        assert_eq!(post(&laboratory, page, own), status);
+    }
+    assert_eq!(post(&laboratory, "simulate?id=1", own), 410);
+    assert_eq!(post(&site(), "start-simulator", own), 404, "a server of stories has no simulators");
+    let (_, head, _) = laboratory.get("");
+    assert!(head.contains("default-src 'none'") && !head.contains("unsafe"), "{head}");
 }
 
 #[test]

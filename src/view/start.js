@@ -25,7 +25,7 @@ const fetchSetup = () => sendRequest("stories").then(answer => answer.json());
 // The browser does not load a page again when the user edits only the end of its address.
 addEventListener("hashchange", () => location.reload());
 
-// The address can name a story, a rule to leave out, and a moment.
+// The address can name a story, a rule to leave out, a moment, and in the laboratory a lesson.
 function openAddress() {
   const listed = id => setup.stories.find(one => one.id == id);
   const id = addressPart("story", listed);
@@ -37,4 +37,6 @@ function openAddress() {
   const at = addressPart("at", time => /^\d{1,16}(\.\d+)?$/.test(time));
   const play = addressPart("play", value => value == "0" || value == "1");
   openStory(id ?? setup.open, without ?? own, at ? { t: +at } : 0, !prefersStill && play != "0" && !at);
+  const number = addressPart("lesson", value => /^\d+$/.test(value) && laboratory?.lessons[value - 1]);
+  if (number) takeLesson(+number).catch(showError);
 }

@@ -25,6 +25,7 @@ impl Browser {
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
         // Chromium reads from descriptor 3 and writes to 4.
         let script = "exec chromium --headless --disable-gpu --disable-quic --no-first-run --disable-extensions \
+            --disable-popup-blocking \
             --disable-background-networking --disable-component-update --disable-sync --remote-debugging-pipe \
             --user-data-dir=\"$0\" \"$@\" about:blank 3<&0 4>&1 0</dev/null 1>/dev/null 2>/dev/null";
         let mut child = Command::new("/bin/sh")

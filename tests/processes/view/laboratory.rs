@@ -1,74 +1,11 @@
-//! The laboratory in a browser. This process answers the page in place of the WebAssembly module, with the same code, so
-//! the test needs no compiler for browsers.
-
-use std::fs;
-use std::path::Path;
-
-use raftctl_laboratory::Site;
-use serde_json::{Value, json};
+//! The laboratory in a browser: served by raftctl, and saved with its WebAssembly module.
 
 use super::browser::Browser;
-use crate::common::{Home, has_program, wait_until};
+use super::{Viewer, tour};
+use crate::common::{Home, has_program};
 
-/// The page with its questions in a list, from which the test takes them.
-fn page(film: &str) -> String {
-    let (start, rest) = film.split_once(r#"id="shared">"#).expect("the film has its story");
-    let (shared, end) = rest.split_once("</script>").expect("the story has an end");
-    let shared: Value = serde_json::from_str(shared).expect("JSON");
-    let cluster =
-        json!({"id": "cluster", "title": "A new cluster", "group": "opened", "simulated": true, "live": true});
-    let setup = json!({"open": "cluster", "without": "", "stories": [cluster], "rules": shared["setup"]["rules"],
-        "controls": true, "flags": "", "fresh": true, "lesson": false});
-    let content = json!({"setup": setup, "scripts": {}, "lessons": [], "riddles": [], "words": {}, "module": ""});
-    let mut page = format!(r#"{start}id="laboratory">{content}</script>{end}"#);
-    let scripts = ["laboratory", "commands", "course"].map(|name| {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("src/view/{name}.js"));
-        fs::read_to_string(path).expect("the script is there")
-    });
-    let start = "// Starts the page. It runs last.";
-    for (of_browser, of_test) in [
-        (start, &*format!("{}{start}", scripts.concat())),
-        // Otherwise the browser would refuse the changed script.
-        ("<meta http-equiv=\"Content-Security-Policy\"", "<meta name=\"policy\""),
-        ("let moduleLoaded = laboratory && loadModule();", "let moduleLoaded; const questions = [];"),
-        (
-            "async function askModule(question) {",
-            "async function askModule(question) { return new Promise((resolve, reject) => \
-             questions.push({ text: JSON.stringify(question), resolve, reject }));",
-        ),
-    ] {
-        assert!(page.contains(of_browser), "{of_browser}");
-        page = page.replacen(of_browser, of_test, 1);
-    }
-    page
-}
-
-struct Laboratory {
-    browser: Browser,
-    site: Site,
-}
-
-impl Laboratory {
-    /// Answers the page until a condition holds there.
-    fn wait(&mut self, condition: &str) {
-        let script = format!("(() => {{ try {{ return String(!!({condition})) }} catch {{ return 'false' }} }})()");
-        wait_until(condition, || {
-            loop {
-                let question = self.browser.text("questions[0]?.text ?? ''");
-                if question.is_empty() {
-                    break;
-                }
-                let (way, answer) = match self.site.answer(question.as_bytes()) {
-                    Ok(answer) => ("resolve(", answer),
-                    Err(error) => ("reject(new Error(", error),
-                };
-                let end = if way.starts_with("resolve") { ")" } else { "))" };
-                self.browser.run(&format!("questions.shift().{way}{}{end}", json!(answer)));
-            }
-            self.browser.text(&script) == "true"
-        });
-    }
-}
+/// Condition in JavaScript: a node of the cluster was killed.
+const HAS_KILL: &str = "story.faults.some(fault => fault.what == 'kill')";
 
 #[test]
 fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesson() {
@@ -76,24 +13,62 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
         return;
     }
     let home = Home::new();
-    let file = home.0.path().join("laboratory.html");
-    home.ok(&["view", "figure_8", "--save", file.to_str().expect("a plain path")]);
-    fs::write(&file, page(&fs::read_to_string(&file).expect("it was saved"))).expect("it can be changed");
-    let mut laboratory = Laboratory { browser: Browser::start(), site: Site::default() };
-    laboratory.browser.open(&format!("file://{}", file.display()));
-    laboratory.wait("story.live && leaderOf(story.latest) && $('#challenge').textContent.startsWith('Kill')");
-    laboratory.browser.run("globalThis.first = leaderOf(story.latest); $('#challenge').click()");
-    laboratory.wait("actions[0].result.ok && leaderOf(story.latest) && leaderOf(story.latest) != first");
-    laboratory.browser.run("carryOut(orderFor('write'))");
-    laboratory.wait("actions[1].result.ok && actions[1].result.value == 'Oslo'");
-    // Back to the moment before the leader was killed.
-    laboratory.browser.run("stopPlaying(); seek(story.faults.find(fault => fault.what == 'kill').position - 50)");
-    laboratory.browser.run("$('#again').click()");
-    laboratory
-        .wait("story.live && !story.faults.some(fault => fault.what == 'kill') && leaderOf(story.latest) == first");
-    laboratory.browser.run("takeLesson(3)");
-    laboratory.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put city Oslo'");
-    laboratory.browser.run("sendReply('')");
-    laboratory.wait("lesson.parts.some(part => part.output?.startsWith('written at revision'))");
-    assert_eq!(laboratory.browser.complaints(), Vec::<String>::new());
+    let mut viewer = Viewer::new(home.0.path(), &["--laboratory"]);
+    let mut browser = Browser::start();
+    browser.open(&viewer.url);
+    kill_the_leader(&mut browser);
+
+    browser.run("globalThis.tab = open(location.href + '#nodes=5')");
+    browser.wait("tab.document.querySelectorAll('.node').length == 5");
+    browser.run("tab.close()");
+    browser.show();
+    write_and_go_back(&mut browser);
+    assert_eq!(browser.text("story.nodes.join()"), "n1,n2,n3", "the other tab had nodes of its own");
+    take_lessons(&mut browser);
+    assert_eq!(browser.complaints(), Vec::<String>::new());
+
+    // A browser can bring back a page that the user has left, and whose simulator has ended.
+    browser.run("endCourse(); openStory(CLUSTER); dispatchEvent(new Event('pagehide'))");
+    browser.wait("$('#caption').textContent.endsWith('New nodes have started.') && leaderOf(story.latest)");
+    viewer.interrupt();
+    browser.wait("$('#caption').textContent == NO_SERVER && $('#eyebrow').textContent.startsWith('Not connected')");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_saved_laboratory_does_the_same_without_raftctl() {
+    let home = Home::new();
+    let Some(mut browser) = tour::open(&home, "") else { return };
+    kill_the_leader(&mut browser);
+    write_and_go_back(&mut browser);
+    take_lessons(&mut browser);
+    assert_eq!(browser.complaints(), Vec::<String>::new());
+}
+
+fn kill_the_leader(browser: &mut Browser) {
+    browser.wait("story.live && leaderOf(story.latest) && $('#challenge').textContent.startsWith('Kill')");
+    browser.run("globalThis.first = leaderOf(story.latest); $('#challenge').click()");
+    browser.wait("actions[0].result.ok && leaderOf(story.latest) && leaderOf(story.latest) != first");
+}
+
+fn write_and_go_back(browser: &mut Browser) {
+    browser.run("carryOut(orderFor('write'))");
+    browser.wait("actions[1].result.ok && actions[1].result.value == 'Oslo'");
+    // Lessons let time pass while the page does so, too.
+    browser.run("Promise.all([passTime(200), passTime(200)]).then(() => (globalThis.hasPassed = true))");
+    browser.wait("hasPassed");
+    let is_ordered = "String(story.records.every((record, i, all) => !i || all[i - 1].t <= record.t))";
+    assert_eq!(browser.text(is_ordered), "true", "no record has arrived twice");
+
+    browser.run("stopPlaying(); seek(story.faults.find(fault => fault.what == 'kill').position - 50)");
+    browser.run("$('#again').click()");
+    browser.wait(&format!("story.live && !{HAS_KILL} && leaderOf(story.latest) == first"));
+}
+
+fn take_lessons(browser: &mut Browser) {
+    // As in a link that a teacher sends.
+    browser.run("location.hash = 'lesson=3'");
+    browser.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put city Oslo'");
+    browser.run("sendReply('')");
+    browser.wait("lesson.parts.some(part => part.output?.startsWith('written at revision'))");
 }

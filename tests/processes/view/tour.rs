@@ -11,7 +11,7 @@ use crate::common::{Home, Ran, has_program, is_given, raftctl, wait_until};
 const MODULE: &str = "RAFTCTL_LABORATORY_MODULE";
 
 /// Saves the laboratory, and opens it with this end of its address. None if this machine cannot.
-fn open(home: &Home, fragment: &str) -> Option<Browser> {
+pub fn open(home: &Home, fragment: &str) -> Option<Browser> {
     let module = std::env::var_os(MODULE);
     let missing = format!("{MODULE} is not set to what `packaging/laboratory.sh --quick` prints");
     if !has_program("chromium") || !is_given(module.is_some(), &missing) {
@@ -108,6 +108,7 @@ fn a_raftctl_without_the_laboratory_names_the_command_that_makes_it() {
     let mut view = raftctl(folder, &["view", "--laboratory", "my class.html"]);
     let refused = Ran::from(view.current_dir(folder).output().expect("raftctl runs"));
     assert!(refused.exit == 1 && refused.stderr.contains("E0807"), "{refused:?}");
+    assert!(refused.stderr.contains("raftctl view --laboratory\n"), "it offers the way without a file: {refused:?}");
     let (_, advice) = refused.stderr.split_once("minutes: ").expect("it has advice");
 
     for (name, script) in TOOLS {

@@ -1,16 +1,21 @@
-//! `raftctl view --laboratory`: saves a page with simulated nodes, which needs no raftctl.
+//! `raftctl view --laboratory`: serves a page with simulated nodes, or saves it as a file that needs no raftctl.
 
 use std::collections::BTreeMap;
+use std::io::BufRead as _;
 use std::path::Path;
 
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_laboratory::Site;
 use raftctl_simulator::learn::{RIDDLES, shipped};
-use raftctl_view::{Course, laboratory_page, laboratory_page_with, laboratory_script};
+use raftctl_view::{Content, Course, ServedLaboratory, laboratory_page, laboratory_page_with, laboratory_script};
 
-use super::rules;
+use super::{Args, listen, program, rules};
 use crate::Context;
 use crate::base::files;
+use crate::connection::remote::block_on;
+use crate::processes::interrupt::Interrupt;
 use crate::text::catalogue;
 
 /// Variable by which `packaging/laboratory.sh` passes the module that it has built.
@@ -18,12 +23,38 @@ const MODULE_VARIABLE: &str = "RAFTCTL_LABORATORY_MODULE";
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
+pub(super) fn serve(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+    let content = Content::Laboratory(ServedLaboratory::new(program()?, &rules(), &course()));
+    let mut interrupt = Interrupt::listen()?;
+    block_on(async {
+        let server = listen(context, arguments, "Raft laboratory", content).await?;
+        tokio::select! {
+            () = server.serve() => {}
+            () = interrupt.wait() => {}
+        }
+        Ok(Exit::Done)
+    })
+}
+
+/// `raftctl view --simulator`, which the server runs for each tab: answers each line of stdin with a line.
+pub(super) fn simulate(context: &Context) -> Result<Exit, Failure> {
+    let mut site = Site::default();
+    for request in std::io::stdin().lock().split(b'\n') {
+        let request = request.map_err(|error| Failure::new(Code::Unreadable, "cannot read stdin").because(&error))?;
+        let mut answer = serde_json::to_vec(&site.answer(&request)).expect("an answer is text");
+        answer.push(b'\n');
+        context.printer.bytes(&answer)?;
+        context.printer.flush()?;
+    }
+    Ok(Exit::Done)
+}
+
 pub(super) fn save(context: &Context, path: &Path) -> Result<Exit, Failure> {
     let page = match std::env::var_os(MODULE_VARIABLE).filter(|module| !module.is_empty()) {
         Some(module) => laboratory_page_with(&read_module(Path::new(&module), path)?, &rules(), &course()),
         None => laboratory_page(&rules(), &course()).ok_or_else(|| {
-            missing("this binary was built without the laboratory", path)
-                .cause("cargo does not compile its WebAssembly module")
+            missing("this binary cannot save the laboratory as a file", path)
+                .cause("the file needs a WebAssembly module, which cargo does not compile")
         })?,
     };
     files::write_open_file(path, page.as_bytes())?;
@@ -40,10 +71,16 @@ fn read_module(module: &Path, page: &Path) -> Result<Vec<u8>, Failure> {
 /// The error for a missing module, with the command that makes `page`.
 fn missing(what: &str, page: &Path) -> Failure {
     let arguments = format!("{}{}", quoted_path(page), if page.exists() { " --force" } else { "" });
-    Failure::new(Code::NoLaboratory, what).fix(match laboratory_script() {
-        Some(script) => format!("build the page, which takes a few minutes: {} {arguments}", quoted_path(&script)),
-        None => format!("build the page in a clone of raftctl's repository: packaging/laboratory.sh {arguments}"),
-    })
+    Failure::new(Code::NoLaboratory, what)
+        .fix(("open the laboratory without a file: ", raftctl("view").with("--laboratory")))
+        .fix(match laboratory_script() {
+            Some(script) => {
+                format!("or build the file, which takes a few minutes: {} {arguments}", quoted_path(&script))
+            }
+            None => {
+                format!("or build the file in a clone of raftctl's repository: packaging/laboratory.sh {arguments}")
+            }
+        })
 }
 
 fn course() -> Course {

@@ -19,7 +19,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::learn::{Lesson, shipped};
 use raftctl_story::Story;
 use raftctl_system::process::own_program;
-use raftctl_view::{LessonCards, RulePage, RulePages, Server, Source, StoryStore, library, page_with};
+use raftctl_view::{Content, LessonCards, RulePage, RulePages, Server, Source, StoryStore, library, page_with};
 use tokio::process::Command;
 
 use crate::Context;
@@ -52,6 +52,7 @@ Examples:
   raftctl view failure.script
   raftctl view bundle.tar                   what the nodes of a support bundle have logged
   raftctl view 42 --save story.story
+  raftctl view --laboratory                 simulated nodes, lessons and riddles
   raftctl view --laboratory raft.html       send this page to a class: nobody has to install anything
   raftctl view story.story --no-open")]
 pub struct Args {
@@ -80,10 +81,10 @@ pub struct Args {
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, requires = "what")]
     pub save: Option<PathBuf>,
 
-    /// Save the laboratory (simulated nodes, lessons and riddles) as a page that opens in any browser without raftctl
+    /// Open the laboratory (simulated nodes, lessons and riddles), or save it in FILE as a page that needs no raftctl
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
-    #[arg(conflicts_with_all = ["what", "save", "record", "read_only"])]
-    pub laboratory: Option<PathBuf>,
+    #[arg(conflicts_with_all = ["what", "save", "record", "read_only", "nodes", "broken"])]
+    pub laboratory: Option<Option<PathBuf>>,
 
     /// Overwrite the file given with --save, --record or --laboratory
     #[arg(long)]
@@ -93,18 +94,27 @@ pub struct Args {
     #[arg(long, hide = true)]
     pub lesson: bool,
 
+    /// Answer the requests of one page of the laboratory, which come from stdin
+    #[arg(long, hide = true)]
+    pub simulator: bool,
+
     #[command(flatten)]
     pub world: WorldOptions,
 }
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+    if arguments.simulator {
+        return laboratory::simulate(context);
+    }
     let save = arguments.save.as_deref();
-    let file = save.or(arguments.record.as_deref()).or(arguments.laboratory.as_deref());
+    let file = save.or(arguments.record.as_deref()).or(arguments.laboratory.as_ref().and_then(Option::as_deref));
     if let Some(path) = file.filter(|path| *path != Path::new("-")) {
         check_output_file(path, arguments.force)?;
     }
-    if let Some(path) = &arguments.laboratory {
-        return laboratory::save(context, path);
+    match &arguments.laboratory {
+        Some(Some(path)) => return laboratory::save(context, path),
+        Some(None) => return laboratory::serve(context, arguments),
+        None => {}
     }
     let Some(what) = &arguments.what else { return cluster::run(context, arguments) };
     let (story, command, entries) = source::open(context, what, arguments)?;
@@ -145,8 +155,18 @@ async fn serve(
 ) -> Result<Exit, Failure> {
     let (lesson, answers) = arguments.lesson.then(LessonCards::new).unzip();
     let lesson = lesson.map(Arc::new);
-    let story_store = story_store.with_lesson(lesson.clone());
-    let server = Server::bind(arguments.port, story_store).await.map_err(|error| {
+    let server = listen(context, arguments, title, story_store.with_lesson(lesson.clone()).into()).await?;
+    tokio::select! {
+        () = server.serve() => {}
+        () = interrupt.wait() => {}
+        ended = lesson::connect(context, lesson.as_deref(), answers) => ended?,
+    }
+    Ok(Exit::Done)
+}
+
+/// Binds the port, prints the address, and opens it in a browser.
+async fn listen(context: &Context, arguments: &Args, title: &str, content: Content) -> Result<Server, Failure> {
+    let server = Server::bind(arguments.port, content).await.map_err(|error| {
         let failure = Failure::new(Code::CannotServe, format!("cannot listen on 127.0.0.1:{}", arguments.port));
         failure.because(&error).fix("use another --port, or omit it to use a free port")
     })?;
@@ -167,12 +187,7 @@ async fn serve(
             .stderr(Stdio::null())
             .spawn();
     }
-    tokio::select! {
-        () = server.serve() => {}
-        () = interrupt.wait() => {}
-        ended = lesson::connect(context, lesson.as_deref(), answers) => ended?,
-    }
-    Ok(Exit::Done)
+    Ok(server)
 }
 
 fn has_desktop() -> bool {
