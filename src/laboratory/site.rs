@@ -4,7 +4,7 @@ use core::fmt::Write as _;
 use core::time::Duration;
 
 use raftctl_raft::{Rules, Time};
-use raftctl_simulator::learn::{Digest, Kind as EventKind, RIDDLES, Scene, play, shipped};
+use raftctl_simulator::learn::{Digest, Kind as EventKind, RIDDLES, Scene, play, shipped, violation_text};
 use raftctl_simulator::sim::script::record_script_story;
 use raftctl_simulator::sim::{Beginning, Laboratory, Order, Outcome, rules_without};
 use raftctl_story::Story;
@@ -196,7 +196,11 @@ fn elected(mut laboratory: Laboratory) -> Laboratory {
 fn scenes(script: &str, without: &str) -> Result<String, String> {
     let rule = rules_without(without)?.broken().next();
     let scenes = play(script, rule).map_err(|fault| fault.to_string())?;
-    let parts = scenes.into_iter().map(|Scene { says, differs, broken, .. }| ScenePart { says, differs, broken });
+    let parts = scenes.into_iter().map(|Scene { says, differs, broken, .. }| ScenePart {
+        says,
+        differs,
+        broken: broken.as_deref().map(violation_text),
+    });
     Ok(to_json(&parts.collect::<Vec<_>>()))
 }
 

@@ -30,12 +30,13 @@ function questionCard() {
   const answers = question.answers.map(({ says }, i) => {
     if (isDone && i != right && i != state) return "";
     const result = isDone ? (i == right ? " yes" : " no") : "";
+    const mark = isDone ? (i == right ? "✓" : "✕") : String(i + 1);
     const attributes = { class: `a${result}`, "data-answer": i, disabled: isDone };
-    return html("button", attributes, html("kbd", {}, String(i + 1)), says);
+    return html("button", attributes, html("kbd", {}, mark), says);
   });
   const card = [cardTop("What do you think?", false), html("h2", {}, question.says), answers];
   if (!isDone) return card;
-  const explanation = html("p", {}, `${state == right ? "Right." : "Not so."} ${question.then}`);
+  const explanation = html("p", {}, `${state == right ? "Right." : "Wrong: the right answer has the ✓."} ${question.then}`);
   return [...card, html("div", { class: "then" }, explanation, cardButton("Watch it happen", { "data-go": "on" }))];
 }
 
@@ -45,8 +46,8 @@ function openRule(id) {
   const isBroken = story.without.length > 0;
   const allRulesButton = story.differs ? minorButton : cardButton;
   showCard([
-    cardTop([id, rule.source].filter(Boolean).join(" · ")),
-    html("h2", {}, rule.meaning),
+    cardTop(sourceText(rule.source)),
+    html("h2", {}, plainText(rule.meaning)),
     story.simulated && !isBroken ? rulePartButtons(rule.parts) : "",
     story.differs ? cardButton("Where it went wrong", { "data-go": "wrong" }) : "",
     isBroken && story.simulated ? allRulesButton("With all rules", { "data-without": "" }) : "",
@@ -62,7 +63,7 @@ function rulePartButtons(parts) {
   if (!parts.length) return "";
   const goes = parts.length > 1 ? "one of these goes" : "this goes";
   const buttons = parts.map(({ id, says }) =>
-    html("button", { class: "a", "data-without": id }, html("kbd", {}, id), says),
+    html("button", { class: "a", "data-without": id }, capitalized(plainText(says))),
   );
   return [html("p", {}, `Switch it off, and ${goes} wrong:`), ...buttons];
 }
@@ -73,10 +74,7 @@ const MESSAGE_MEANINGS = [
   [/^Append .*?base=(\S+) \[([^\]]+)\]/, appendMeaning],
   [/^Append /, ({ from, to }) => [`${from} tells ${to} how far the log is committed.`, "", "R41"]],
   [/^(Pre)?Vote asked/, voteRequestMeaning],
-  [
-    /VoteRefuse/,
-    ({ from, to, text }) => [`${from} refuses ${to} its vote: ${plainText(text.split(": ")[1])}.`, "", "R16"],
-  ],
+  [/(Pre)?VoteRefuse/, refusalMeaning],
   [/VoteGrant/, voteMeaning],
   [
     /^AppendAck/,
@@ -111,17 +109,22 @@ function appendMeaning({ from, to }, [, base, ids]) {
 
 function voteRequestMeaning({ from, to, text }, [, isPreVote]) {
   const last = /last=(\S+)/.exec(text)?.[1];
-  const wanted = isPreVote ? "promise of a vote" : "vote";
+  const wanted = isPreVote ? "pre-vote" : "vote";
   return [
     `${from} asks ${to} for its ${wanted}. Its log ends with ${plainText(last)}.`,
-    `${to} says no if its own log ends later.`,
+    `${to} says no if its own log is more up-to-date.`,
     isPreVote ? "R19" : "R16",
   ];
 }
 
+function refusalMeaning({ from, to, text }, [, isPreVote]) {
+  const wanted = isPreVote ? "pre-vote" : "vote";
+  return [`${from} refuses ${to} its ${wanted}: ${plainText(text.split(": ")[1])}.`, "", "R16"];
+}
+
 function voteMeaning({ from, to, text }) {
   if (text.startsWith("Pre")) {
-    return [`${from} gives ${to} its promise.`, `${from} may still promise its vote to another node.`, "R19"];
+    return [`${from} grants ${to} its pre-vote.`, `${from} may still grant it to other nodes, too.`, "R19"];
   }
   return [`${from} gives ${to} its vote.`, `The vote was on the disk of ${from} before this message was sent.`, "R1"];
 }
@@ -139,8 +142,8 @@ const PAPER_NAMES = [
   [/^Heartbeat/, "Heartbeat (empty AppendEntries)"],
   [/^Vote /, "RequestVote"],
   [/^Vote/, "RequestVote reply"],
-  [/^PreVote /, "PreVote"],
-  [/^PreVote/, "PreVote reply"],
+  [/^PreVote /, "Pre-vote request"],
+  [/^PreVote/, "Pre-vote reply"],
   [/^Snapshot /, "InstallSnapshot"],
 ];
 
@@ -155,7 +158,7 @@ function openMessage(message) {
     html("h2", {}, meaning),
     consequence ? html("p", {}, consequence) : "",
     html("p", {}, html("code", {}, `${from} t${term} → ${to} ${text}`)),
-    setup.rules[rule] ? minorButton(`${rule}: why?`, { "data-rule": rule }) : "",
+    setup.rules[rule] ? minorButton("Why?", { "data-rule": rule }) : "",
   ]);
 }
 

@@ -7,6 +7,7 @@ let course = null; // what the reader takes now; replaced when they begin someth
 let takeReply = null; // receives the next click of the reader
 
 const ruleNumber = id => id.split("-")[0];
+const ruleText = id => plainText(setup.rules[ruleNumber(id)].meaning);
 const asList = value => (value == null ? [] : Array.isArray(value) ? value : [value]);
 
 // Thrown when the reader has begun another lesson, so that this one ends.
@@ -128,19 +129,21 @@ async function askReader(taken, { ask, answers, right, no }) {
   addPart(taken, { heading: ask, answers: choices.map(([says]) => says) });
   const number = +(await readerReply(taken, "answer"));
   const [guess, reply] = choices[number - 1];
-  addPart(taken, { guess, right: number == right });
-  if (number != right) addPart(taken, { text: `The right answer is ${right}: ${choices[right - 1][0]}.` });
-  const text = reply ?? (number == right ? "" : no);
-  if (text) addPart(taken, { text });
-  return number;
+  if (number == right) return addGuess(taken, guess, true, reply);
+  addGuess(taken, guess, false, reply ?? no);
+  const [answer, why] = choices[right - 1];
+  addPart(taken, { verdict: "The right answer", answer, right: true, why });
+}
+
+function addGuess(taken, answer, right, why) {
+  addPart(taken, { verdict: right ? "Right" : "Wrong", answer, right, why });
 }
 
 async function breakRule(taken, { rule, falls, say, then }, script, isKnown) {
   await startFresh(taken);
-  const id = ruleNumber(rule);
-  addPart(taken, { heading: `Without ${id}` });
+  addPart(taken, { heading: "Without the rule" });
   if (say) addPart(taken, { text: say });
-  addPart(taken, { text: `${id} says it exactly: ${setup.rules[id].meaning}` });
+  addPart(taken, { text: `The rule: ${ruleText(rule)}` });
   await readerReply(taken, "go");
   const scenes = await scenesOf(script, rule);
   const first = isKnown ? Math.max(0, scenes.findIndex(({ differs }) => differs)) : 0;
@@ -228,13 +231,12 @@ async function takeRiddle(number) {
     const ids = [...new Set([right, ...Object.keys(riddle.tempting), "R12", "R25", "R41"])].slice(0, 5).sort();
     for (let guess; guess != right; ) {
       addPart(taken, { text: "Do you need a *hint*?" });
-      const answers = ids.map(rule => `${rule}: ${setup.rules[rule].meaning}`);
+      const answers = ids.map(ruleText);
       addPart(taken, { heading: "Which rule was it?", answers });
       guess = ids[(await readerReply(taken, "answer")) - 1];
-      addPart(taken, { guess, right: guess == right });
-      if (guess != right) addPart(taken, { text: riddle.tempting[guess] ?? "These nodes keep it." });
+      const why = guess == right ? riddle.solution : (riddle.tempting[guess] ?? "These nodes keep it.");
+      addGuess(taken, ruleText(guess), guess == right, why);
     }
-    addPart(taken, { text: riddle.solution });
     addPart(taken, { text: "Now watch it again, with the texts.", scene: { script, without: riddle.rule } });
     await readerReply(taken, { over: {} });
   });

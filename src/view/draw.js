@@ -138,7 +138,7 @@ function drawEyebrow(isLost) {
   const parts = [
     isLost ? "Not connected" : live ? (atPresent ? "Live" : "In the past") : "",
     drawn.caption?.startsWith(title) ? "Story" : title,
-    without.length ? `without ${without}` : "",
+    without.length ? "without a rule" : "",
     chapterText(),
     live && atPresent ? writesText(story) : "",
     dateText(),

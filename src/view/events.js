@@ -49,7 +49,7 @@ function eventLine(event) {
   const time = html("time", {}, clockText(story, story.timeAt(position)));
   const text = html("span", {}, `${eventNodes(event)} ${eventText(story, event)}${writtenText(event)}`);
   const line = html("button", { "data-at": position, class: "line" }, time, " ", text);
-  const why = rule && html("button", { class: "rule", "data-rule": rule, "aria-label": `Why: ${rule}` }, rule);
+  const why = setup.rules[rule] && html("button", { class: "rule", "data-rule": rule }, "Why?");
   return html("li", { class: kind }, line, why);
 }
 

@@ -89,7 +89,7 @@ function headline(story, world, now) {
   const roles = rolesIn(story, world);
   const slowness = slownessText(story, world);
   const facts = headlineFacts(world, roles, slowness);
-  if (world.broken) return { text: `The promise is broken: ${plainText(world.broken.says)}.`, facts };
+  if (world.broken) return { text: `${violationText(world.broken)}.`, facts };
   if (world.caption && !story.hasLessonCard) return { text: captionText(story, world), facts };
 
   const picture = pictureText(story, world, roles);
@@ -141,12 +141,12 @@ function pictureText(story, world, roles) {
     return `Nobody can lead: ${count} of ${voters.length} nodes run, and it takes a majority.`;
   }
   if (preCandidates.length) {
-    const them = preCandidates.length > 1 ? "them" : "it";
-    return `Nobody leads. ${ask(preCandidates)} whether the others would vote for ${them}.`;
+    const run = `${joinNames(preCandidates)} ${preCandidates.length > 1 ? "run" : "runs"}`;
+    return `Nobody leads. ${run} a pre-vote: would the others vote for ${preCandidates.length > 1 ? "them" : "it"}?`;
   }
   // Without this rule, all election timeouts are equally long.
   if (story.without?.includes("R12")) return "Nobody leads. All nodes wait equally long, so all of them ask at once.";
-  return "Nobody leads. Each node waits for a time of its own, and the first to run out of patience asks for votes.";
+  return "Nobody leads. Each node waits for a random election timeout, and the first to time out asks for votes.";
 }
 
 // A sentence for the time in which all votes are given, and no candidate has enough of them.
@@ -170,9 +170,9 @@ function splitVoteText({ nodes }, { running, voters, leader, candidates }) {
 }
 
 // The first text of a film in which the nodes break a rule.
-function brokenRuleText({ without, differs }) {
-  if (!differs) return `Here the nodes break ${without}, and that changes nothing in this story.`;
-  return `Here the nodes break ${without}. ${capitalized(differs.says)}.`;
+function brokenRuleText({ differs }) {
+  if (!differs) return "Here the nodes break a rule, and that changes nothing in this story.";
+  return `Here the nodes break a rule. ${capitalized(plainText(differs.says))}.`;
 }
 
 const CAPTION_LENGTH_MAX = 110;

@@ -240,7 +240,7 @@ function laboratorySections() {
   const riddles = laboratory.riddles.map((title, i) => button("riddle", i + 1, title));
   const section = (name, buttons) => html("section", {}, html("h3", {}, name), buttons);
   const rules = Object.values(setup.rules).flatMap(({ parts }) => parts);
-  const withoutRule = rules.map(({ id, says }) => button("broken", id, `${id}: ${says}`));
+  const withoutRule = rules.map(({ id, says }) => button("broken", id, capitalized(plainText(says))));
   return [
     section("break a cluster", clusters),
     section("lessons", lessons),

@@ -103,12 +103,16 @@ const PART_BUILDERS = {
   meaning: meaning => html("p", { class: "meaning" }, markedText(meaning)),
   command: command => html("p", {}, html("code", {}, command)),
   output: output => html("pre", {}, output),
-  // The promise that the story breaks.
-  falls: promise => html("p", { class: "falls" }, `✕ ${capitalized(plainText(promise)).replace(/\.?$/, ".")}`),
-  guess: (guess, { right }) =>
-    html("p", { class: `guess ${right ? "yes" : "no"}` }, `${right ? "✓" : "✕"} You think: ${guess}`),
+  falls: violation => html("p", { class: "falls" }, `✕ ${capitalized(plainText(violation)).replace(/\.?$/, ".")}`),
+  verdict: verdictElement,
   happened: events => html("ul", {}, events.map(lessonEvent)),
 };
+
+// A reply shares a box with the answer that it is about, so that it cannot be taken for that of another.
+function verdictElement(verdict, { answer, right, why }) {
+  const head = html("b", {}, `${right ? "✓" : "✕"} ${verdict}: ${answer}`);
+  return html("p", { class: `verdict ${right ? "yes" : "no"}` }, head, markedText(why ?? ""));
+}
 
 function lessonEvent({ nodes, says, leads }) {
   return html("li", { class: leads ? "leads" : "" }, `${joinNames(nodes)} ${plainText(says)}`);

@@ -61,7 +61,7 @@ function lastColumn(names, newest) {
   return story.live && committed && newest - committed > half ? committed + half : newest;
 }
 
-// A broken promise names an entry. Returns whether a cell is marked for it: those of the entries that have replaced it
+// A violation names an entry. Returns whether a cell is marked for it: those of the entries that have replaced it
 // or, without any, the entry itself.
 function lostEntry(names) {
   const [, lostIndex, lostTerm] = /(\d+)@(\d+)/.exec(world.broken?.says) ?? [];
@@ -92,7 +92,7 @@ function drawLogRow(row, name, table) {
   const node = world.nodes[name];
   const end = lastIndex(node);
   const isUnknown = story.live && !node.up && !node.runs.length;
-  const role = node.paused ? "paused" : node.role.replace("pre-candidate", "asks around");
+  const role = node.paused ? "paused" : node.role.replace("pre-candidate", "pre-vote");
   const status = isJoining(world, name) ? "joins" : node.up ? role : "down";
   row.className = node.up ? "" : "off";
   const cells = isUnknown

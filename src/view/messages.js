@@ -2,7 +2,7 @@
 
 const TICK = "M-4 .4L-1.2 3.3L4.3-3.3";
 const CROSS = "M-3.4-3.4L3.4 3.4M3.4-3.4L-3.4 3.4";
-const PROMISE_DASHES = "2.5 2.5"; // around messages about the promise of a vote
+const PRE_VOTE_DASHES = "2.5 2.5"; // around the messages of a pre-vote
 
 // The symbol of a message. Entries are squares with their index, requests for votes a question mark, and answers a tick
 // or a cross.
@@ -17,7 +17,7 @@ function messageSymbol(message) {
     return [svg("circle", { r: 8, fill }), svg("path", tick)];
   }
   if (text.startsWith("Snapshot ")) return snapshotSymbol(fill);
-  const dashes = text.startsWith("Pre") ? PROMISE_DASHES : null;
+  const dashes = text.startsWith("Pre") ? PRE_VOTE_DASHES : null;
   if (/Refuse|Reject|Fail/.test(text)) return answerSymbol(CROSS, "var(--bad)", dashes);
   if (/Grant|Ack|Next/.test(text)) return answerSymbol(TICK, fill, dashes);
   return requestSymbol(fill, dashes);

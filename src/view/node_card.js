@@ -29,7 +29,7 @@ function roleText({ up, paused, role, term, leader }) {
   if (paused) return "is paused";
   if (role == "leader") return `leads term ${term}`;
   if (leader) return `follows ${leader} in term ${term}`;
-  return `${role == "pre-candidate" ? "asks around" : `is a ${role}`} in term ${term}`;
+  return `${role == "pre-candidate" ? "runs a pre-vote" : `is a ${role}`} in term ${term}`;
 }
 
 // What a node has not reported is left out.

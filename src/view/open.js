@@ -169,9 +169,11 @@ function markAnsweredQuestions() {
 }
 
 function drawTabs() {
+  const parts = Object.values(setup.rules).flatMap(rule => rule.parts);
   const title = tab => {
     const isOpenTwice = tabs.some(other => other.id == tab.id && other != tab);
-    return tab.without.length && isOpenTwice ? `without ${tab.without}` : tab.title;
+    if (!tab.without.length || !isOpenTwice) return tab.title;
+    return `If ${plainText(parts.find(({ id }) => id == tab.without[0])?.says ?? "a rule is broken").split(":")[0]}`;
   };
   const buttons = tabs.map((tab, i) => {
     const isSelected = String(tab == story);

@@ -16,7 +16,7 @@ function nodeElement(name) {
 
 function drawNodes(time) {
   for (const element of document.querySelectorAll(".node")) {
-    drawPatience(element, time);
+    drawElectionTimer(element, time);
     drawNode(element);
   }
 }
@@ -24,7 +24,7 @@ function drawNodes(time) {
 const SHORT_SILENCE_MS = 90; // a leader is silent for so long between two heartbeats
 
 // Draws the arc that grows while a follower hears no leader.
-function drawPatience(element, time) {
+function drawElectionTimer(element, time) {
   const name = element.dataset.n;
   const node = world.nodes[name];
   const isWaiting = isRunning(node) && node.role == "follower" && node.patience_ms;
@@ -75,7 +75,7 @@ function nodeClass(name, pending) {
 function statusText({ up, paused, role, votes }) {
   if (!up) return "down";
   if (paused) return "paused";
-  if (role == "pre-candidate") return "asks around";
+  if (role == "pre-candidate") return "pre-vote";
   if (!role.startsWith("cand")) return role;
   const votesText = `${votes.length} ${votes.length == 1 ? "vote" : "votes"}`;
   return hasManyNodes() ? votesText : `candidate, ${votesText}`;

@@ -5,17 +5,45 @@ const NUMBER_WORDS = ["no", "one", "two", "three", "four", "five", "six", "seven
 const joinNames = names => (names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`);
 const capitalized = text => text && text[0].toUpperCase() + text.slice(1);
 
-// Replaces notations that only some readers know.
+// Replaces notations that only some readers know, and raftctl's words by those of the Raft paper. Stories keep their
+// own words and ids. `src/simulator/learn/wording.rs` does the same for the terminal.
 function plainText(text) {
   return text
     .replace(/(?:entry )?(\d+)@(\d+)/g, "entry $1 of term $2")
-    .replace("became pre-candidate", "asked around")
+    .replace("became pre-candidate", "started a pre-vote")
+    .replace("a quorum promised its votes", "a majority granted the pre-vote")
     .replace(/\bALARM: (\S+) says that/, "heard from $1 that")
     .replace(/\bALARM: /, "noticed: ")
-    .replace("quorum", "majority")
-    .replace(/refused pre-vote to (\S+)/, "refused $1 the promise of a vote")
+    .replaceAll("quorum", "majority")
+    .replaceAll("hard state", "persistent state")
+    .replace(/\b(an|any|every|one|empty|no|whose|with|by|takes|heartbeats and) appends?\b/gi, "$1 AppendEntries")
+    .replace(/\bvote request/g, "RequestVote message")
+    .replace(/ \([RI]\d+(, [RI]\d+)*\)/g, "")
     .replace(/^woke up (\d+) ms late/, "was stalled for $1 ms")
     .replace(/^configuration at (\d+) in force:/, "agreed on the members in entry $1:");
+}
+
+// Invariants that have a name in the paper: those of figure 3, and that of section 8.
+const PROPERTIES = new Map([
+  ["election safety", "Election Safety"],
+  ["leader append-only", "Leader Append-Only"],
+  ["log matching", "Log Matching"],
+  ["leader completeness", "Leader Completeness"],
+  ["state-machine safety", "State Machine Safety"],
+  ["linearizable reads", "Linearizability"],
+]);
+
+// The sentence for the record of a violated invariant. Other names that come with an id are raftctl's own.
+function violationText({ rule, says }) {
+  const name = rule.replace(/^[RI]\d+ ?/, "");
+  const property = PROPERTIES.get(name) ?? (name == rule ? capitalized(name) : "An invariant");
+  return `${property} is violated: ${plainText(says)}`;
+}
+
+// Where a rule comes from, such as "§5.2, thesis 3.3".
+function sourceText(source) {
+  if (!source || source == "ours") return "A rule of raftctl";
+  return source.replace(/^(?=§|fig)/, "Raft paper ").replace("thesis", "Ongaro's thesis");
 }
 
 function recordSentence(record) {
@@ -29,7 +57,6 @@ const PLURALS = [
   [/^is /, "are "],
   [/^became (follower|candidate)/, "became $1s"],
   ["its election timeout passed", "their election timeouts passed"],
-  ["promised its votes", "promised their votes"],
   ["it was told to", "they were told to"],
 ];
 
@@ -47,13 +74,13 @@ function expectationText({ without }, text) {
   const [, wanted, found] = /^This story expects (.*) here, and finds (.*)\.$/.exec(text) ?? [];
   if (!wanted || !without?.length) return "";
   const [, field, node, value] = /^(\w+) (?:of|at) (\S+) to be (.*)$/.exec(wanted) ?? [];
-  if (!field) return `With every rule, this story expects ${wanted} here. Without ${without} it finds ${found}.`;
+  if (!field) return `With every rule, this story expects ${wanted} here. Without this one it finds ${found}.`;
   if (field != "commit") {
-    return `With every rule the ${field} of ${node} is ${value} here. Without ${without} it is ${found}.`;
+    return `With every rule the ${field} of ${node} is ${value} here. Without this one it is ${found}.`;
   }
   const upTo = index => (+index ? `everything up to entry ${index}` : "nothing");
   const withRules = `With every rule ${node} has committed ${upTo(value)} here.`;
-  return `${withRules} Without ${without} it has committed ${upTo(found)}.`;
+  return `${withRules} Without this one it has committed ${upTo(found)}.`;
 }
 
 // The content of an event as fields. Code that uses them does not depend on the words of the event's sentence.
@@ -81,7 +108,7 @@ function refusalText(reason, node) {
 const EVENT_REASONS = {
   "vote-refused": (fields, areMany, node) => {
     const why = refusalText(fields.reason, !areMany && node);
-    return why && `${areMany ? "give" : "gives"} ${fields.to} no vote: ${why}`;
+    return why && `${areMany ? "give" : "gives"} ${fields.to} no ${fields.pre ? "pre-vote" : "vote"}: ${why}`;
   },
   truncated: (fields, areMany, node, isNeedless) => {
     const cut = `${areMany ? "cut their logs" : "cuts its log"} from entry ${fields.from} on`;
@@ -95,7 +122,7 @@ const EVENT_REASONS = {
 };
 
 function reasonText(record, areMany) {
-  if (record.is == "differs") return `does not keep ${record.rule}`;
+  if (record.is == "differs") return "breaks the rule here";
   return record.event && EVENT_REASONS[record.what]?.(eventFields(record), areMany, record.n, record.isNeedless);
 }
 

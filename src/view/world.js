@@ -23,7 +23,7 @@ function emptyWorld(story) {
     events: [], // the list of events
     headline: null, // the latest event that the headline mentions
     caption: null, // the text of the story at this moment
-    broken: null, // the record of a broken promise
+    broken: null, // the record of a violated invariant
     voters: null, // groups of voters: two while members change
     firstVoters: null, // those before the first change that the film shows
     configs: {}, // configurations by the index of their entry
@@ -86,7 +86,7 @@ const RECORD_EFFECTS = {
   event: applyEvent,
   fault: applyFault,
   differs: applyDifference,
-  broken: applyBrokenPromise,
+  broken: applyViolation,
   say: applyText,
   missed: applyGap,
 };
@@ -265,17 +265,17 @@ function applyDifference(story, world, record) {
   addEvent(world, {
     position: record.position,
     node: record.n || "",
-    text: `does not keep ${record.rule}: ${record.says}`,
-    rule: record.rule,
+    text: `${record.n ? "breaks" : "The nodes break"} the rule: ${record.says}`,
+    rule: record.rule.split("-")[0],
     isBad: true,
     record,
   });
 }
 
-function applyBrokenPromise(story, world, record) {
+function applyViolation(story, world, record) {
   world.broken = record;
   const [rule] = record.rule.split(" ");
-  addPlainEvent(world, record, `${record.rule} is broken: ${record.says}`, { rule, isBad: true });
+  addPlainEvent(world, record, violationText(record), { rule, isBad: true });
 }
 
 function applyText(story, world, record) {

@@ -164,7 +164,7 @@ const HUNTS: &[(Rule, &[Hunt])] = &[
     (
         Rule::VoteStored,
         &[
-            Script("a_vote_survives_a_restart", "I3 log matching"),
+            Script("a_vote_survives_a_restart", "I1 election safety"),
             Explore(Bounds { crashes: 1, ..RIVALS }, "I1 election safety"),
         ],
     ),

@@ -84,6 +84,6 @@ fn a_wrong_guess_gets_a_reason() {
     }
     let explained = run(&home, &["explain"]).stdout;
     assert!(explained.find("\nR47 ") < explained.find("\nE0101 "), "the rules are what hunters look for: {explained}");
-    assert!(run(&home, &["hunt"]).stdout.contains("Two in office"));
+    assert!(run(&home, &["hunt"]).stdout.contains("Two leaders"));
     assert!(run(&home, &["hunt", "4", "--solution"]).stdout.starts_with("R47 is violated"));
 }

@@ -46,14 +46,15 @@ fn a_lesson_is_taken_by_lines_and_remembered() {
         "more than half of the voters",
         "I4: ",
         "Type a number",
-        "✗ Wrong.\nThe right answer is 3: No, not yet.",
+        "✗ Wrong: Yes, four of five are a majority\n  A majority is enough only",
+        "\n\n✓ The right answer: No, not yet\n  A node without this entry",
         "Keep an eye on n5",
         "became leader in term 5",
-        "Without R47",
+        "Without the rule",
     ];
     let places: Vec<usize> = order.iter().map(|part| told(part)).collect();
     assert!(places.is_sorted(), "{}", first.stdout);
-    told("✗ I4 leader completeness: n5 leads term 5 without the committed entry 2@2");
+    told("✗ Leader Completeness is violated: n5 leads term 5 without the committed entry 2@2");
 
     let list = home.json(&["learn"]);
     assert_eq!(
@@ -61,7 +62,7 @@ fn a_lesson_is_taken_by_lines_and_remembered() {
         (&json!(1), &json!(true), &json!([1]))
     );
     let right = answered(&home, &["2"], "3\n").stdout;
-    assert!(right.contains("✓ Right.") && !right.contains("Wrong"), "{right}");
+    assert!(right.contains("✓ Right: Nobody wins") && !right.contains("Wrong"), "{right}");
     let silent = answered(&home, &["2"], "");
     assert!(silent.exit == 2 && silent.stderr.contains("E0812"), "{silent:?}");
     home.ok(&["learn", "--reset"]);
@@ -74,7 +75,8 @@ fn a_lesson_is_taken_by_lines_and_remembered() {
     let wrong = home.run(&["learn", "--check", path]);
     assert!(wrong.exit == 5 && wrong.stderr.contains("mine.yaml:5:") && wrong.stderr.contains("I4"), "{wrong:?}");
     // Editors on other systems may save the file in this encoding.
-    let utf16 = text.replace("I5", "I4").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let utf16 =
+        text.replace("I5", "Leader Completeness").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
     fs::write(&file, [&[0xff, 0xfe], utf16.as_slice()].concat()).expect("it can be written");
     assert!(home.ok(&["learn", "--check", path]).stdout.contains("holds"));
 

@@ -131,7 +131,10 @@ fn the_page_plays_a_story_at_every_size() {
         browser.run("$('[data-go=on]').click(); $('.speed').value = 4");
         browser.run("seek(story.length - 400); playing = true");
         browser.wait("!playing && openCard");
-        assert!(browser.text("$('#card').textContent").contains("R47"), "the last card explains the rule");
+        assert!(
+            browser.text("$('#card').textContent").contains("Raft paper §5.4.2"),
+            "the last card explains the rule"
+        );
         browser.run("seek(0)");
         assert!(browser.text("String(world.events.length)").parse::<u32>().expect("a number") < 9, "it goes back");
     }
@@ -140,7 +143,7 @@ fn the_page_plays_a_story_at_every_size() {
     browser.wait("story.without.length == 1");
     browser.run("seek(story.length)");
     browser.wait("document.body.classList.contains('alarm')");
-    assert!(browser.text("$('#caption').textContent").starts_with("The promise is broken: n5 leads term 5"));
+    assert!(browser.text("$('#caption').textContent").starts_with("Leader Completeness is violated: n5 leads term 5"));
     assert!(browser.text("story.differs.n") == "n1");
     // An exported picture looks like the page, also in a program that lacks the page's style sheet.
     let drawn = "(() => { const svg = new DOMParser().parseFromString(asSvg(), 'image/svg+xml').documentElement, leader = \
@@ -275,7 +278,8 @@ fn texts_in_a_record_never_become_markup() {
     let shared = home.0.path().join("evil.html");
     home.ok(&["view", path.to_str().expect("a plain path"), "--save", shared.to_str().expect("a plain path")]);
     browser.open(&format!("file://{}#at=40", shared.display()));
-    browser.wait("story && story.length > 0 && $('#caption').textContent.startsWith('The promise is broken')");
+    browser
+        .wait("story && story.length > 0 && $('#caption').textContent.startsWith('Leader Completeness is violated')");
     assert_eq!(browser.text("String(document.querySelectorAll('img').length)"), "0");
     assert!(browser.text("$('#tell').textContent").contains(evil));
     assert_eq!(browser.complaints(), Vec::<String>::new());
@@ -373,7 +377,7 @@ fn a_real_leader_is_killed_by_a_button_and_another_one_takes_over() {
     browser.wait(&format!("!story.latest.nodes.{leader}.paused"));
     // The chosen node stays marked after it has lost its leadership.
     browser.wait(&format!("world.nodes.{leader}.role == 'follower' && $('.node.chosen').dataset.n == '{leader}'"));
-    // A follower that hears its leader asks around in vain.
+    // A follower that hears its leader runs a pre-vote in vain.
     press(&mut browser, "Ask for votes");
     browser.wait("story.records.some(r => r.what == 'became-pre-candidate' && /it was told to/.test(r.says))");
     // It names no leader until the next heartbeat.

@@ -7,6 +7,8 @@ use raftctl_raft::Event;
 use raftctl_raft::event::CampaignCause;
 use raftctl_story::{Record, What};
 
+use super::wording::in_paper_words;
+
 /// Beginnings of the names of events that are shown.
 const SHOWN_EVENTS: [&str; 14] = [
     "became-",
@@ -80,9 +82,9 @@ impl Digest {
             }
             What::Event { node, what, says, .. } => self.take_event(node, what, says, record.raft()),
             What::Fault { node, what, says, .. } => self.add(node.as_deref(), what, (says, says), Kind::Fault),
-            What::Differs { node, rule, says } => {
-                let begin = if node.is_some() { "does not keep" } else { "here the nodes do not keep" };
-                let says = format!("{begin} {rule}: {says}");
+            What::Differs { node, says, .. } => {
+                let begin = if node.is_some() { "breaks the rule" } else { "here the nodes break the rule" };
+                let says = format!("{begin}: {says}");
                 self.add(node.as_deref(), "", (&says, &says), Kind::Broken);
             }
             _ => {}
@@ -104,7 +106,7 @@ impl Digest {
             self.led_term = self.led_term.max(term.0);
         }
         let is_minor = match event {
-            // Only a promise, or a vote that comes when its term has a leader already.
+            // Only a pre-vote, or a vote that comes when its term has a leader already.
             Some(Event::VoteGranted { pre, asked, .. }) => *pre || asked.0 <= self.led_term,
             // It has only entered a newer term.
             _ => what == "became-follower" && was_follower,
@@ -136,7 +138,8 @@ impl Digest {
         let is_near = |place: &usize| node.is_some() && place + JOINABLE_LINES >= self.lines.len();
         let Some(place) = self.lines.iter().rposition(is_same).filter(is_near) else {
             if self.lines.len() < LINES_MAX {
-                let [says, what, common] = [says, what, common].map(str::to_owned);
+                let says = in_paper_words(says);
+                let [what, common] = [what, common].map(str::to_owned);
                 self.lines.push(EventLine { nodes, says, kind, what, common });
             }
             return;
@@ -146,14 +149,14 @@ impl Digest {
             let more: Vec<String> = nodes.into_iter().filter(|node| !same.nodes.contains(node)).collect();
             same.nodes.extend(more);
             same.nodes.sort();
-            same.says = plural(common);
+            same.says = plural(&in_paper_words(common));
         }
     }
 }
 
 /// The end of a sentence about one node, changed for several nodes.
 fn plural(says: &str) -> String {
-    let verbs = [("is ", "are "), ("was ", "were "), ("has ", "have "), ("does ", "do ")];
+    let verbs = [("is ", "are "), ("was ", "were "), ("has ", "have "), ("does ", "do "), ("breaks ", "break ")];
     let verb = verbs.into_iter().find_map(|(one, several)| Some((several, says.strip_prefix(one)?)));
     verb.map_or_else(|| says.to_owned(), |(several, rest)| format!("{several}{rest}"))
 }

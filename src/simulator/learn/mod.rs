@@ -3,8 +3,9 @@
 //!
 //! `lesson` defines the format of a lesson's file, and `run` leads through a lesson turn by turn and takes guesses.
 //! `scene` splits a story into scenes, and `digest` turns its records into lines for learners. `progress` keeps which
-//! lessons a learner has done, and `shipped` has the lessons of this binary. `riddles` are for the time after them. Nothing here starts a cluster, reads a
-//! file or waits: `cli::commands::learn` does.
+//! lessons a learner has done, and `shipped` has the lessons of this binary. `riddles` are for the time after them.
+//! `wording` has the terms of the paper. Nothing here starts a cluster, reads a file or waits:
+//! `cli::commands::learn` does.
 
 mod digest;
 mod lesson;
@@ -13,6 +14,7 @@ mod riddles;
 mod run;
 mod scene;
 mod shipped;
+mod wording;
 
 pub use digest::{Digest, EventLine, Kind};
 pub use lesson::{
@@ -23,3 +25,4 @@ pub use riddles::{RIDDLES, Riddle};
 pub use run::{Run, Turn};
 pub use scene::{NodeLog, Scene, play};
 pub use shipped::{Shipped, shipped};
+pub use wording::{in_paper_words, violation_text};

@@ -1,6 +1,6 @@
 # The riddles of `raftctl hunt`. `rule` is the rule that the cluster breaks, and `script` the name of the shipped script that
 # it runs. `tempting` has other rules that the player may suspect, and why each was kept.
-- title: Two in office
+- title: Two leaders
   level: 1
   symptom: >-
     n1 and n2 both say that they lead term 2, and both take writes.
@@ -48,7 +48,7 @@
   rule: R32-truncate
   script: a_late_short_append_does_not_cut_the_log
   solution: >-
-    An append that had been under way for long reached n2, which cut everything after it. Only an entry that differs is a
+    An AppendEntries that had been under way for long reached n2, which cut everything after it. Only an entry that differs is a
     reason to cut.
   tempting:
     R53: >-
@@ -106,10 +106,10 @@
   script: a_heartbeat_commits_only_what_was_proven_equal
   solution: >-
     A heartbeat said that n1 has committed more, and n3 applied its own entries up to there. It may go only as far as an
-    append of this leader has proved that the logs are equal.
+    AppendEntries of this leader has proved that the logs are equal.
   tempting:
     R32: >-
-      That is the same rule for appends, and none has reached n3 yet.
+      That is the same rule for AppendEntries with entries, and none has reached n3 yet.
     R47: >-
       n1 committed an entry of its own term, which a majority had.
 - title: Sent is not received

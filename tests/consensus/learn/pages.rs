@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::fs;
 
 use raftctl::cli::catalogue;
-use raftctl::learn::{Expect, Lesson, Scene, Shipped, Step, play, shipped};
+use raftctl::learn::{Expect, Lesson, Scene, Shipped, Step, in_paper_words, play, shipped, violation_text};
 use raftctl::raft::{Rule, Rules};
 use raftctl::sim::script::{record_script_story, run};
 
@@ -73,8 +73,9 @@ fn every_lesson_breaks_the_invariant_that_it_names_and_cites_a_function_that_exi
 fn lessons_use_the_terms_of_the_paper_and_no_colours_as_values() {
     let text: String =
         shipped().iter().flat_map(|one| one.text.split_whitespace()).flat_map(|word| [word, " "]).collect();
-    let terms = "RequestVote, AppendEntries, InstallSnapshot, PreVote, heartbeat, split vote, commit index, nextIndex, no-op, \
-        state machine, joint consensus, log compaction, linearizable";
+    let terms = "RequestVote, AppendEntries, InstallSnapshot, pre-vote, heartbeat, split vote, commit index, nextIndex, no-op, \
+        state machine, joint consensus, log compaction, linearizable, Election Safety, Leader Append-Only, \
+        Log Matching, Leader Completeness, State Machine Safety";
     for term in terms.split(", ") {
         assert!(text.contains(&format!("*{term}*")), "no lesson introduces {term}");
         let entry = catalogue::word(term).unwrap_or_else(|| panic!("the glossary lacks {term}"));
@@ -83,6 +84,19 @@ fn lessons_use_the_terms_of_the_paper_and_no_colours_as_values() {
     let colours = ["colour", "red", "green", "blue", "amber", "violet", "yellow", "orange"];
     for word in text.split(|letter: char| !letter.is_alphabetic()) {
         assert!(!colours.contains(&word.to_lowercase().as_str()), "a lesson says {word}");
+    }
+}
+
+#[test]
+fn lessons_show_no_ids_of_rules_and_no_private_words() {
+    let private = regex_lite::Regex::new(r"\b[RI]\d+\b|patience|hard state|promised its|quorum ").expect("it is valid");
+    let lessons = shipped();
+    for one in &lessons {
+        let page = page(one, &lessons, &script_named(one.lesson.story.as_deref().expect("there is a story")));
+        let prose = page.lines().filter(|line| !line.contains("--break")).map(str::to_owned);
+        for line in prose.chain(shown_scenes(&one.lesson).into_iter().flat_map(lines)) {
+            assert!(!private.is_match(&line), "{}: {line}", one.name);
+        }
     }
 }
 
@@ -137,7 +151,7 @@ fn lines(scene: Scene) -> Vec<String> {
     let events = scene.events.iter().map(|line| format!("{}  {}", line.nodes.join(", "), line.says));
     let logs =
         scene.logs.iter().map(|log| format!("{}  {}   {}", log.node, log.entries, log.status).trim_end().to_owned());
-    events.chain(logs).chain(scene.broken.clone()).collect()
+    events.chain(logs).chain(scene.broken.as_deref().map(violation_text)).collect()
 }
 
 fn script_named(name: &str) -> String {
@@ -242,11 +256,12 @@ fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String)
         for (answer, number) in step.answers.iter().zip(1..) {
             let _ = writeln!(page, "{number}. {}", answer.says);
         }
-        page.push_str("\n<details><summary>What speaks for each answer</summary>\n\n");
+        page.push_str("\n<details><summary>Answer</summary>\n\n");
         for (answer, number) in step.answers.iter().zip(1..) {
-            let reply = answer.reply.as_deref().or(step.no.as_deref()).unwrap_or_default();
-            let verdict = if step.right == Some(number) { "**Right.**" } else { "**Wrong.**" };
-            let _ = writeln!(page, "{number}. {}", wrap(&format!("{verdict} {reply}"), "   "));
+            let (verdict, default) =
+                if step.right == Some(number) { ("✓ Right", None) } else { ("✗ Wrong", step.no.as_deref()) };
+            let reply = answer.reply.as_deref().or(default).unwrap_or_default();
+            let _ = writeln!(page, "{number}. {}", wrap(&format!("**{verdict}: {}.** {reply}", answer.says), "   "));
         }
         page.push_str("\n</details>\n");
     }
@@ -294,13 +309,14 @@ fn add_break(lesson: &Lesson, story: &str, page: &mut String) {
     let Some(broken) = &lesson.broken else { return };
     let id = broken.rule.split('-').next().expect("there is always a first part");
     let rule = catalogue::rules().into_iter().find(|rule| rule.rule == id).expect("the rule is documented");
-    let _ = writeln!(page, "\n## Without {id}\n\n{}", text(&format!("{id}: {}", rule.meaning)));
+    let _ =
+        writeln!(page, "\n## Without the rule\n\n{}", text(&format!("The rule: {}", in_paper_words(&rule.meaning))));
     broken.say.iter().for_each(|say| page.push_str(&format!("\n{}\n", text(say))));
     let name = broken.story.as_deref().unwrap_or(story);
     let _ = writeln!(page, "\n```\nraftctl view {name} --break {}\n```", broken.rule);
     let parsed: Rule = broken.rule.parse().expect("it is a rule");
     let last = play(&script_named(name), Some(parsed)).expect("the story runs").pop().and_then(|scene| scene.broken);
-    let _ = writeln!(page, "\n> {}", wrap(&last.unwrap_or_default(), "> "));
+    let _ = writeln!(page, "\n> {}", wrap(&violation_text(&last.unwrap_or_default()), "> "));
     broken.then.iter().for_each(|then| page.push_str(&format!("\n{}\n", text(then))));
 }
 

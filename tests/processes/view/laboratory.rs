@@ -28,7 +28,7 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
     assert_eq!(browser.complaints(), Vec::<String>::new());
 
     // A browser can bring back a page that the user has left, and whose simulator has ended.
-    browser.run("endCourse(); openStory(CLUSTER); dispatchEvent(new Event('pagehide'))");
+    browser.run("openStory(CLUSTER); dispatchEvent(new Event('pagehide'))");
     browser.wait("$('#caption').textContent.endsWith('New nodes have started.') && leaderOf(story.latest)");
     viewer.interrupt();
     browser.wait("$('#caption').textContent == NO_SERVER && $('#eyebrow').textContent.startsWith('Not connected')");
@@ -71,4 +71,27 @@ fn take_lessons(browser: &mut Browser) {
     browser.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put city Oslo'");
     browser.run("sendReply('')");
     browser.wait("lesson.parts.some(part => part.output?.startsWith('written at revision'))");
+
+    browser.run("takeLesson(6)");
+    browser.wait("lesson.title.startsWith('6. ')");
+    read_until(browser, "lesson.wants == 'answer'");
+    browser.run("sendReply(1)");
+    browser.wait("$('.verdict.no').innerText.startsWith('✕ Wrong: Yes, four of five are a majority\\nA majority is')");
+    browser.wait("$('.verdict.yes').innerText.startsWith('✓ The right answer: No, not yet\\nA node without')");
+    read_until(browser, "lesson.wants.over");
+    browser.wait("$('.falls').innerText.startsWith('✕ Leader Completeness is violated') && story.without.length");
+
+    browser.run("endCourse(); seek(story.length); listStories()");
+    let texts = "['.tabs', '.say', '#tell', '#shelf'].map(part => $(part).textContent) \
+        + Object.keys(setup.rules).filter(id => /^[RI]/.test(id)).map(ruleText)";
+    assert_eq!(
+        browser.text(&format!(r"({texts}).match(/[RI]\d+.*/)?.[0] ?? ''")),
+        "",
+        "the page shows no ids of rules"
+    );
+}
+
+/// Goes from card to card until a condition holds.
+fn read_until(browser: &mut Browser, condition: &str) {
+    browser.wait(&format!("{condition} || void sendReply('')"));
 }

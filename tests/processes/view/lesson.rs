@@ -58,10 +58,10 @@ fn a_lesson_is_taken_in_the_page_by_mouse_and_keys_and_leads_to_the_next_one() {
         "Lesson 4: The leader dies before it answers",
         "raftctl cluster isolate n2 n3 --one-way --from n1",
         "Now n1 dies. What does the client hear?",
-        "✓ You think: That it is written",
+        "✓ Right: That it is written",
         "became leader",
-        "Without R16",
-        "✕ I4 leader completeness",
+        "Without the rule",
+        "✕ Leader Completeness is violated",
         "Remember",
         "The lesson is over. Next: A log is repaired",
     ];

@@ -155,7 +155,7 @@ const AFTERWARDS: [(&str, &str); 4] = [
     ("raftctl hunt", "nine clusters that broke a rule: find out which one"),
     ("raftctl judge --skeleton", "write your own Raft, in any language"),
     ("raftctl view", "break your own cluster in the browser"),
-    ("raftctl explain R47", "read about any rule, word or error"),
+    ("raftctl explain pre-vote", "read about any rule, word or error"),
 ];
 
 /// Prints where to read more, and the next lesson.

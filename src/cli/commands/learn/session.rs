@@ -7,7 +7,9 @@ use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Rule;
-use raftctl_simulator::learn::{Broken, Expect, GAP, Lesson, LessonFault, Run, Scene, Shipped, Step, Turn, play};
+use raftctl_simulator::learn::{
+    Broken, Expect, GAP, Lesson, LessonFault, Run, Scene, Shipped, Step, Turn, in_paper_words, play, violation_text,
+};
 use serde_json::json;
 use tokio::sync::mpsc;
 
@@ -173,7 +175,7 @@ impl<'c> Session<'c> {
                 let Some(line) = self.line().await? else { return Ok(()) };
                 quit(Some(&line))?;
                 match line.trim() {
-                    "" => break format!("`{}`. {}", exercise.answer, exercise.why),
+                    "" => break format!("The right answer: `{}`. {}", exercise.answer, exercise.why),
                     typed if exercise.try_answer(typed).is_ok() => break format!("✓ Right. {}", exercise.why),
                     typed => self.screen.paragraph(&format!("✗ Wrong: with {typed}, the script fails."))?,
                 }
@@ -247,13 +249,9 @@ impl<'c> Session<'c> {
             let choice = by_text.map_or_else(|| typed.parse().unwrap_or(0), |place| place + 1);
             if let Some(reply) = run.guess(step, choice) {
                 let right = step.right.unwrap_or(choice);
-                // In a terminal, the user sees the typed answer.
-                if !self.has_reader() || self.screen.page.is_some() {
-                    self.screen.guessed(&step.answers[choice - 1], choice == right)?;
-                }
-                self.screen.verdict(&step.answers, choice, right)?;
-                if !reply.is_empty() {
-                    self.screen.paragraph(reply)?;
+                self.screen.guessed(&step.answers[choice - 1], choice == right, reply)?;
+                if choice != right {
+                    self.screen.solution(&step.answers[right - 1])?;
                 }
                 return Ok(());
             }
@@ -476,10 +474,10 @@ impl<'c> Session<'c> {
     async fn show_without_rule(&mut self, broken: &Broken, story: &str, is_known: bool) -> Result<(), End> {
         let rule = broken.rule.parse::<Rule>().expect("the lesson was checked");
         let id = rule.id().split('-').next().unwrap_or_default();
-        self.screen.heading(&format!("Without {id}"))?;
+        self.screen.heading("Without the rule")?;
         broken.say.iter().try_for_each(|text| self.screen.paragraph(text))?;
         if let Some(found) = catalogue::rules().into_iter().find(|one| one.rule == id) {
-            self.screen.paragraph(&format!("{id} says it exactly: {}", found.meaning))?;
+            self.screen.paragraph(&format!("The rule: {}", in_paper_words(&found.meaning)))?;
         }
         self.wait_for_reader().await?;
         let scenes = scenes(story, Some(rule), "break.rule")?;
@@ -493,8 +491,9 @@ impl<'c> Session<'c> {
             }
         }
         let invariant = scenes.last().and_then(|scene| scene.broken.as_deref()).unwrap_or("nothing");
-        self.screen.broken(invariant)?;
-        if !invariant.contains(&broken.falls) {
+        let shown = violation_text(invariant);
+        self.screen.broken(&shown)?;
+        if !invariant.contains(&broken.falls) && !shown.contains(&broken.falls) {
             let what = format!("without {rule}, the broken invariant is: {invariant}");
             self.unmet(LessonFault::new("break.falls", what, "name that invariant, or choose another story"))?;
         }

@@ -99,23 +99,26 @@ impl<'c> Screen<'c> {
         self.line("")
     }
 
-    /// The answer that the user has chosen.
-    pub(super) fn guessed(&self, answer: &Answer, is_right: bool) -> Result<(), Failure> {
-        if let Some(page) = &self.page {
-            page.add(json!({"guess": answer.says, "right": is_right}));
-        }
-        self.line(&format!("You think: {}", answer.says))
+    /// The answer that the user has chosen, with the reply to it.
+    pub(super) fn guessed(&self, answer: &Answer, is_right: bool, reply: &str) -> Result<(), Failure> {
+        self.verdict(if is_right { "Right" } else { "Wrong" }, answer, is_right, reply)
     }
 
-    /// Whether the chosen answer is the right one, and if not, which one is. Both are numbers from 1.
-    pub(super) fn verdict(&self, answers: &[Answer], choice: usize, right: usize) -> Result<(), Failure> {
-        if choice == right {
-            let green = AnsiColor::Green.on_default().bold();
-            return self.line(&format!("\n{green}✓ Right.{green:#}"));
+    /// The right answer, after a wrong one.
+    pub(super) fn solution(&self, answer: &Answer) -> Result<(), Failure> {
+        self.verdict("The right answer", answer, true, answer.reply.as_deref().unwrap_or_default())
+    }
+
+    /// A reply stands directly below the answer that it is about, so that it cannot be taken for that of another.
+    fn verdict(&self, verdict: &str, answer: &Answer, is_right: bool, reply: &str) -> Result<(), Failure> {
+        if let Some(page) = &self.page {
+            page.add(json!({"verdict": verdict, "answer": answer.says, "right": is_right, "why": reply}));
+            return Ok(());
         }
-        let red = AnsiColor::Red.on_default().bold();
-        self.line(&format!("\n{red}✗ Wrong.{red:#}"))?;
-        self.indented("", &format!("The right answer is {right}: {}.", answers[right - 1].says.trim_end_matches('.')))
+        let (mark, colour) = if is_right { ('✓', AnsiColor::Green) } else { ('✗', AnsiColor::Red) };
+        let style = colour.on_default().bold();
+        self.line(&format!("\n{style}{mark} {}{style:#}", self.folded(2, &format!("{verdict}: {}", answer.says))))?;
+        if reply.is_empty() { Ok(()) } else { self.indented("  ", reply) }
     }
 
     /// The meaning of a word that the user has clicked or typed. The page adds it to the card that it shows.

@@ -128,7 +128,7 @@ mod tests {
             }
         }
         let on_the_page =
-            "consensus, asks around, joins, down, paused, patience, written, on disk, compacted, client, log";
+            "consensus, pre-vote, joins, down, paused, Election Safety, written, on disk, compacted, client, log";
         for shown in on_the_page.split(", ") {
             assert!(word(shown).is_some(), "{shown}");
         }

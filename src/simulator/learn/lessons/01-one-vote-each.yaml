@@ -22,7 +22,7 @@ steps:
           that they cannot know.
       - Nobody, until the others are sure that n1 is dead: >-
           They can never be sure: a dead node and a slow one look the same from outside. So they do not try to find out.
-      - The one of them that runs out of patience first: >-
+      - The one of them that times out first: >-
           Each of them waits for a random time. Watch which one is first now.
     right: 3
   - do: cluster pause n1
@@ -57,10 +57,10 @@ steps:
       more.
 break:
   rule: R1
-  falls: I3
+  falls: I1
   say: What if n3 kept its vote in memory only?
   then: >-
-    Term 2 has two leaders. Each writes entries of its own under the same numbers, and nobody can say which of them count.
+    Term 2 has two leaders, which the paper's *Election Safety* property rules out. Each writes entries of its own under the same numbers, and nobody can say which of them count.
 remember: A node has one vote in each term, and writes the vote to its disk before it gives it.
 exercises:
   ask: n1 and n2 both ask for votes in term 2, and n3 hears n2 first. Who leads?

@@ -34,9 +34,9 @@ break:
   falls: finds nobody
   say: What if they all waited equally long?
   then: >-
-    All four run out of patience at the same moment and vote for themselves, in one term after the other. No promise is broken, and
+    All four time out at the same moment and vote for themselves, in one term after the other. No safety property is violated, and
     still no node ever leads. Random times end this.
-remember: Different waiting times end what equal ones would repeat for ever.
+remember: Randomized election timeouts end what equal ones would repeat for ever.
 exercises:
   ask: Of five nodes, n1 and n5 ask for votes. n2 and n3 hear n1 first, n4 hears n5 first. Who leads?
   script: |

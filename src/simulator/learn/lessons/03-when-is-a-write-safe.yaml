@@ -50,7 +50,7 @@ break:
   say: A follower confirms an entry when the entry is on its disk. What if it confirmed the entry as soon as it is in memory?
   then: >-
     n1 counts three copies and tells the client that the write is safe. But the entry is only on the disk of n1. If the power fails
-    now, a promise is broken.
+    now, a committed write can be lost.
 remember: A write is safe when the leader that took it knows that a majority has it on disk. Before that, nobody knows.
 exercises:
   ask: Of five nodes, n2 and n3 have slow disks. Entry 3 is sent to all. Up to which entry has n1 committed?

@@ -30,15 +30,16 @@ steps:
   - say: >-
       Nobody has waited for an election timeout here, because the machine of n1 has reported that its process is gone. That only saves time.
       Could a node without the entry have won? No. A *RequestVote* names the last entry of the candidate.
-      A voter compares the end of both logs, and refuses a candidate whose log is older.
-      The log whose last entry has the higher term is the newer one. Only if these terms are equal does the longer log win.
+      A voter compares the end of both logs, and refuses a candidate whose log is less up-to-date than its own.
+      The log whose last entry has the higher term is more up-to-date. Only if these terms are equal does the longer log win.
       An entry that is *committed* is in the logs of a majority, and no candidate wins without the vote of one of these nodes.
 break:
   rule: R16-log
   falls: I4
   say: What if a node gave its vote to any candidate that asks?
   then: >-
-    n3 leads now, and its log counts. The entry that a client was promised is not in it.
+    n3 leads now, and its log counts. The entry that a client was promised is not in it. The paper's
+    *Leader Completeness* property says that every later leader has each committed entry.
 remember: The winner of an election has every committed entry, because the voters look at its log.
 exercises:
   ask: >-

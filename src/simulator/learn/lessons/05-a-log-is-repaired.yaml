@@ -69,7 +69,7 @@ steps:
       The leader lowers its *nextIndex* for that follower until the logs fit, and then the follower takes over everything from there. The leader's own log only grows. This has a consequence that you will need often. If
       two logs have the same entry, with the same index and term, then everything before it is the same, too. For each node took that entry only
       after the one before it, and that one only after the one before, down to the first. So to compare two logs, it is enough to compare two entries.
-      The paper calls this the Log Matching Property.
+      The paper calls this the *Log Matching* property.
 break:
   story: a_late_message_does_not_shorten_a_log
   rule: R32-truncate
@@ -95,4 +95,4 @@ exercises:
     elect n1
     expect last n2 …
   answer: 3@3
-  why: n2 gives up its entries 2 to 4, and takes 2@2 and 3@3 from n1. The longer log is the older one here.
+  why: n2 gives up its entries 2 to 4, and takes 2@2 and 3@3 from n1. The longer log is less up-to-date here.

@@ -14,11 +14,11 @@ steps:
   - ask: Entry 2 of term 2 lies on the disks of n1, n2, n3 and n4. That is four of five. May n1 call it committed?
     answers:
       - Yes, four of five are a majority: >-
-          Most people think so at first, and lesson 3 counted like that. Keep an eye on n5.
+          A majority is enough only for an entry of the leader's own term, as in lesson 3. n1 leads term 4 now.
       - Yes, since n1 has written it itself: >-
-          It has, in term 2. But another node has led since then. Keep an eye on n5.
+          It has, in term 2. But another node has led since then.
       - No, not yet: >-
-          Few people see that. Keep an eye on n5, and you see the reason.
+          A node without this entry can still win an election. Keep an eye on n5.
     right: 3
   - watch: rest
   - say: >-
@@ -29,9 +29,9 @@ steps:
       term is on most disks. From then on, no node without that entry can win, and all entries before it are safe, too. That is why every
       leader begins with a *no-op*, an empty entry: here it is entry 3 of n1, of term 4.
   - say: >-
-      With this rule, Raft keeps its five promises. A term has one leader at most (Election Safety). A leader only adds to its log
-      (Leader Append-Only). Two logs with the same entry agree up to there (Log Matching). Each later leader has all that is committed
-      (Leader Completeness). And no two nodes apply different entries at one index (State Machine Safety).
+      With this rule, Raft has the five properties in figure 3 of the paper. A term has one leader at most (*Election Safety*). A leader only adds to its log
+      (*Leader Append-Only*). Two logs with the same entry agree up to there (*Log Matching*). Each later leader has all that is committed
+      (*Leader Completeness*). And no two nodes apply different entries at one index (*State Machine Safety*).
 break:
   rule: R47
   falls: I4

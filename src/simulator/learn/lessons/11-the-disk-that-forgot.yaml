@@ -26,7 +26,7 @@ steps:
       voted again since then. A node that has lost its whole disk has forgotten its votes, too. So it must be removed, and join again as a new node.
   - say: >-
       n2 told the truth about its log, and Raft relies on that. It protects from nodes that die, are slow or say what they have lost, and not from nodes that lie: one
-      that votes twice on purpose, or confirms what it does not have, can break every promise. Other algorithms protect from such nodes (look for
+      that votes twice on purpose, or confirms what it does not have, can violate every safety property. Other algorithms protect from such nodes (look for
       "Byzantine faults"), and need more nodes and more messages. So let only machines that you trust into a cluster.
 break:
   rule: R64-vote

@@ -45,4 +45,4 @@ exercises:
     run 5s
     expect leader …
   answer: n2
-  why: n1 cannot write its name into the witness, so it gives up its office. n2 has everything that is committed, and writes its own name.
+  why: n1 cannot write its name into the witness, so it steps down. n2 has everything that is committed, and writes its own name.

@@ -371,7 +371,7 @@ impl Laboratory {
     /// Carries out an order. None if its outcome comes later.
     fn carry_out(&mut self, order: Order, ticket: u64) -> Option<Outcome> {
         if self.is_broken {
-            return Some(Outcome::refused("the nodes stand still, because they have broken a promise"));
+            return Some(Outcome::refused("the nodes stand still, because they have violated an invariant"));
         }
         let is_request = matches!(order, Order::Write { .. } | Order::Read { .. });
         let done = if is_request { self.request(order, ticket) } else { self.change(order) };

@@ -93,7 +93,7 @@ impl History {
         for view in views {
             if let Some(core) = &view.core {
                 self.check_bounds(view, core)?;
-                self.check_leader(view.id, core)?;
+                self.check_leader(view.id, core.role, core.term)?;
                 self.check_log_matching(view.id, &core.log)?;
                 self.check_configs(view.id, core)?;
             }
@@ -226,12 +226,12 @@ impl History {
     }
 
     /// I1: a term has one leader.
-    fn check_leader(&mut self, id: NodeId, core: &CoreView) -> Checked {
-        if core.role != Role::Leader {
+    pub(super) fn check_leader(&mut self, id: NodeId, role: Role, term: Term) -> Checked {
+        if role != Role::Leader {
             return Ok(());
         }
-        let first = *self.leaders.entry(core.term).or_insert(id);
-        hold(first == id, "I1 election safety", || format!("{first} and {id} both led term {}", core.term))
+        let first = *self.leaders.entry(term).or_insert(id);
+        hold(first == id, "I1 election safety", || format!("{first} and {id} both led term {term}"))
     }
 
     /// I3: a log id has one predecessor, in every log that was ever seen.

@@ -486,6 +486,12 @@ impl ScriptedCluster {
             return Err(CommandFault::LinkFull { from, to });
         }
         if let Some(violation) = self.broken.clone() {
+            // The second leader of a term reuses a log id with its first entry. The cause is reported, not this effect.
+            for node in self.nodes.values() {
+                if let Some(core) = &node.core {
+                    self.history.check_leader(node.id, core.role(), core.term())?;
+                }
+            }
             return Err(violation.into());
         }
         let mut views = Vec::with_capacity(self.nodes.len());
