@@ -31,6 +31,10 @@ SUMMARY = "docs/SUMMARY.md"
 COMMANDS = "docs/reference/commands.md"
 ERRORS = "src/cli/text/catalogue/errors.md"
 
+# The laboratory's place in the site, and the pages that begin with a link to it.
+LABORATORY = "laboratory.html"
+LABORATORY_LINKED_FROM = ["docs/README.md", "docs/learn/README.md", "docs/learn/teaching.md", "docs/learn/view.md"]
+
 # Prefixes of paths in the repository, and what replaces them in the site.
 PLACES = {ERRORS: "reference/errors.md", "src/simulator/learn/pages/": "learn/", "docs/": ""}
 
@@ -50,7 +54,13 @@ def main() -> None:
         metavar="PATH",
         help="the binary to describe (default: target/debug/raftctl)",
     )
-    raftctl = parser.parse_args().raftctl.resolve()
+    parser.add_argument(
+        "--laboratory",
+        action="store_true",
+        help=f"add {LABORATORY}; this needs a packaged binary, or RAFTCTL_LABORATORY_MODULE=$(packaging/laboratory.sh)",
+    )
+    arguments = parser.parse_args()
+    raftctl = arguments.raftctl.resolve()
     if not raftctl.is_file():
         sys.exit(f"{raftctl} is missing. Build it with `cargo build`, or pass --raftctl PATH.")
     mdbook = find_mdbook()
@@ -60,6 +70,8 @@ def main() -> None:
     pages[ERRORS] = errors_reference(raftctl, pages[ERRORS])
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(ROOT / "packaging/book", folder, dirs_exist_ok=True)
+        if arguments.laboratory:
+            add_laboratory(pages, raftctl, Path(folder, "src"))
         for page in pages:
             write_page(page, pages, Path(folder, "src"))
         subprocess.run([mdbook, "build", folder, "--dest-dir", SITE], check=True)
@@ -110,6 +122,16 @@ def add_commands(pages: dict[str, str], raftctl: Path) -> None:
     overview = output(raftctl, "--help")
     pages[COMMANDS] += f"\n## Global options\n\n```text\n{overview[overview.index('Options:') :]}```\n"
     pages[SUMMARY] = pages[SUMMARY].replace(entry, entry + children)
+
+
+def add_laboratory(pages: dict[str, str], raftctl: Path, book: Path) -> None:
+    """Saves the laboratory in mdBook's source folder, and links to it. The repository has no such file to link to."""
+    book.mkdir(exist_ok=True)
+    subprocess.run([raftctl, "view", "--quiet", "--laboratory", book / LABORATORY], check=True)
+    for page in LABORATORY_LINKED_FROM:
+        title, _, text = pages[page].partition("\n")
+        link = f"[Open the laboratory]({relative(page, f'docs/{LABORATORY}')})"
+        pages[page] = f"{title}\n\n> {link} to try Raft in your browser.\n{text}"
 
 
 def list_commands(raftctl: Path) -> list[list[str]]:

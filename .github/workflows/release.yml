@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.4.0 makes a release with the packages and the container image.
+# Pushing a tag such as v0.4.0 makes a release with the packages and the container image, and publishes the site.
 name: Release
 
 on:
@@ -96,3 +96,50 @@ jobs:
           changelog=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md
           gh release create "$GITHUB_REF_NAME" ./* --repo "$GITHUB_REPOSITORY" --verify-tag \
             --title "raftctl ${GITHUB_REF_NAME#v}" --notes "Read the [changelog]($changelog) before you upgrade."
+
+  # The site comes after the release, so that a repository without GitHub Pages still gets its packages.
+  # CONTRIBUTING.md lists the two settings that it needs.
+  build-site:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+      pages: read
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: pages
+        uses: actions/configure-pages@v5
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+          path: target/packages
+      - name: Install mdBook
+        run: cargo install --locked "mdbook@$(sed -n 's/^MDBOOK_VERSION = "\(.*\)"$/\1/p' packaging/site.py)"
+      - name: Build the manual and the laboratory with the released binary
+        env:
+          # Only the page for missing addresses needs it. All other links are relative.
+          MDBOOK_OUTPUT__HTML__SITE_URL: ${{ steps.pages.outputs.base_path }}/
+        run: |
+          dpkg-deb --extract target/packages/raftctl_*_amd64.deb target/released
+          packaging/site.py --raftctl target/released/usr/bin/raftctl --laboratory
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: target/site
+
+  publish-site:
+    needs: build-site
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      id-token: write
+      pages: write
+    concurrency: site
+    environment:
+      name: github-pages
+      url: ${{ steps.site.outputs.page_url }}
+    steps:
+      - id: site
+        uses: actions/deploy-pages@v4
