@@ -1,5 +1,5 @@
 // Connects the laboratory with its simulator: a WebAssembly module in a saved page, or a process of raftctl in a served
-// one. Each is a function that takes a request as text and returns the answer. Both answer in the order of the requests.
+// one. Each is a function that takes a request as text and returns the answer. Both answer in order.
 
 const STATUS_GONE = 410;
 const STATUS_TOO_LARGE = 413;

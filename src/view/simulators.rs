@@ -98,6 +98,7 @@ impl Simulators {
                 }
                 return answer.map_err(NoAnswer::Refused);
             }
+            Ok(Err(error)) if error.kind() == io::ErrorKind::BrokenPipe => "The simulation has crashed.".to_owned(),
             Ok(Err(error)) => format!("The simulation has failed: {error}."),
             Err(_) => format!("The simulation was stopped after {} seconds without an answer.", limit.as_secs()),
         };
@@ -142,7 +143,7 @@ async fn exchange(process: &mut Child, request: &[u8]) -> io::Result<Result<Stri
     // The process prints nothing between answers, so the buffer is empty when it is dropped.
     BufReader::new(stdout.take(ANSWER_BYTES_MAX)).read_until(b'\n', &mut line).await?;
     if line.is_empty() {
-        return Err(io::Error::other("its process has ended"));
+        return Err(io::ErrorKind::BrokenPipe.into());
     }
     Ok(serde_json::from_slice(&line)?)
 }

@@ -1,7 +1,7 @@
-//! The laboratory in a browser: served by raftctl, and saved with its WebAssembly module.
+//! The laboratory as raftctl serves it. `tour` tests the saved page with its WebAssembly module.
 
+use super::Viewer;
 use super::browser::Browser;
-use super::{Viewer, tour};
 use crate::common::{Home, has_program};
 
 /// Condition in JavaScript: a node of the cluster was killed.
@@ -24,7 +24,8 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
     browser.show();
     write_and_go_back(&mut browser);
     assert_eq!(browser.text("story.nodes.join()"), "n1,n2,n3", "the other tab had nodes of its own");
-    take_lessons(&mut browser);
+    begin_a_lesson(&mut browser);
+    answer_wrongly(&mut browser);
     assert_eq!(browser.complaints(), Vec::<String>::new());
 
     // A browser can bring back a page that the user has left, and whose simulator has ended.
@@ -32,17 +33,6 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
     browser.wait("$('#caption').textContent.endsWith('New nodes have started.') && leaderOf(story.latest)");
     viewer.interrupt();
     browser.wait("$('#caption').textContent == NO_SERVER && $('#eyebrow').textContent.startsWith('Not connected')");
-}
-
-#[test]
-#[ignore = "thorough"]
-fn a_saved_laboratory_does_the_same_without_raftctl() {
-    let home = Home::new();
-    let Some(mut browser) = tour::open(&home, "") else { return };
-    kill_the_leader(&mut browser);
-    write_and_go_back(&mut browser);
-    take_lessons(&mut browser);
-    assert_eq!(browser.complaints(), Vec::<String>::new());
 }
 
 fn kill_the_leader(browser: &mut Browser) {
@@ -65,13 +55,17 @@ fn write_and_go_back(browser: &mut Browser) {
     browser.wait(&format!("story.live && !{HAS_KILL} && leaderOf(story.latest) == first"));
 }
 
-fn take_lessons(browser: &mut Browser) {
+fn begin_a_lesson(browser: &mut Browser) {
     // As in a link that a teacher sends.
-    browser.run("location.hash = 'lesson=3'");
+    let link = browser.text("new URL('#lesson=3', location).href");
+    browser.open("about:blank");
+    browser.open(&link);
     browser.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put city Oslo'");
     browser.run("sendReply('')");
     browser.wait("lesson.parts.some(part => part.output?.startsWith('written at revision'))");
+}
 
+pub fn answer_wrongly(browser: &mut Browser) {
     browser.run("takeLesson(6)");
     browser.wait("lesson.title.startsWith('6. ')");
     read_until(browser, "lesson.wants == 'answer'");

@@ -6,12 +6,13 @@ use std::process::Command;
 
 use super::HEADLINES;
 use super::browser::Browser;
+use super::laboratory::answer_wrongly;
 use crate::common::{Home, Ran, has_program, is_given, raftctl, wait_until};
 
 const MODULE: &str = "RAFTCTL_LABORATORY_MODULE";
 
 /// Saves the laboratory, and opens it with this end of its address. None if this machine cannot.
-pub fn open(home: &Home, fragment: &str) -> Option<Browser> {
+fn open(home: &Home, fragment: &str) -> Option<Browser> {
     let module = std::env::var_os(MODULE);
     let missing = format!("{MODULE} is not set to what `packaging/laboratory.sh --quick` prints");
     if !has_program("chromium") || !is_given(module.is_some(), &missing) {
@@ -60,6 +61,7 @@ fn the_tour_of_the_laboratory_leads_from_its_first_page_to_the_first_lesson() {
     browser.run("seek(story.length - 100)");
     follow(&mut browser, "Begin lesson 1");
     browser.wait("lesson.title.startsWith('1. ') && $('#card .lead, #card .a')");
+    answer_wrongly(&mut browser);
     assert_eq!(browser.complaints(), Vec::<String>::new());
 }
 

@@ -71,16 +71,12 @@ fn read_module(module: &Path, page: &Path) -> Result<Vec<u8>, Failure> {
 /// The error for a missing module, with the command that makes `page`.
 fn missing(what: &str, page: &Path) -> Failure {
     let arguments = format!("{}{}", quoted_path(page), if page.exists() { " --force" } else { "" });
-    Failure::new(Code::NoLaboratory, what)
-        .fix(("open the laboratory without a file: ", raftctl("view").with("--laboratory")))
-        .fix(match laboratory_script() {
-            Some(script) => {
-                format!("or build the file, which takes a few minutes: {} {arguments}", quoted_path(&script))
-            }
-            None => {
-                format!("or build the file in a clone of raftctl's repository: packaging/laboratory.sh {arguments}")
-            }
-        })
+    let build = match laboratory_script() {
+        Some(script) => format!(", which takes a few minutes: {} {arguments}", quoted_path(&script)),
+        None => format!(" in a clone of raftctl's repository: packaging/laboratory.sh {arguments}"),
+    };
+    let open = raftctl("view").with("--laboratory");
+    Failure::new(Code::NoLaboratory, what).fix(("open it without a file: ", open, "\nor build the file", build))
 }
 
 fn course() -> Course {
