@@ -36,7 +36,8 @@ function questionCard() {
   });
   const card = [cardTop("What do you think?", false), html("h2", {}, question.says), answers];
   if (!isDone) return card;
-  const explanation = html("p", {}, `${state == right ? "Right." : "Wrong: the right answer has the ✓."} ${question.then}`);
+  const verdict = state == right ? "Right." : "Wrong: the right answer has the ✓.";
+  const explanation = html("p", {}, `${verdict} ${question.then}`);
   return [...card, html("div", { class: "then" }, explanation, cardButton("Watch it happen", { "data-go": "on" }))];
 }
 

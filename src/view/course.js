@@ -129,14 +129,10 @@ async function askReader(taken, { ask, answers, right, no }) {
   addPart(taken, { heading: ask, answers: choices.map(([says]) => says) });
   const number = +(await readerReply(taken, "answer"));
   const [guess, reply] = choices[number - 1];
-  if (number == right) return addGuess(taken, guess, true, reply);
-  addGuess(taken, guess, false, reply ?? no);
+  if (number == right) return addPart(taken, { verdict: "Right", answer: guess, right: true, why: reply });
+  addPart(taken, { verdict: "Wrong", answer: guess, right: false, why: reply ?? no });
   const [answer, why] = choices[right - 1];
   addPart(taken, { verdict: "The right answer", answer, right: true, why });
-}
-
-function addGuess(taken, answer, right, why) {
-  addPart(taken, { verdict: right ? "Right" : "Wrong", answer, right, why });
 }
 
 async function breakRule(taken, { rule, falls, say, then }, script, isKnown) {
@@ -234,8 +230,9 @@ async function takeRiddle(number) {
       const answers = ids.map(ruleText);
       addPart(taken, { heading: "Which rule was it?", answers });
       guess = ids[(await readerReply(taken, "answer")) - 1];
-      const why = guess == right ? riddle.solution : (riddle.tempting[guess] ?? "These nodes keep it.");
-      addGuess(taken, ruleText(guess), guess == right, why);
+      const why = guess == right ? riddle.solution : (riddle.tempting[guess] ?? "Try another one.");
+      const verdict = guess == right ? "Right, they broke this rule" : "No, they kept this rule";
+      addPart(taken, { verdict, answer: ruleText(guess), right: guess == right, why });
     }
     addPart(taken, { text: "Now watch it again, with the texts.", scene: { script, without: riddle.rule } });
     await readerReply(taken, { over: {} });

@@ -89,7 +89,7 @@ function headline(story, world, now) {
   const roles = rolesIn(story, world);
   const slowness = slownessText(story, world);
   const facts = headlineFacts(world, roles, slowness);
-  if (world.broken) return { text: `${violationText(world.broken)}.`, facts };
+  if (world.broken) return { text: `${violationText(story, world.broken)}.`, facts };
   if (world.caption && !story.hasLessonCard) return { text: captionText(story, world), facts };
 
   const picture = pictureText(story, world, roles);
@@ -212,7 +212,8 @@ function entryProgress(story, world, { leader: leaderName, voters, known }) {
   const hasOther = known.some(name => isOther(world.nodes[name]) && termOf(world.nodes[name], index) != term);
   const entry = hasOther ? `Entry ${index} of term ${term}` : `Entry ${index}`;
   // A longer sentence might give away the answer to a question.
-  if (story.questions.some(question => !question.isAnswered)) return `. ${entry} is ${onDisks}.`;
+  const isOpen = question => !question.isAnswered || (story.hasLessonCard && !story.without.length);
+  if (story.questions.some(isOpen)) return `. ${entry} is ${onDisks}.`;
   if (leader.commit >= last) return `. ${entry} is committed, and ${onDisks}.`;
   const hasMajority = copies * 2 > voters.length;
   return `. ${entry} is ${onDisks}, ${hasMajority ? "but" : "so"} not committed.`;

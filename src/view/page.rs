@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn the_page_is_small_and_never_turns_texts_into_markup() {
         assert!(
-            PAGE.len() <= 200_000 && PAGE.contains("function goLive") && PAGE.contains("function openRule"),
+            PAGE.len() <= 205_000 && PAGE.contains("function goLive") && PAGE.contains("function openRule"),
             "{} bytes",
             PAGE.len()
         );

@@ -26,18 +26,18 @@ function plainText(text) {
 // Invariants that have a name in the paper: those of figure 3, and that of section 8.
 const PROPERTIES = new Map([
   ["election safety", "Election Safety"],
-  ["leader append-only", "Leader Append-Only"],
+  ["leader append only", "Leader Append-Only"],
   ["log matching", "Log Matching"],
   ["leader completeness", "Leader Completeness"],
-  ["state-machine safety", "State Machine Safety"],
+  ["state machine safety", "State Machine Safety"],
   ["linearizable reads", "Linearizability"],
 ]);
 
-// The sentence for the record of a violated invariant. Other names that come with an id are raftctl's own.
-function violationText({ rule, says }) {
-  const name = rule.replace(/^[RI]\d+ ?/, "");
-  const property = PROPERTIES.get(name) ?? (name == rule ? capitalized(name) : "An invariant");
-  return `${property} is violated: ${plainText(says)}`;
+// The sentence for the record of a violated invariant. Lessons play scripts, whose other names are internal.
+function violationText(story, { rule, says }) {
+  const name = rule.replace(/^[RI]\d+ /, "");
+  const other = story.from == "script" ? "An invariant" : `The rule “${name}”`;
+  return `${PROPERTIES.get(name.replace("-", " ")) ?? other} is violated: ${plainText(says)}`;
 }
 
 // Where a rule comes from, such as "§5.2, thesis 3.3".
@@ -63,7 +63,7 @@ const PLURALS = [
 // The text of an item in the list of events, without the names of the nodes. `also` are the other nodes with the event.
 function eventText(story, { node, text, also }) {
   const committed = !story.without.length && /^committed up to (\d+)/.exec(text)?.[1];
-  if (committed) return `know${also.length ? "" : "s"} that a majority has entry ${committed}`;
+  if (committed) return `know${also.length ? "" : "s"} that entry ${committed} is committed`;
   if (!also.length) return plainText(text).replace(`already voted for ${node}`, "it voted for itself");
   return PLURALS.reduce((plural, [one, many]) => plural.replace(one, many), plainText(text));
 }

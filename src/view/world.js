@@ -275,7 +275,7 @@ function applyDifference(story, world, record) {
 function applyViolation(story, world, record) {
   world.broken = record;
   const [rule] = record.rule.split(" ");
-  addPlainEvent(world, record, violationText(record), { rule, isBad: true });
+  addPlainEvent(world, record, violationText(story, record), { rule, isBad: true });
 }
 
 function applyText(story, world, record) {

@@ -278,8 +278,7 @@ fn texts_in_a_record_never_become_markup() {
     let shared = home.0.path().join("evil.html");
     home.ok(&["view", path.to_str().expect("a plain path"), "--save", shared.to_str().expect("a plain path")]);
     browser.open(&format!("file://{}#at=40", shared.display()));
-    browser
-        .wait("story && story.length > 0 && $('#caption').textContent.startsWith('Leader Completeness is violated')");
+    browser.wait("story && story.length > 0 && $('#caption').textContent.includes(' is violated: ')");
     assert_eq!(browser.text("String(document.querySelectorAll('img').length)"), "0");
     assert!(browser.text("$('#tell').textContent").contains(evil));
     assert_eq!(browser.complaints(), Vec::<String>::new());

@@ -38,8 +38,7 @@ break:
   falls: I4
   say: What if a node gave its vote to any candidate that asks?
   then: >-
-    n3 leads now, and its log counts. The entry that a client was promised is not in it. The paper's
-    *Leader Completeness* property says that every later leader has each committed entry.
+    n3 leads now, and its log counts. The entry that a client was promised is not in it.
 remember: The winner of an election has every committed entry, because the voters look at its log.
 exercises:
   ask: >-
