@@ -8321,7 +8321,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__view)
-            opts="-o -q -v -h --record --read-only --port --no-open --save --laboratory --force --lesson --time --without --nodes --quiet-until --lying-disks --witness --break --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --record --read-only --port --no-open --save --laboratory --force --lesson --simulator --time --without --nodes --quiet-until --lying-disks --witness --break --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

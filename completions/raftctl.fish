@@ -701,7 +701,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand top" -s h -l help -d 'Pr
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l record -d 'Record what happens in the cluster, and save it to this file on exit' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l port -d 'Port on 127.0.0.1 [default: any free port]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l save -d 'Save the story in this file instead of showing it; - prints it' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l laboratory -d 'Save the laboratory (simulated nodes, lessons and riddles) as a page that opens in any browser without raftctl' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l laboratory -d 'Open the laboratory (simulated nodes, lessons and riddles), or save it in FILE as a page that needs no raftctl' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l time -d 'Simulated time with faults, followed by the recovery' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l without -d 'Faults to disable, comma-separated; see `raftctl sim run --help` for the list' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l nodes -d 'Number of nodes, 1 to 7 [default: chosen by the seed]' -r
@@ -721,6 +721,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l read-only -d 'S
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l no-open -d 'Print the address without opening a browser'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l force -d 'Overwrite the file given with --save, --record or --laboratory'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l lesson -d 'Show the cards of a lesson that come from stdin, and print the answers to them'
+complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l simulator -d 'Answer the requests of one page of the laboratory, which come from stdin'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l lying-disks -d 'Simulate disks that confirm syncs without writing: nodes fail, and the checks must detect it'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -l witness -d 'Simulate two voters with a witness, which lets one of them continue alone'
 complete -c raftctl -n "__fish_raftctl_using_subcommand view" -s q -l quiet -d 'Print only errors to stderr'
