@@ -7,6 +7,7 @@ let course = null; // what the reader takes now; replaced when they begin someth
 let takeReply = null; // receives the next click of the reader
 
 const ruleNumber = id => id.split("-")[0];
+const ruleText = id => plainText(setup.rules[ruleNumber(id)].meaning);
 const asList = value => (value == null ? [] : Array.isArray(value) ? value : [value]);
 
 // Thrown when the reader has begun another lesson, so that this one ends.
@@ -17,9 +18,8 @@ function beginCourse(title, take) {
   course = begun;
   setup.lesson = true;
   document.body.classList.add("taught");
-  $("#stories").close();
   take(begun).catch(error => {
-    if (error instanceof Left) return;
+    if (course != begun) return;
     addPart(begun, { text: error.message });
     showPart(begun, { over: {} });
   });
@@ -64,11 +64,12 @@ const isFull = ({ isShown, parts }) => !isShown && JSON.stringify(parts).length 
 const startFresh = async taken => isFull(taken) && readerReply(taken, "go");
 
 async function takeLesson(number) {
-  const all = JSON.parse(await askModule({ ask: "lessons" }));
+  $("#stories").close();
+  const all = JSON.parse(await askSimulator({ ask: "lessons" }));
   const { lesson: title, ...content } = all[number - 1];
   beginCourse(`${number}. ${title}`, async taken => {
     if (content.cluster?.program) {
-      const text = "The nodes of this lesson run a program of their own, which needs an installed raftctl:";
+      const text = "The nodes of this lesson run a program of their own, so it begins in a terminal:";
       addPart(taken, { text });
       addPart(taken, { text: `\`raftctl learn ${number} --view\`` });
     } else {
@@ -109,12 +110,12 @@ async function prepareNodes({ nodes, leader, set = {} }) {
     ...("storage.retain_entries" in set && { retain_entries: set["storage.retain_entries"] }),
   };
   await beginCluster(nodes, options);
-  if (leader) await askModule({ ask: "order", order: { do: "transfer", node: leader } });
+  if (leader) await askSimulator({ ask: "order", order: { do: "transfer", node: leader } });
   await passTime(1000);
-  openStory(CLUSTER);
+  await openCluster();
 }
 
-const scenesOf = async (script, without) => JSON.parse(await askModule({ ask: "scenes", script, without }));
+const scenesOf = async (script, without) => JSON.parse(await askSimulator({ ask: "scenes", script, without }));
 
 async function showScene(taken, { says }, script, without) {
   addPart(taken, { text: says, scene: { script, without } });
@@ -128,19 +129,17 @@ async function askReader(taken, { ask, answers, right, no }) {
   addPart(taken, { heading: ask, answers: choices.map(([says]) => says) });
   const number = +(await readerReply(taken, "answer"));
   const [guess, reply] = choices[number - 1];
-  addPart(taken, { guess, right: number == right });
-  if (number != right) addPart(taken, { text: `The right answer is ${right}: ${choices[right - 1][0]}.` });
-  const text = reply ?? (number == right ? "" : no);
-  if (text) addPart(taken, { text });
-  return number;
+  if (number == right) return addPart(taken, { verdict: "Right", answer: guess, right: true, why: reply });
+  addPart(taken, { verdict: "Wrong", answer: guess, right: false, why: reply ?? no });
+  const [answer, why] = choices[right - 1];
+  addPart(taken, { verdict: "The right answer", answer, right: true, why });
 }
 
 async function breakRule(taken, { rule, falls, say, then }, script, isKnown) {
   await startFresh(taken);
-  const id = ruleNumber(rule);
-  addPart(taken, { heading: `Without ${id}` });
+  addPart(taken, { heading: "Without the rule" });
   if (say) addPart(taken, { text: say });
-  addPart(taken, { text: `${id} says it exactly: ${setup.rules[id].meaning}` });
+  addPart(taken, { text: `The rule: ${ruleText(rule)}` });
   await readerReply(taken, "go");
   const scenes = await scenesOf(script, rule);
   const first = isKnown ? Math.max(0, scenes.findIndex(({ differs }) => differs)) : 0;
@@ -159,6 +158,7 @@ async function runCommands(taken, step) {
     addPart(taken, { command: `raftctl ${line}${times}` });
     await readerReply(taken, "run");
     for (let i = 0; i < (step.times ?? 1); i++) {
+      if (course != taken) throw new Left();
       const running = runCommand(typed);
       if (typed == line) last = await running;
       else taken.background.push(running);
@@ -180,7 +180,7 @@ async function runCommands(taken, step) {
       addPart(taken, { output: prints });
     }
   }
-  const happened = JSON.parse(await askModule({ ask: "happened", from }));
+  const happened = JSON.parse(await askSimulator({ ask: "happened", from }));
   if (happened.length) addPart(taken, { happened });
   for (const { command, prints } of proofs) {
     addPart(taken, { command: `raftctl ${command}` });
@@ -207,16 +207,17 @@ async function waitForEffect({ get, is, run, prints, event, never, exit }, last,
 async function hasHappened(condition, from) {
   const [name, ...fields] = condition.split(" ");
   const node = fields.find(field => field.startsWith("node="))?.slice(5);
-  const text = await askModule({ ask: "records", from });
+  const text = await askSimulator({ ask: "records", from });
   const records = text.split("\n").filter(Boolean).map(line => JSON.parse(line));
   return records.some(record => record.what == name && (!node || record.n == node));
 }
 
 async function takeRiddle(number) {
-  const riddle = JSON.parse(await askModule({ ask: "riddles" }))[number - 1];
+  $("#stories").close();
+  const riddle = JSON.parse(await askSimulator({ ask: "riddles" }))[number - 1];
   const script = laboratory.scripts[riddle.script];
   const id = `riddle-${number}`;
-  openedTexts[id] = { story: blindStory(await askModule({ ask: "play", script, without: riddle.rule }), riddle) };
+  openedTexts[id] = { story: blindStory(await askSimulator({ ask: "play", script, without: riddle.rule }), riddle) };
   openedScripts[id] = id;
   beginCourse(`Riddle ${number}: ${riddle.title}`, async taken => {
     taken.words = { hint: riddle.hints.join(" ") };
@@ -226,13 +227,13 @@ async function takeRiddle(number) {
     const ids = [...new Set([right, ...Object.keys(riddle.tempting), "R12", "R25", "R41"])].slice(0, 5).sort();
     for (let guess; guess != right; ) {
       addPart(taken, { text: "Do you need a *hint*?" });
-      const answers = ids.map(rule => `${rule}: ${setup.rules[rule].meaning}`);
+      const answers = ids.map(ruleText);
       addPart(taken, { heading: "Which rule was it?", answers });
       guess = ids[(await readerReply(taken, "answer")) - 1];
-      addPart(taken, { guess, right: guess == right });
-      if (guess != right) addPart(taken, { text: riddle.tempting[guess] ?? "These nodes keep it." });
+      const why = guess == right ? riddle.solution : (riddle.tempting[guess] ?? "Try another one.");
+      const verdict = guess == right ? "Right, they broke this rule" : "No, they kept this rule";
+      addPart(taken, { verdict, answer: ruleText(guess), right: guess == right, why });
     }
-    addPart(taken, { text: riddle.solution });
     addPart(taken, { text: "Now watch it again, with the texts.", scene: { script, without: riddle.rule } });
     await readerReply(taken, { over: {} });
   });

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use super::HEADLINES;
 use super::browser::Browser;
+use super::laboratory::answer_wrongly;
 use crate::common::{Home, Ran, has_program, is_given, raftctl, wait_until};
 
 const MODULE: &str = "RAFTCTL_LABORATORY_MODULE";
@@ -60,6 +61,7 @@ fn the_tour_of_the_laboratory_leads_from_its_first_page_to_the_first_lesson() {
     browser.run("seek(story.length - 100)");
     follow(&mut browser, "Begin lesson 1");
     browser.wait("lesson.title.startsWith('1. ') && $('#card .lead, #card .a')");
+    answer_wrongly(&mut browser);
     assert_eq!(browser.complaints(), Vec::<String>::new());
 }
 
@@ -108,6 +110,7 @@ fn a_raftctl_without_the_laboratory_names_the_command_that_makes_it() {
     let mut view = raftctl(folder, &["view", "--laboratory", "my class.html"]);
     let refused = Ran::from(view.current_dir(folder).output().expect("raftctl runs"));
     assert!(refused.exit == 1 && refused.stderr.contains("E0807"), "{refused:?}");
+    assert!(refused.stderr.contains("raftctl view --laboratory\n"), "it offers the way without a file: {refused:?}");
     let (_, advice) = refused.stderr.split_once("minutes: ").expect("it has advice");
 
     for (name, script) in TOOLS {
