@@ -83,7 +83,7 @@ pub struct Args {
 
     /// Open the laboratory (simulated nodes, lessons and riddles), or save it in FILE as a page that needs no raftctl
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
-    #[arg(conflicts_with_all = ["what", "save", "record", "read_only", "nodes", "broken"])]
+    #[arg(conflicts_with_all = ["what", "save", "record", "read_only"])]
     pub laboratory: Option<Option<PathBuf>>,
 
     /// Overwrite the file given with --save, --record or --laboratory

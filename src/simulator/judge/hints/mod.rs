@@ -18,6 +18,9 @@ pub use self::trace::{Trace, Turn};
 use super::protocol::{Message, NodeLine};
 use super::{Promise, name};
 
+/// Says what a turn has to do with a wrong answer, if anything.
+type Clue<'a> = &'a dyn Fn(&Step) -> Option<String>;
+
 /// A turn that the student should look at.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -88,7 +91,7 @@ fn before_answer(steps: &[Step]) -> Vec<(usize, String)> {
         })?;
         Some((step.number, format!("redirects request {id}, which is committed later")))
     });
-    let clues: [&dyn Fn(&Step) -> Option<String>; 4] = [&loads_snapshot, &drops_entry, &commits_retry, &request];
+    let clues: [Clue<'_>; 4] = [&loads_snapshot, &drops_entry, &commits_retry, &request];
     let newest = clues.iter().filter_map(|clue| own().find_map(|step| Some((step.number, clue(step)?))));
     let mut found: Vec<_> = newest.chain(redirect).collect();
     found.sort();
