@@ -4,9 +4,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
@@ -14,19 +11,11 @@ use serde_json::Value;
 use crate::common::{Home, Ran, has_program, raftctl, wait_for, wait_until};
 
 mod mistakes;
+mod rare_mistakes;
+mod search;
+mod variants;
 
-use mistakes::{MISTAKES, MISTAKES_IN_MORE, Mistake};
-
-/// Variable that makes this test write the table in the manual again.
-const REGENERATE: &str = "RAFTCTL_REGENERATE";
-
-const PAGE: &str = "tests/processes/judge/found.md";
-
-/// The table's first lines; it ends at the next empty line.
-const HEADINGS: &str = "| mistake | what the judge says |\n| --- | --- |\n";
-
-/// Judges that run in parallel.
-const JUDGES: usize = 2;
+use rare_mistakes::RARE_MISTAKES;
 
 /// Longest output for one failure, in lines.
 const LINES_MAX: usize = 30;
@@ -96,59 +85,26 @@ fn the_skeleton_fails_the_first_level_and_its_report_names_what_is_missing() {
 
 #[test]
 #[ignore = "thorough"]
-fn every_planted_mistake_is_found_and_explained_in_a_few_lines() {
-    let (Some(python), Some([node, more])) = (python(), example_with_more()) else { return };
+fn a_failure_of_a_steered_run_is_shortened_and_repeated() {
+    let Some(python) = python() else { return };
     let home = Home::new();
-    let read = |path: &Path| fs::read_to_string(path).expect("the example is there");
-    let (source, source_of_more) = (read(&example("raft.py")), read(Path::new(&more)));
-    let in_source = MISTAKES.iter().map(|mistake| (&python, &source, mistake));
-    let mistakes: Vec<(&String, &String, &Mistake)> =
-        in_source.chain(MISTAKES_IN_MORE.iter().map(|mistake| (&node, &source_of_more, mistake))).collect();
-    let (next, found) = (AtomicUsize::new(0), Mutex::new(vec![String::new(); mistakes.len()]));
-    thread::scope(|scope| {
-        for _ in 0..JUDGES {
-            scope.spawn(|| {
-                loop {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    let Some((interpreter, source, mistake)) = mistakes.get(at) else { return };
-                    let says = find(&home, interpreter, source, at, mistake);
-                    found.lock().expect("no holder of this lock panics")[at] = says;
-                }
-            });
-        }
-    });
-    let found = found.into_inner().expect("no holder of this lock panics");
-    let table: String =
-        mistakes.iter().zip(found).map(|((_, _, mistake), says)| format!("| {} | {says} |\n", mistake.what)).collect();
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join(PAGE);
-    let manual = fs::read_to_string(&page).expect("the page is there");
-    let (before, rest) = manual.split_once(HEADINGS).expect("it has the table");
-    let (there, after) = rest.split_at(rest.find("\n\n").map_or(rest.len(), |end| end + 1));
-    if std::env::var_os(REGENERATE).is_some_and(|value| value == "1") {
-        fs::write(&page, format!("{before}{HEADINGS}{table}{after}")).expect("the page can be written");
-    } else {
-        assert!(there == table, "{PAGE} has another table; {REGENERATE}=1 writes this one:\n{table}");
-    }
+    let mistake = RARE_MISTAKES.iter().find(|mistake| mistake.what.ends_with("keeps the results until then"));
+    let file = home.0.path().join("raft.py");
+    fs::write(&file, with_swaps(&example("raft.py"), mistake.expect("it is listed").swaps)).expect("it can be written");
+    let story = home.0.path().join("failure.story");
+    let ran = judge(&home, &["--level", "5", "--seed", "7", "--save", text(&story)], &[&python, text(&file)]);
+    assert!(ran.exit == 5 && ran.stderr.contains("broken: clients hear the truth"), "{ran:?}");
+    assert!(ran.stdout.contains("dropped") && !ran.stdout.contains("more steps"), "the cause is shown: {ran:?}");
+    assert!(ran.stdout.lines().count() + ran.stderr.lines().count() <= LINES_MAX, "{ran:?}");
+    home.ok(&["view", text(&story), "--save", "-"]);
 }
 
-/// The judge's finding for the example with a mistake in it.
-fn find(home: &Home, interpreter: &str, source: &str, at: usize, mistake: &Mistake) -> String {
-    let program = mistake.swaps.iter().fold(source.to_owned(), |program, (sound, wrong)| {
-        assert_eq!(program.matches(sound).count(), 1, "{}: {sound}", mistake.what);
-        program.replace(sound, wrong)
-    });
-    let file = home.0.path().join(format!("mistake-{at}"));
-    fs::write(&file, program).expect("it can be written");
-    let level = mistake.level.to_string();
-    let ran = judge(home, &["--level", &level, "-o", "json"], &[interpreter, text(&file)]);
-    assert_eq!(ran.exit, 5, "{}: {ran:?}", mistake.what);
-    let document: Value = serde_json::from_str(&ran.stdout).expect("one document");
-    let failure = &document["failure"];
-    let story = failure["story"].as_array().map_or(0, Vec::len);
-    let nodes = failure["nodes"].as_array().map_or(0, Vec::len);
-    // Includes the level, the headings, the empty lines, and the error.
-    assert!((1..=LINES_MAX).contains(&(story + nodes + 8)), "{}: {document:#}", mistake.what);
-    format!("{}: {}", failure["promise"].as_str().unwrap_or_default(), failure["what"].as_str().unwrap_or_default())
+/// The program in this file, after these replacements.
+fn with_swaps(file: &Path, swaps: &[(&str, &str)]) -> String {
+    swaps.iter().fold(fs::read_to_string(file).expect("the example is there"), |program, (from, to)| {
+        assert_eq!(program.matches(from).count(), 1, "{from}");
+        program.replace(from, to)
+    })
 }
 
 /// Level 7 is judged only on request. The finished example in Python fails it, because it does not remember which
@@ -173,10 +129,8 @@ fn a_write_that_comes_twice_is_done_once_at_level_7() {
     let twice = judge(&home, &["--level", "7"], &[&python, text(&example("raft.py"))]);
     assert!(twice.exit == 5 && twice.stderr.contains("clients hear the truth"), "{twice:?}");
     assert!(twice.stdout.contains("the answer got lost") && twice.stdout.contains("asked n"), "{twice:?}");
-    let source = fs::read_to_string(example("raft.py")).expect("the example is there");
     let file = home.0.path().join("once.py");
-    fs::write(&file, ONCE.iter().fold(source, |program, (from, to)| program.replace(from, to)))
-        .expect("it can be written");
+    fs::write(&file, with_swaps(&example("raft.py"), &ONCE)).expect("it can be written");
     let once = judge(&home, &["--level", "7"], &[&python, text(&file)]);
     assert_eq!(once.exit, 0, "{once:?}");
 }

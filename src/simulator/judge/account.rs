@@ -11,6 +11,9 @@ const LINES_MAX: usize = 17;
 /// Number of the first lines that are kept of an account that is too long.
 const FIRST_LINES: usize = 7;
 
+/// Number of the last lines that are always kept.
+const LAST_LINES: usize = 4;
+
 /// Time within which nodes that do the same share a line.
 const TOGETHER_MS: u64 = 60;
 
@@ -36,8 +39,11 @@ struct Occurrence {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Happening {
     Did(String),
+    Request(String),
     /// Asked for votes, from one term to another.
     Campaign(u64, u64),
+    /// Asked for votes, and the requests got lost.
+    Unheard,
     Vote {
         candidate: usize,
         term: u64,
@@ -55,6 +61,11 @@ impl Account {
     /// Adds an event; `says` is the whole sentence.
     pub fn happens(&mut self, at_ms: u64, says: String) {
         self.0.push(Occurrence { at_ms, nodes: Vec::new(), what: Happening::Did(says) });
+    }
+
+    /// Adds the request of a client; `says` is the whole sentence.
+    pub fn requests(&mut self, at_ms: u64, says: String) {
+        self.0.push(Occurrence { at_ms, nodes: Vec::new(), what: Happening::Request(says) });
     }
 
     /// Adds an act of a node; `did` continues the sentence after its name.
@@ -79,6 +90,23 @@ impl Account {
             Some(last) => *last = term,
             None => self.0.push(Occurrence { at_ms, nodes: vec![node], what: Happening::Campaign(term, term) }),
         }
+    }
+
+    /// The requests of a node's newest campaign got lost. All such campaigns since the last election share a line.
+    pub fn loses_requests(&mut self, node: usize) {
+        let elected = self.0.iter().rposition(|occurrence| matches!(occurrence.what, Happening::Elected { .. }));
+        let mut recent = elected.unwrap_or_default()..self.0.len();
+        let is_campaign =
+            |at: &usize| self.0[*at].nodes == [node] && matches!(self.0[*at].what, Happening::Campaign(..));
+        let Some(campaign) = recent.clone().find(is_campaign) else { return };
+        let Some(shared) = recent.find(|at| self.0[*at].what == Happening::Unheard) else {
+            self.0[campaign].what = Happening::Unheard;
+            return;
+        };
+        if !self.0[shared].nodes.contains(&node) {
+            self.0[shared].nodes.push(node);
+        }
+        self.0.remove(campaign);
     }
 
     /// Adds an election. It replaces the lines about this campaign and its votes.
@@ -106,25 +134,38 @@ impl Account {
         }
     }
 
-    /// All lines, without the middle of a long account.
+    /// All lines. A long account loses its oldest votes and requests first, and then its middle.
     pub fn lines(&self) -> Vec<Line> {
-        let mut lines: Vec<Line> = self.0.iter().map(Occurrence::line).collect();
-        if lines.len() > LINES_MAX {
-            let left_out = lines.len() - LINES_MAX + 1;
-            let at_ms = lines[FIRST_LINES].at_ms;
-            let gap = Line { at_ms, says: format!("… {left_out} more steps …") };
-            lines.splice(FIRST_LINES..FIRST_LINES + left_out, [gap]);
+        if self.0.len() <= LINES_MAX {
+            return self.0.iter().map(Occurrence::line).collect();
         }
+        let left_out = self.0.len() - LINES_MAX + 1;
+        let routine: Vec<usize> =
+            (0..self.0.len() - LAST_LINES).filter(|at| self.0[*at].is_routine()).take(left_out).collect();
+        let kept = (0..self.0.len()).filter(|at| !routine.contains(at));
+        let mut lines: Vec<Line> = kept.map(|at| self.0[at].line()).collect();
+        let (gap, says) = match left_out - routine.len() {
+            0 => (routine[0]..routine[0], format!("… {left_out} votes and requests are left out from here on …")),
+            more => (FIRST_LINES..FIRST_LINES + more, format!("… {left_out} more steps …")),
+        };
+        let at_ms = lines[gap.start].at_ms;
+        lines.splice(gap, [Line { at_ms, says }]);
         lines
     }
 }
 
 impl Occurrence {
+    /// Whether other lines show its outcome: a leader, or a stored entry.
+    fn is_routine(&self) -> bool {
+        !matches!(self.what, Happening::Did(_) | Happening::Elected { .. })
+    }
+
     fn line(&self) -> Line {
         let did = match &self.what {
-            Happening::Did(did) => did.clone(),
+            Happening::Did(did) | Happening::Request(did) => did.clone(),
             Happening::Campaign(first, last) if first == last => format!("asked for votes in term {first}"),
             Happening::Campaign(first, last) => format!("asked for votes in each term from {first} to {last}"),
+            Happening::Unheard => "asked for votes, and the requests got lost".to_owned(),
             Happening::Vote { candidate, term } => format!("voted for {} in term {term}", name(*candidate)),
             Happening::Elected { term, votes } => {
                 format!(
@@ -166,6 +207,18 @@ mod tests {
             says(&account),
             ["n1 became leader of term 1 with the votes of n2 and n3", "n1 and n3 stored entry 1"]
         );
+    }
+
+    #[test]
+    fn a_long_account_loses_its_requests_before_its_middle() {
+        let mut account = Account::default();
+        for at in 0..12 {
+            account.requests(at, "asked".into());
+            account.does(at, 0, format!("dropped entry {at}"));
+        }
+        let lines = says(&account);
+        assert_eq!(lines[0], "… 8 votes and requests are left out from here on …");
+        assert_eq!((lines.len(), lines.iter().filter(|line| line.contains("dropped")).count()), (LINES_MAX, 12));
     }
 
     #[test]

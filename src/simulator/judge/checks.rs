@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::evidence::vote_is_deserved;
 use super::protocol::{self, Entry, Message, Role, Stored, described};
 use super::{name, names};
 
@@ -96,6 +97,10 @@ pub(super) struct Member {
     /// The leader from which it got a message last, or the node itself if it leads.
     pub leader: Option<usize>,
     pub wake_at: Option<u64>,
+    /// The length of its log when it last led, since it started.
+    pub led_up_to: Option<u64>,
+    /// The keys of the writes that it has dropped since it started, until they are read back.
+    pub dropped_keys: BTreeSet<&'static str>,
 }
 
 impl Member {
@@ -110,6 +115,11 @@ impl Member {
 
     pub fn last(&self) -> u64 {
         self.stored.log.len() as u64
+    }
+
+    /// Term and index of the last entry. The greater pair belongs to the more up-to-date log (§5.4.1).
+    pub fn log_end(&self) -> (u64, u64) {
+        (self.term_at(self.last()), self.last())
     }
 }
 
@@ -202,6 +212,19 @@ impl Checks {
 
     pub fn has_voted(&self, voter: usize, term: u64) -> bool {
         self.votes.contains_key(&(voter, term))
+    }
+
+    pub fn leader_of(&self, term: u64) -> Option<usize> {
+        self.leaders.get(&term).copied()
+    }
+
+    /// A vote stays stored until its term ends.
+    pub fn keeps_vote(&self, member: &Member, at: usize) -> Checked {
+        let term = member.stored.current_term;
+        let Some(candidate) = self.votes.get(&(at, term)).filter(|candidate| **candidate != at) else { return Ok(()) };
+        hold(member.stored.voted_for.is_some(), Promise::OneVote, || {
+            format!("{} stores that it has not voted in term {term}, and has voted for {}", name(at), name(*candidate))
+        })
     }
 
     /// A node gives its vote, possibly to itself.
@@ -317,7 +340,9 @@ impl Checks {
             }
             let index = place as u64 + 1;
             let holders = holders(members, index, &committed.entry);
-            hold(has_majority(holders.iter().copied(), &voters), Promise::CommittedKept, || {
+            // Only a leader of a term before the commit can lack the entry, and overwrite it on a minority.
+            let may_be_overwritten = before.current_term < committed.commit_term;
+            hold(may_be_overwritten && has_majority(holders.iter().copied(), &voters), Promise::CommittedKept, || {
                 let (left, entry) = (only(&holders, "nobody"), entry(index, &committed.entry));
                 format!("{} drops {entry}, which is committed; {left} it now", name(at))
             })?;
@@ -395,11 +420,18 @@ impl Checks {
                     format!("{it} votes in term {term} for {}, which has asked in term {asked}", name(to))
                 })?;
                 self.votes(at, term, to)?;
+                // A leader of this term may have changed the log with which the candidate asked.
+                if self.leader_of(term).is_none() {
+                    vote_is_deserved(members, at, to)?;
+                }
                 hold(stored.voted_for == Some(name(to)), Promise::StableStorage, || {
                     format!("{it} votes for {} in term {term}, and has not stored that", name(to))
                 })
             }
-            Message::AppendEntries { .. } => self.leads(members, at, term),
+            Message::AppendEntries { prev_log_index, entries, .. } => {
+                self.sends_up_to(to, prev_log_index.saturating_add(entries.len() as u64));
+                self.leads(members, at, term)
+            }
             Message::AppendEntriesReply { success: true, match_index, .. } => {
                 hold(*match_index <= member.last(), Promise::StableStorage, || {
                     format!("{it} says that it has entry {match_index}, and has stored {}", count(member.last()))
@@ -433,10 +465,15 @@ impl Checks {
         }
     }
 
+    /// A follower gets entries up to `last`, so its confirmations of earlier ones no longer count against the leader.
+    fn sends_up_to(&mut self, to: usize, last: u64) {
+        self.confirmations.retain(|(follower, _, index), _| *follower != to || *index >= last);
+    }
+
     /// Notes a refusal without a reason. A node that has heard a leader of the term may refuse (§6).
     fn refuses_vote(&mut self, member: &Member, at: usize, heard: Option<&Message>) {
         let Some(Message::RequestVote { term, candidate_id, last_log_index, last_log_term }) = heard else { return };
-        let own = (member.term_at(member.last()), member.last());
+        let own = member.log_end();
         let is_behind = (*last_log_term, *last_log_index) < own;
         let is_late = *term < member.stored.current_term;
         if !is_behind && !is_late && member.leader.is_none() && !self.has_voted(at, *term) {
@@ -473,7 +510,10 @@ impl Checks {
                 "{it} refuses what {leader} has after entry {before} of term {prev_log_term}, and has stored that entry"
             ),
         })?;
-        self.refused.insert(at, (*term, *prev_log_index));
+        if self.refused.insert(at, (*term, *prev_log_index)).is_some_and(|(_, before)| before > *prev_log_index) {
+            // The leader does go back, however many of its messages are in flight.
+            self.refusals.retain(|(follower, _, _), _| *follower != at);
+        }
         let refusals = self.refusals.get(&(at, *term, *prev_log_index)).copied().unwrap_or_default();
         hold(refusals < REFUSALS_MAX, Promise::Progress, || {
             let who = if members[to].last() < *prev_log_index { "which neither of them has" } else { "which it lacks" };
@@ -486,7 +526,14 @@ impl Checks {
 
 /// A node that agrees to entries has them, and the one before them.
 fn agrees(member: &Member, it: &str, to: usize, heard: &Message) -> Checked {
-    let Message::AppendEntries { prev_log_index, prev_log_term, entries, .. } = heard else { return Ok(()) };
+    let Message::AppendEntries { term, prev_log_index, prev_log_term, entries, .. } = heard else { return Ok(()) };
+    hold(*term >= member.stored.current_term, Promise::NewestTerm, || {
+        format!(
+            "{it} is in term {}, and agrees to what {} has sent in term {term}",
+            member.stored.current_term,
+            name(to)
+        )
+    })?;
     hold(member.term_at(*prev_log_index) == *prev_log_term, Promise::LogMatching, || {
         let own = member.term_at(*prev_log_index);
         let own = if own == 0 { "it has none there".to_owned() } else { format!("its own is of term {own}") };
@@ -661,7 +708,7 @@ mod tests {
 
     #[test]
     fn a_node_stores_its_term_vote_and_entries_before_it_answers() {
-        let (mut checks, mut members) = (Checks::default(), members(&[&[1], &[], &[]]));
+        let (mut checks, mut members) = (Checks::default(), members(&[&[1], &[1], &[]]));
         let vote = Message::RequestVoteReply { term: 1, vote_granted: true };
         assert!(broken(checks.says(&members, 0, 1, &vote, None)).1.contains("has not stored that"));
         members[0].stored.voted_for = Some("n2".into());

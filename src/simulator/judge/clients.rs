@@ -11,7 +11,7 @@ use super::protocol::{Command, described};
 use super::{name, names};
 
 /// The keys that clients write and read; short runs need only the first one.
-pub(super) const KEYS: [&str; 2] = ["x", "y"];
+pub(super) const KEYS: [&str; 4] = ["x", "y", "z", "w"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Op {
@@ -90,9 +90,15 @@ impl Clients {
     /// The oldest write without an answer, sent again to this node with the same id.
     pub fn ask_again(&mut self, node: usize) -> Option<Command> {
         let is_lost = |request: &Request| request.state == RequestState::Lost && matches!(request.op, Op::Put(_));
-        let (id, request) = self.requests.iter_mut().find(|(_, request)| is_lost(request))?;
+        let (id, _) = self.requests.iter().find(|(_, request)| is_lost(request))?;
+        self.repeat(*id, node)
+    }
+
+    /// The request with this id, sent again to this node.
+    pub fn repeat(&mut self, id: u64, node: usize) -> Option<Command> {
+        let request = self.requests.get_mut(&id)?;
         (request.node, request.state, request.is_repeated) = (node, RequestState::Open, true);
-        Some(command(*id, request.op))
+        Some(command(id, request.op))
     }
 
     /// The number of the next request.
@@ -212,6 +218,11 @@ fn find_write(checks: &Checks, key: &str, id: Option<u64>) -> Option<u64> {
         id.is_some() && id_of(command) == id && command.get("value").is_some() && command["key"] == key
     };
     checks.entries().find(|(_, entry)| is_it(&entry.command)).map(|(index, _)| index)
+}
+
+/// The key that a command writes.
+pub(super) fn written_key(command: &Value) -> Option<&'static str> {
+    KEYS.into_iter().find(|key| command["op"] == "put" && command["key"] == *key)
 }
 
 fn id_of(command: &Value) -> Option<u64> {

@@ -6,6 +6,9 @@
 //! every line of a node, `clients` the answers. `account` describes a run in sentences, `recording` turns it into a
 //! story for `raftctl view`, and `shrink` shortens a failure.
 //!
+//! Three modules look for mistakes that need a rare order of events. `terms` draws plans with many leaders, `steering`
+//! makes their choices from the state of the nodes, and `evidence` reports a wrong decision before it does harm.
+//!
 //! Everything here is pure: the same program in the same plan gives the same run. A caller that can start processes
 //! implements [`Programs`].
 //!
@@ -14,13 +17,16 @@
 mod account;
 mod checks;
 mod clients;
+mod evidence;
 pub mod hints;
 mod network;
 mod plan;
 mod protocol;
 mod recording;
 mod shrink;
+mod steering;
 mod steps;
+mod terms;
 mod world;
 
 pub use account::Line;

@@ -5,6 +5,8 @@
 //! for one hazard, the others are random.
 
 use super::clients::{KEYS, Op};
+use super::terms;
+use super::terms::Pace::{Hasty, Steady};
 use crate::sim::rng::SeededRng;
 
 /// Subject of each level.
@@ -25,9 +27,9 @@ pub const BONUS: [&str; 4] = [
     "members that come and go",
 ];
 
-const REPEATS: usize = 7;
-const SNAPSHOTS: usize = 8;
-const READS: usize = 9;
+pub(super) const REPEATS: usize = 7;
+pub(super) const SNAPSHOTS: usize = 8;
+pub(super) const READS: usize = 9;
 const MEMBERS: usize = 10;
 
 /// Maximum number of nodes of a run.
@@ -47,6 +49,7 @@ pub fn title(level: usize) -> &'static str {
 /// Numbers of the random streams that are drawn from a seed, one for each purpose.
 const PURPOSE_PLAN: u64 = 21;
 const PURPOSE_TIMEOUTS: u64 = 22;
+const PURPOSE_TERMS: u64 = 24;
 
 /// One run, before it begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +71,24 @@ pub(super) enum PlanStep {
     AwaitVote,
     /// Wait until no client waits for an answer of a node in the majority.
     AwaitAnswers,
+    /// Wait until a node asks for votes, and its requests can arrive.
+    AwaitCandidate,
+    /// Lose all vote requests until two candidates have the same term.
+    AwaitRivals,
+    /// Wait until one more entry is committed.
+    AwaitCommit,
+    /// Wait until all nodes that this one reaches have its last entry.
+    AwaitCopies(Who),
+    /// Lose the vote requests of all nodes but one, until `RequireLeader` ends.
+    Favour(Successor),
+    /// Wait for a leader. If none comes, a connected majority must recover without the other nodes.
+    RequireLeader,
+    /// Deliver old messages of one kind to this node again.
+    Replay(Who, MessageKind, Sent),
+    /// Read the keys that this node most likely has wrong.
+    ReadBack(Who),
+    /// Let all clients stop waiting, so that they can ask again.
+    GiveUp,
     Ask(Who, Op),
     /// Make one more node a member.
     Add,
@@ -123,6 +144,26 @@ pub(super) enum Who {
     Isolated,
     /// The node that has voted last.
     Voter,
+    /// The candidate of the newest term.
+    Candidate,
+    /// The node with this number, whatever its role.
+    Node(usize),
+}
+
+/// The next leader, among the nodes that can win.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Successor {
+    /// A node that has dropped entries or has led before, and may remember something that is no longer true.
+    Former,
+    /// The node with the oldest log, which overwrites the most.
+    Behind,
+}
+
+/// When a message was sent, compared with the term of its receiver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sent {
+    ThisTerm,
+    EarlierTerm,
 }
 
 /// A fault of nodes that are a minority.
@@ -143,6 +184,10 @@ pub(super) enum MessageKind {
     Vote,
     /// With at least one entry.
     Entries,
+    /// Entries that replace some of those of their receiver.
+    Repair,
+    Heartbeat,
+    Snapshot,
     Acknowledgement,
     /// The answer of a follower that does not take the entries.
     Refusal,
@@ -170,14 +215,41 @@ use PlanStep::{
 use Who::{Follower, Isolated, Leader, Voter};
 
 /// Requests in plans that are made for a hazard.
-const PUT: Op = Op::Put(KEYS[0]);
-const GET: Op = Op::Get(KEYS[0]);
+pub(super) const PUT: Op = Op::Put(KEYS[0]);
+pub(super) const GET: Op = Op::Get(KEYS[0]);
 
-/// Maximum number of commands of a long run.
-const COMMANDS_MAX: u64 = 150;
+/// Maximum number of commands of a long run. Its cost grows with their square, because `store` has the whole log.
+const COMMANDS_MAX: u64 = 40;
+
+/// The same for the few runs that need a long log, or time for several changes of the members.
+const COMMANDS_MAX_RARELY: u64 = 150;
+
+/// The first seed with steered plans. The seeds before it find the simple mistakes, with simpler stories.
+const FIRST_STEERED_SEED: u64 = 7;
 
 impl Plan {
-    /// The plan of a seed; the first seeds of a level have the plans that are made for a hazard.
+    /// All plans of a seed: that of [`Plan::of`], and then those that steer by the state of the nodes.
+    pub fn all(level: usize, seed: u64) -> Vec<Plan> {
+        let kinds = match level {
+            _ if seed < FIRST_STEERED_SEED => vec![],
+            1 | 2 | MEMBERS => vec![],
+            3 => vec![(3, Steady)],
+            5 => [[(3, Steady); 3], [(3, Hasty); 3]].concat(),
+            6 => vec![(5, Steady); 5],
+            READS => vec![(3, Steady), (3, Steady), (5, Steady)],
+            _ => vec![(3, Steady); 2],
+        };
+        let mut rng = SeededRng::stream(seed, PURPOSE_TERMS + 100 * level as u64);
+        let steered = kinds.into_iter().map(|(nodes, pace)| Plan {
+            level,
+            seed,
+            nodes,
+            steps: terms::steps(level, nodes, pace, &mut rng),
+        });
+        [Plan::of(level, seed)].into_iter().chain(steered).collect()
+    }
+
+    /// The first plan of a seed; the first seeds of a level have the plans that are made for a hazard.
     pub fn of(level: usize, seed: u64) -> Plan {
         let mut rng = SeededRng::stream(seed, PURPOSE_PLAN + 100 * level as u64);
         let hazards = match level {
@@ -195,7 +267,7 @@ impl Plan {
         let case = usize::try_from(seed.saturating_sub(1)).ok().and_then(|at| hazards.into_iter().nth(at));
         let is_long = level >= 2 && seed.is_multiple_of(2);
         let (nodes, steps) =
-            case.unwrap_or_else(|| if is_long { long_run(level, &mut rng) } else { random_run(level, &mut rng) });
+            case.unwrap_or_else(|| if is_long { long_run(level, seed, &mut rng) } else { random_run(level, &mut rng) });
         Plan { level, seed, nodes, steps }
     }
 
@@ -217,6 +289,11 @@ impl Plan {
     /// Number of initial members; none if the members never change.
     pub(super) fn initial_members(&self) -> Option<usize> {
         (self.level == MEMBERS).then_some(MEMBERS_MIN)
+    }
+
+    /// Whether a client repeats a write with the same id.
+    pub(super) fn repeats_ids(&self) -> bool {
+        self.level == REPEATS
     }
 
     /// Whether nodes must answer reads without a new entry in the log.
@@ -469,9 +546,11 @@ fn second_terms(rng: &mut SeededRng) -> Vec<NodesAndSteps> {
             steps.extend([Ask(Isolated, PUT), Wait(15)]);
         }
         steps.extend([Hurry(Isolated), AwaitLeader, Ask(Leader, PUT), AwaitAnswers, Heal, Wait(200), Crash(Leader)]);
-        steps.extend([AwaitLeader, Wait(if is_heard_again { 28 } else { 0 })]);
+        // A reply of that follower in the new term could correct the leader, so the cut keeps most nodes away.
+        let (pause, leader) = if is_heard_again { (Wait(28), Leader) } else { (CutOffMinority(Leader), Isolated) };
+        steps.extend([AwaitLeader, pause]);
         steps.push(Catch { kind: Entries, count: rng.between(1, 3) as usize, fate: Lost });
-        steps.extend([Ask(Leader, PUT), Ask(Leader, PUT), Wait(60)]);
+        steps.extend([Ask(leader, PUT), Ask(leader, PUT), Wait(250)]);
         (5, steps)
     };
     [false, true, false, true, false, true].map(&mut case).into()
@@ -617,14 +696,16 @@ fn random_run(level: usize, rng: &mut SeededRng) -> NodesAndSteps {
     (nodes, steps)
 }
 
-/// Many commands on all keys, a third of them reads and some at nodes that do not lead, with frequent faults. At the
+/// Many commands on two keys, a third of them reads and some at nodes that do not lead, with frequent faults. At the
 /// end, a minority stays faulty from level 3 on, and the others must go on.
-fn long_run(level: usize, rng: &mut SeededRng) -> NodesAndSteps {
+fn long_run(level: usize, seed: u64, rng: &mut SeededRng) -> NodesAndSteps {
     let nodes = if level >= 6 || rng.below(3) == 0 { 5 } else { 3 };
     let changes = [Add, Add, Remove(Leader), Remove(Follower)];
-    let (commands, mut steps) = (rng.between(COMMANDS_MAX / 2, COMMANDS_MAX), vec![AwaitLeader]);
+    let is_longest = level == MEMBERS || level == 5 && seed.is_multiple_of(12);
+    let commands_max = if is_longest { COMMANDS_MAX_RARELY } else { COMMANDS_MAX };
+    let (commands, mut steps) = (rng.between(commands_max / 2, commands_max), vec![AwaitLeader]);
     for _ in 0..commands {
-        let key = *rng.pick(&KEYS);
+        let key = *rng.pick(&KEYS[..2]);
         let op = if rng.below(3) == 0 { Op::Get(key) } else { Op::Put(key) };
         let who = match rng.below(8) {
             0 => Follower,
@@ -707,7 +788,8 @@ mod tests {
         for level in 1..=LEVELS.len() + BONUS.len() {
             for seed in 1..20 {
                 let plan = Plan::of(level, seed);
-                assert_eq!(plan, Plan::of(level, seed));
+                assert_eq!(plan, Plan::all(level, seed)[0]);
+                assert_eq!(Plan::all(level, seed), Plan::all(level, seed));
                 assert!(plan.nodes % 2 == 1 && plan.steps.len() <= 700, "{plan:?}");
             }
         }

@@ -290,7 +290,7 @@ fn read_reply(fields: Map<String, Value>, at: usize, count: usize) -> Result<Nod
 }
 
 fn read_as<T: serde::de::DeserializeOwned>(kind: &str, fields: Map<String, Value>) -> Result<T, Complaint> {
-    serde_json::from_value(Value::Object(fields.clone())).map_err(|_| {
+    T::deserialize(&fields).map_err(|_| {
         let fault = fault_in::<T>(&fields, Some("type"));
         complain(format!("a `{kind}` that cannot be read: {fault}"), "docs/learn/judge.md lists its fields")
     })

@@ -34,6 +34,7 @@ pub fn shrink<F>(
             let promise = |report: &Report| report.broken.as_ref().map(|broken| broken.promise);
             if promise(&found) == promise(&shortest) && found.lines.len() <= shortest.lines.len() {
                 (best, shortest, is_shorter) = (fewer, found, !removed.is_empty());
+                best.steps.truncate(shortest.taken);
             } else {
                 from += size;
             }

@@ -4,14 +4,21 @@
 use std::collections::BTreeSet;
 
 use super::checks::{Broken, Promise, has_majority};
-use super::clients::{KEYS, Op, places_in};
-use super::plan::{MEMBERS_MIN, Minority, PlanStep, Who};
+use super::clients::{Op, places_in};
+use super::network::Campaigns;
+use super::plan::{GET, MEMBERS_MIN, Minority, PUT, PlanStep, Who};
 use super::protocol::{Role, members};
 use super::world::{End, JudgedCluster};
 use super::{Programs, name, names};
 
 /// Time until the nodes must have recovered.
 const SETTLE_MS: u64 = 5_000;
+
+/// The same while a follower is catching up. A correct leader may send only one entry with each heartbeat.
+const SETTLE_MS_MAX: u64 = 60_000;
+
+/// Time without progress after which a follower no longer counts as catching up.
+const STALL_MS: u64 = 2_000;
 
 /// Time for which a leader must keep its leadership in a quiet network.
 const STAY_MS: u64 = 700;
@@ -28,10 +35,12 @@ struct Settling {
     since: u64,
     /// The last request of a client, and its time.
     asked: Option<(u64, u64)>,
-    /// Whether the last request was a read. Only the level about reads sends one, after the write.
-    has_read: bool,
+    /// Number of requests that were answered.
+    answers: usize,
     /// The entry that all nodes have to commit. Set when the client has its last answer.
     goal: Option<u64>,
+    /// The term of the last leader.
+    term: u64,
     /// The leader that all other nodes follow, and the time since which they do.
     leads: Option<(usize, u64)>,
 }
@@ -50,10 +59,11 @@ impl<P: Programs> JudgedCluster<'_, P> {
             self.taken = at + 1;
             self.take(step)?;
             let until = self.now + timeout(step);
-            while self.now < until && !self.is_reached(step) {
+            let committed = self.checks.committed();
+            while self.now < until && !self.is_reached(step, committed) {
                 self.pass_time(until)?;
             }
-            self.end_removed();
+            self.finish(step)?;
         }
         self.end()
     }
@@ -67,9 +77,12 @@ impl<P: Programs> JudgedCluster<'_, P> {
             }
             Who::Isolated => {
                 let isolated = || self.network.isolated.iter().copied().filter(|at| self.members[*at].is_up);
-                isolated().find(|at| self.members[*at].role == Role::Leader).or_else(|| isolated().next())
+                let leaders = isolated().filter(|at| self.members[*at].role == Role::Leader);
+                leaders.max_by_key(|at| self.members[*at].stored.current_term).or_else(|| isolated().next())
             }
             Who::Voter => self.voter,
+            Who::Candidate => self.candidate(),
+            Who::Node(at) => Some(at),
         }
     }
 
@@ -77,13 +90,13 @@ impl<P: Programs> JudgedCluster<'_, P> {
         self.checks.current_voters(self.members.len())
     }
 
-    fn is_there(&self, at: usize) -> bool {
+    pub fn is_there(&self, at: usize) -> bool {
         let is_voter = self.plan.initial_members().is_none() || self.voters().contains(&at);
         is_voter && self.members[at].is_up && !self.network.isolated.contains(&at) && self.network.unheard != Some(at)
     }
 
     /// The leader of a majority that it can reach and in which no node has a later term.
-    fn leader(&self) -> Option<usize> {
+    pub fn leader(&self) -> Option<usize> {
         let there: Vec<usize> = (0..self.members.len()).filter(|at| self.is_there(*at)).collect();
         let term = |at: &usize| self.members[*at].stored.current_term;
         let newest = there.iter().map(term).max().filter(|_| has_majority(there.iter().copied(), &self.voters()))?;
@@ -93,7 +106,22 @@ impl<P: Programs> JudgedCluster<'_, P> {
     fn take(&mut self, step: &PlanStep) -> Result<(), End<P::Fault>> {
         let now = self.now;
         match step {
-            PlanStep::Wait(_) | PlanStep::AwaitLeader | PlanStep::AwaitVote | PlanStep::AwaitAnswers => {}
+            PlanStep::Wait(_)
+            | PlanStep::AwaitLeader
+            | PlanStep::AwaitVote
+            | PlanStep::AwaitAnswers
+            | PlanStep::AwaitCandidate
+            | PlanStep::AwaitCommit
+            | PlanStep::AwaitCopies(_)
+            | PlanStep::RequireLeader => {}
+            PlanStep::AwaitRivals => {
+                self.voter = None;
+                self.network.campaigns = Campaigns::Nobody;
+            }
+            PlanStep::Favour(successor) => self.favour(*successor),
+            PlanStep::Replay(who, kind, sent) => self.find(*who).map_or(Ok(()), |at| self.replay(at, *kind, *sent))?,
+            PlanStep::ReadBack(who) => self.find(*who).map_or(Ok(()), |at| self.read_back(at))?,
+            PlanStep::GiveUp => (0..self.members.len()).for_each(|at| self.clients.lose(at)),
             PlanStep::Ask(who, op) => {
                 if let Some(at) = self.find(*who) {
                     self.tell_of_client(at, *op);
@@ -104,8 +132,10 @@ impl<P: Programs> JudgedCluster<'_, P> {
             PlanStep::Remove(who) => self.remove_member(*who)?,
             PlanStep::LoseAnswer => self.clients.lose_answer(),
             PlanStep::AskAgain(who) => {
-                if let Some(at) = self.find(*who) {
-                    self.ask_again(at)?;
+                if let Some(at) = self.find(*who)
+                    && let Some(command) = self.clients.ask_again(at)
+                {
+                    self.ask_again(at, &command)?;
                 }
             }
             PlanStep::Crash(who) => {
@@ -117,26 +147,9 @@ impl<P: Programs> JudgedCluster<'_, P> {
             PlanStep::CrashStoring(who) => self.next_to_crash = self.find(*who),
             PlanStep::CrashAll => (0..self.members.len()).for_each(|at| self.crashes(at, "crashed")),
             PlanStep::Start => self.start_all()?,
-            PlanStep::Restart(who) => {
-                if let Some(at) = self.find(*who) {
-                    self.crash(at);
-                    self.account.does(now, at, "crashed, and started again at once".into());
-                    self.fault(Some(at), "kill", "crashed, and started again");
-                    self.start(at)?;
-                }
-            }
-            PlanStep::CutOff(who) => {
-                if let Some(at) = self.find(*who) {
-                    self.cut_off(BTreeSet::from([at]));
-                }
-            }
-            PlanStep::CutOffMinority(who) => {
-                if let Some(at) = self.find(*who) {
-                    let others = self.some_nodes().into_iter().filter(|other| *other != at);
-                    let count = self.minority();
-                    self.cut_off([at].into_iter().chain(others).take(count).collect());
-                }
-            }
+            PlanStep::Restart(who) => self.find(*who).map_or(Ok(()), |at| self.restart(at))?,
+            PlanStep::CutOff(who) => self.cut_off_group(*who, 1),
+            PlanStep::CutOffMinority(who) => self.cut_off_group(*who, self.minority()),
             PlanStep::Silence(who) => {
                 if let Some(at) = self.find(*who) {
                     self.silence(at);
@@ -158,23 +171,63 @@ impl<P: Programs> JudgedCluster<'_, P> {
         Ok(())
     }
 
-    /// Whether the cluster has reached the state for which a step waits.
-    fn is_reached(&self, step: &PlanStep) -> bool {
+    fn restart(&mut self, at: usize) -> Result<(), End<P::Fault>> {
+        self.crash(at);
+        self.account.does(self.now, at, "crashed, and started again at once".into());
+        self.fault(Some(at), "kill", "crashed, and started again");
+        self.start(at)
+    }
+
+    /// Cuts off `count` nodes together, this one among them.
+    fn cut_off_group(&mut self, who: Who, count: usize) {
+        if let Some(at) = self.find(who) {
+            let others = self.some_nodes().into_iter().filter(|other| *other != at);
+            self.cut_off([at].into_iter().chain(others).take(count).collect());
+        }
+    }
+
+    /// Ends a step that has waited.
+    fn finish(&mut self, step: &PlanStep) -> Result<(), End<P::Fault>> {
+        self.end_removed();
+        if matches!(step, PlanStep::AwaitRivals | PlanStep::RequireLeader) {
+            self.network.campaigns = Campaigns::All;
+        }
+        if *step != PlanStep::RequireLeader || self.leader().is_some() {
+            return Ok(());
+        }
+        // These nodes may be unable to agree on a leader. The return of the others would hide that.
+        let there: Vec<usize> = (0..self.members.len()).filter(|at| self.is_there(*at)).collect();
+        if !has_majority(there.iter().copied(), &self.voters()) {
+            return Ok(());
+        }
+        self.network.calm();
+        self.next_to_crash = None;
+        self.settle(&format!("{} reach each other", names(there)))
+    }
+
+    /// Whether the cluster has reached the state for which a step waits. `committed` is the commit index at its start.
+    fn is_reached(&self, step: &PlanStep, committed: u64) -> bool {
         match step {
-            PlanStep::AwaitLeader => self.leader().is_some(),
+            PlanStep::AwaitLeader | PlanStep::RequireLeader => self.leader().is_some(),
+            PlanStep::AwaitCandidate => self.candidate().is_some() || self.leader().is_some(),
+            PlanStep::AwaitRivals => self.has_rivals() || self.leader().is_some(),
+            PlanStep::AwaitCommit => {
+                self.checks.committed() > committed || !self.clients.wait_for(|at| self.is_there(at))
+            }
+            PlanStep::AwaitCopies(who) => self.find(*who).is_none_or(|at| self.is_copied(at)),
             PlanStep::AwaitVote => self.voter.is_some(),
             PlanStep::AwaitAnswers => !self.clients.wait_for(|at| self.is_there(at)),
             _ => false,
         }
     }
 
-    fn tell_of_client(&mut self, at: usize, op: Op) {
+    pub fn tell_of_client(&mut self, at: usize, op: Op) {
         let says = match op {
             Op::Put(key) => format!("a client asked {} to write {key}={}", name(at), self.clients.next()),
             Op::Get(key) => format!("a client asked {} for {key}", name(at)),
             Op::Members(places) => format!("{} was asked for the members {}", name(at), names(places_in(places))),
         };
-        self.account.happens(self.now, says);
+        self.account.requests(self.now, says);
     }
 
     fn add_member(&mut self) -> Result<(), End<P::Fault>> {
@@ -240,7 +293,7 @@ impl<P: Programs> JudgedCluster<'_, P> {
     }
 
     /// All voters in a random order, which depends on the seed and the newest term.
-    fn some_nodes(&self) -> Vec<usize> {
+    pub fn some_nodes(&self) -> Vec<usize> {
         let term = self.members.iter().map(|member| member.stored.current_term).max().unwrap_or_default();
         let mut all: Vec<usize> = self.voters().into_iter().collect();
         all.sort_by_key(|at| self.plan.rank(*at, term));
@@ -325,6 +378,10 @@ impl<P: Programs> JudgedCluster<'_, P> {
     /// Ends all faults, and waits until the cluster has recovered.
     fn end(&mut self) -> Result<(), End<P::Fault>> {
         self.mend()?;
+        if self.plan.repeats_ids() {
+            // A repeated write needs an answer, too.
+            self.clients.lose_answer();
+        }
         self.settle("everything works")
     }
 
@@ -333,8 +390,9 @@ impl<P: Programs> JudgedCluster<'_, P> {
         let mut settling = Settling { since: self.now, ..Settling::default() };
         while !self.update_settling(&mut settling)? {
             self.end_removed();
-            if self.now >= settling.since + SETTLE_MS {
-                let says = format!("{SETTLE_MS} ms after {since}, {}", self.what_is_missing(&settling));
+            let limit = (self.catching_up_at + STALL_MS).saturating_sub(settling.since).clamp(SETTLE_MS, SETTLE_MS_MAX);
+            if self.now >= settling.since + limit {
+                let says = format!("{limit} ms after {since}, {}", self.what_is_missing(&settling));
                 return Err(Broken { promise: Promise::Progress, says }.into());
             }
             self.pass_time(self.now + LOOK_MS)?;
@@ -361,29 +419,57 @@ impl<P: Programs> JudgedCluster<'_, P> {
             settling.leads = all_follow.then_some((leader, since));
             return Ok(all_follow && self.now >= since + STAY_MS);
         }
-        if let Some(goal) = settling.goal {
-            return Ok((0..self.members.len()).all(|at| !self.is_there(at) || self.members[at].commit >= goal));
+        if settling.term != term && settling.answers > 0 {
+            // Without a no-op entry, a new leader needs another write to learn what is committed.
+            *settling = Settling { since: settling.since, ..Settling::default() };
         }
+        settling.term = term;
+        if let Some(goal) = settling.goal {
+            return Ok(!self.owes_answer(leader)
+                && (0..self.members.len()).all(|at| !self.is_there(at) || self.members[at].commit >= goal));
+        }
+        self.probe(settling, leader)?;
+        Ok(false)
+    }
+
+    /// The requests that a cluster must answer, one after the other, to count as recovered.
+    fn probes(&self) -> &'static [Op] {
+        // A read that writes nothing must not have to wait for the write of another client (§8).
+        if self.plan.reads_without_entry() { &[GET, PUT, GET] } else { &[PUT, GET] }
+    }
+
+    /// Sends the leader the next of these requests, or repeats one that had no answer.
+    fn probe(&mut self, settling: &mut Settling, leader: usize) -> Result<(), End<P::Fault>> {
+        if settling.asked.take_if(|(id, _)| self.clients.is_answered(*id)).is_some() {
+            settling.answers += 1;
+        }
+        let Some(&op) = self.probes().get(settling.answers) else {
+            settling.goal = Some(self.checks.committed());
+            return Ok(());
+        };
         match settling.asked {
-            Some((id, _)) if self.clients.is_answered(id) => {
-                if self.plan.reads_without_entry() && !settling.has_read {
-                    self.tell_of_client(leader, Op::Get(KEYS[0]));
-                    settling.has_read = true;
-                    settling.asked = Some((self.ask(leader, Op::Get(KEYS[0]))?, self.now));
-                } else {
-                    settling.goal = Some(self.checks.committed());
+            Some((id, since)) if self.clients.is_open(id) && self.now < since + ASK_AGAIN_MS => {}
+            Some((id, since)) if self.plan.repeats_ids() && op == PUT => {
+                if self.now >= since + LOOK_MS
+                    && let Some(command) = self.clients.repeat(id, leader)
+                {
+                    settling.asked = Some((id, self.now));
+                    self.ask_again(leader, &command)?;
                 }
             }
-            Some((id, since)) if self.clients.is_open(id) && self.now < since + ASK_AGAIN_MS => {}
             asked => {
                 if asked.is_none() {
-                    self.tell_of_client(leader, Op::Put(KEYS[0]));
+                    self.tell_of_client(leader, op);
                 }
-                let op = if settling.has_read { Op::Get(KEYS[0]) } else { Op::Put(KEYS[0]) };
                 settling.asked = Some((self.ask(leader, op)?, self.now));
             }
         }
-        Ok(false)
+        Ok(())
+    }
+
+    /// Whether a client still waits for the leader, although no fault has ever happened.
+    fn owes_answer(&self, leader: usize) -> bool {
+        self.plan.is_quiet() && self.clients.wait_for(|at| at == leader)
     }
 
     /// Describes what keeps the cluster from having recovered.
@@ -402,16 +488,21 @@ impl<P: Programs> JudgedCluster<'_, P> {
                     None => format!("nodes have asked for votes {count} times"),
                 },
             };
-            return format!("nobody leads: {why}");
+            let timer =
+                self.postponer.map(|at| format!("; {} restarts its election timer when it refuses a vote", name(at)));
+            return format!("nobody leads: {why}{}", timer.unwrap_or_default());
         };
         let it = name(leader);
         let Some(goal) = settling.goal else {
             return match settling.asked {
                 None => format!("{it} leads, and not all others follow it"),
-                Some(_) if settling.has_read => format!("{it} leads, and answers no read"),
+                Some(_) if self.probes()[settling.answers] == GET => format!("{it} leads, and answers no read"),
                 Some(_) => format!("{it} leads, and answers no write{}", self.uncommitted(leader)),
             };
         };
+        if self.owes_answer(leader) {
+            return format!("{it} leads, and has answered later commands but not an earlier one");
+        }
         let behind = (0..self.members.len())
             .find(|at| self.is_there(*at) && self.members[*at].commit < goal)
             .unwrap_or_default();
@@ -442,8 +533,9 @@ impl<P> JudgedCluster<'_, P> {
 fn timeout(step: &PlanStep) -> u64 {
     match step {
         PlanStep::Wait(ms) => *ms,
-        PlanStep::AwaitLeader => 2_000,
-        PlanStep::AwaitVote => 1_000,
+        PlanStep::AwaitLeader | PlanStep::AwaitCandidate | PlanStep::AwaitRivals => 2_000,
+        PlanStep::RequireLeader => 3_000,
+        PlanStep::AwaitVote | PlanStep::AwaitCommit | PlanStep::AwaitCopies(_) => 1_000,
         PlanStep::AwaitAnswers => 400,
         _ => 0,
     }

@@ -11,16 +11,17 @@ use serde_json::Value;
 
 use super::account::{Account, Line};
 use super::checks::{Broken, Checks, Member, Promise, entry, hold};
-use super::clients::{Clients, Op};
-use super::network::{Network, Packet};
+use super::clients::{Clients, Op, written_key};
+use super::evidence::{self, Evidence};
+use super::network::{Campaigns, Network, Packet};
 use super::plan::Fate;
-use super::protocol::{self, JudgeLine, Message, NodeLine, Role, Stored, complain};
+use super::protocol::{self, Command, Entry, JudgeLine, Message, NodeLine, Role, Stored, complain};
 use super::recording::{self, Recording};
 use super::{Complaint, Plan, Programs, name};
 
-/// Maximum number of lines that nodes read in a run: several times as many as in a long one. Beyond that, messages
-/// cause each other without end.
-const LINES_MAX: u64 = 60_000;
+/// Maximum number of messages in a run: several times as many as in a long one. Beyond that, messages cause each other
+/// without end.
+const MESSAGES_MAX: u64 = 60_000;
 
 /// How a run ended.
 #[derive(Clone, Debug)]
@@ -79,6 +80,7 @@ pub(super) struct JudgedCluster<'a, P> {
     queue: BTreeMap<(u64, u64), PlannedEvent>,
     planned: u64,
     lines_read: u64,
+    messages_read: u64,
     pub members: Vec<Member>,
     /// Key in the queue of the event that wakes each node.
     wakes: Vec<Option<(u64, u64)>>,
@@ -88,6 +90,11 @@ pub(super) struct JudgedCluster<'a, P> {
     asked_at: Vec<u64>,
     pub network: Network,
     pub checks: Checks,
+    evidence: Evidence,
+    /// The last time at which a follower that is behind came closer to its leader.
+    pub catching_up_at: u64,
+    /// The last node that restarted its election timer when it refused a vote, since the last election.
+    pub postponer: Option<usize>,
     pub clients: Clients,
     pub account: Account,
     pub recording: Option<Recording>,
@@ -133,12 +140,16 @@ impl<'a, P> JudgedCluster<'a, P> {
             queue: BTreeMap::new(),
             planned: 0,
             lines_read: 0,
+            messages_read: 0,
             members: vec![Member::default(); plan.nodes],
             wakes: vec![None; plan.nodes],
             heard: vec![None; plan.nodes],
             asked_at: vec![0; plan.nodes],
             network: Network::new(plan.seed),
             checks: Checks::of(plan.initial_members()),
+            evidence: Evidence::default(),
+            catching_up_at: 0,
+            postponer: None,
             clients: Clients::default(),
             account: Account::default(),
             recording: records.then(Recording::default),
@@ -210,7 +221,11 @@ impl<P: Programs> JudgedCluster<'_, P> {
             return 0.0;
         }
         let drawn = self.plan.rank(at, term) as f64 / self.plan.nodes as f64;
-        let number = match self.fastest {
+        let fastest = match self.network.campaigns {
+            Campaigns::Only(favourite) => Some(favourite),
+            Campaigns::All | Campaigns::Nobody => self.fastest,
+        };
+        let number = match fastest {
             Some(fastest) if fastest == at => 0.0,
             Some(_) => 0.5 + drawn / 2.0,
             None => drawn,
@@ -240,6 +255,7 @@ impl<P: Programs> JudgedCluster<'_, P> {
             self.queue.remove(&wake);
         }
         self.clients.lose(at);
+        self.evidence.crashes(at);
         self.record_state(at);
     }
 
@@ -252,41 +268,66 @@ impl<P: Programs> JudgedCluster<'_, P> {
     }
 
     /// A client that has heard nothing asks this node, with the id of its first attempt.
-    pub fn ask_again(&mut self, at: usize) -> Result<(), End<P::Fault>> {
-        let Some(command) = self.clients.ask_again(at) else { return Ok(()) };
+    pub fn ask_again(&mut self, at: usize, command: &Command) -> Result<(), End<P::Fault>> {
         let (key, id) = (command.key, command.id);
         self.account
             .happens(self.now, format!("a client had no answer, and asked {} again to write {key}={id}", name(at)));
-        let line = self.line(at, &JudgeLine::Command { command: &command }, None, None);
+        let line = self.line(at, &JudgeLine::Command { command }, None, None);
         self.send_line(at, &line, None, false)
     }
 
     fn arrive(&mut self, packet: &Packet) -> Result<(), End<P::Fault>> {
+        let is_request = matches!(packet.message, Message::RequestVote { .. });
+        let because = if !self.members[packet.to].is_up {
+            "down"
+        } else if self.network.is_cut(packet.from, packet.to) {
+            "cut"
+        } else if is_request && !self.network.campaigns.includes(packet.from) {
+            self.account.loses_requests(packet.from);
+            "chance"
+        } else {
+            return self.deliver(packet);
+        };
+        if let (Some(recording), Some(story_message)) = (&mut self.recording, &packet.story_message) {
+            recording.lost(self.now, story_message.clone(), because);
+        }
+        Ok(())
+    }
+
+    /// Gives a message to its receiver, which must be up.
+    pub fn deliver(&mut self, packet: &Packet) -> Result<(), End<P::Fault>> {
         let Packet { from, to, message, extra, story_message, .. } = packet;
         let (from, to) = (*from, *to);
-        let because = if self.members[to].is_up { "cut" } else { "down" };
-        let is_lost = !self.members[to].is_up || self.network.is_cut(from, to);
         if let (Some(recording), Some(story_message)) = (&mut self.recording, story_message) {
-            match is_lost {
-                true => recording.lost(self.now, story_message.clone(), because),
-                false => recording.got(self.now, story_message.clone()),
-            }
+            recording.got(self.now, story_message.clone());
         }
-        if is_lost {
-            return Ok(());
+        if self.checks.leader_of(message.term()) == Some(to) {
+            self.evidence.reaches_leader(from, message.term(), packet.shared);
         }
         if let Some(says) = packet.says {
             self.account.happens(self.now, format!("{} {says}", packet.described()));
         }
         self.checks.reaches(&self.members, from, to, message)?;
         let line = self.line(to, message, Some(from), extra.as_ref());
+        let term_before = self.members[to].stored.current_term;
+        let election_at = self.members[to].wake_at.filter(|_| self.members[to].role != Role::Leader);
         self.send_line(to, &line, Some((from, message)), false)?;
         let term = self.members[to].stored.current_term;
+        let is_refused = matches!(message, Message::RequestVote { .. }) && !self.checks.has_voted(to, term);
+        if is_refused && election_at.is_some() && self.members[to].wake_at > election_at {
+            self.postponer = Some(to);
+        }
         // Only a node that hears its leader may ignore candidates (§6). A node that crashed in the meantime may have
         // stored an entry without the new term. That does no harm, because the node has not answered.
         let must_follow = self.members[to].is_up && !matches!(message, Message::RequestVote { .. });
         hold(!must_follow || term >= message.term(), Promise::NewestTerm, || {
             format!("{} hears of term {} from {}, and stays in term {term}", name(to), message.term(), name(from))
+        })?;
+        let is_new_term = term > term_before && term == message.term();
+        let stays_candidate =
+            self.members[to].role == Role::Candidate && self.members[to].stored.voted_for != Some(name(to));
+        hold(!(is_new_term && stays_candidate), Promise::NewestTerm, || {
+            format!("{} hears of term {term} from {}, and stays a candidate", name(to), name(from))
         })?;
         let is_leader = matches!(message, Message::AppendEntries { .. } | Message::InstallSnapshot { .. });
         if is_leader && message.term() == term {
@@ -306,8 +347,9 @@ impl<P: Programs> JudgedCluster<'_, P> {
         is_wake: bool,
     ) -> Result<(), End<P::Fault>> {
         self.lines_read += 1;
-        hold(self.lines_read <= LINES_MAX, Promise::Progress, || {
-            format!("{LINES_MAX} messages and more were sent within {} ms, and there is no end to it", self.now)
+        self.messages_read += u64::from(heard.is_some());
+        hold(self.messages_read <= MESSAGES_MAX, Promise::Progress, || {
+            format!("{MESSAGES_MAX} messages and more were sent within {} ms, and there is no end to it", self.now)
         })?;
         let (mut printed, now, count) = (Vec::new(), self.now, self.plan.nodes);
         let mut take = |text: &str| {
@@ -364,16 +406,19 @@ impl<P: Programs> JudgedCluster<'_, P> {
         }
         let now = &self.members[at].stored.log;
         let same = before.log.iter().zip(now).take_while(|(one, other)| one == other).count();
-        for (place, dropped) in before.log.iter().enumerate().skip(same) {
-            self.account.does(self.now, at, format!("dropped {}", entry(place as u64 + 1, dropped)));
+        if let Some(dropped) = entries_after(same, &before.log) {
+            self.account.does(self.now, at, format!("dropped {dropped}"));
         }
-        for (place, new) in now.iter().enumerate().skip(same.max(covered as usize)) {
-            let (is_read, new) = (new.command["op"] == "get", entry(place as u64 + 1, new));
-            hold(!is_read || !self.plan.reads_without_entry(), Promise::ReadsAlone, || {
-                format!("{} stores {new}", name(at))
+        let kept = same.max(covered as usize);
+        for (index, new) in (1..).zip(now).skip(kept) {
+            hold(new.command["op"] != "get" || !self.plan.reads_without_entry(), Promise::ReadsAlone, || {
+                format!("{} stores {}", name(at), entry(index, new))
             })?;
+        }
+        if let Some(new) = entries_after(kept, now) {
             self.account.does(self.now, at, format!("stored {new}"));
         }
+        self.members[at].dropped_keys.extend(before.log[same..].iter().filter_map(|entry| written_key(&entry.command)));
         Ok(self.checks.stores(&self.members, at, &before)?)
     }
 
@@ -408,18 +453,24 @@ impl<P: Programs> JudgedCluster<'_, P> {
             self.members[at].role = Role::Leader;
         }
         said?;
+        if self.evidence.says(at, &self.members[to], &message, answered) {
+            self.catching_up_at = self.now;
+        }
         let story_message =
             self.recording.is_some().then(|| recording::story_message(at, to, &message, answered, &self.members[at]));
         if let (Some(recording), Some(story_message)) = (&mut self.recording, &story_message) {
             recording.sent(self.now, story_message.clone());
         }
-        self.post(Packet { from: at, to, message, extra, story_message, says: None });
+        let shared = evidence::shared(&self.members[at], &self.members[to]);
+        let has_diverged = shared < self.members[to].last();
+        self.post(Packet { from: at, to, message, extra, shared, has_diverged, story_message, says: None });
         Ok(())
     }
 
     fn post(&mut self, packet: Packet) {
         let due = self.now + self.network.latency_ms(packet.from, packet.to);
-        match self.network.fate(self.now, &packet.message) {
+        self.network.remember(due, packet.clone());
+        match self.network.fate(self.now, &packet) {
             None => drop(self.plan_for(due, PlannedEvent::Arrive(Box::new(packet)))),
             Some(Fate::Lost) => {
                 self.account.happens(self.now, format!("{} got lost", packet.described()));
@@ -477,8 +528,10 @@ impl<P: Programs> JudgedCluster<'_, P> {
         self.wakes[at] = wake_at.map(|wake_at| self.plan_for(wake_at.max(self.now), PlannedEvent::Wake(at)));
         if role == Role::Leader {
             self.members[at].leader = Some(at);
+            self.members[at].led_up_to = Some(self.members[at].last());
             self.checks.leads(&self.members, at, term)?;
             if was != role {
+                self.postponer = None;
                 let votes: Vec<usize> = self.checks.ballots(at, term).into_iter().collect();
                 let count = votes.len() + 1;
                 self.account.elected(self.now, at, term, votes);
@@ -492,12 +545,28 @@ impl<P: Programs> JudgedCluster<'_, P> {
         }
         let known = self.checks.committed();
         self.checks.commits(&self.members, at, before)?;
+        self.check_evidence(at, commit > known)?;
         let kept = commit - self.members[at].stored.snapshot_end();
         let log_max = self.plan.log_max().unwrap_or(u64::MAX);
         hold(kept <= log_max, Promise::Compaction, || {
             format!("the log of {} holds {kept} committed entries, and `maxLog` is {log_max}", name(at))
         })?;
         Ok(self.clients.check(&self.checks, known)?)
+    }
+
+    /// Checks the decisions of a node at the end of its turn.
+    fn check_evidence(&self, at: usize, is_first_to_commit: bool) -> Result<(), Broken> {
+        let member = &self.members[at];
+        self.checks.keeps_vote(member, at)?;
+        self.evidence.keeps_confirmed(member, at)?;
+        // While the members change, nodes count different majorities.
+        if !is_first_to_commit || self.plan.initial_members().is_some() {
+            return Ok(());
+        }
+        if member.role == Role::Leader {
+            self.evidence.justifies_commit(member, at, &(0..self.members.len()).collect())?;
+        }
+        evidence::commit_is_final(&self.members, at)
     }
 
     fn answer(&mut self, at: usize, answer: NodeLine) -> Result<(), End<P::Fault>> {
@@ -530,6 +599,15 @@ impl<P: Programs> JudgedCluster<'_, P> {
             let cut = (0..self.members.len()).filter(|other| *other != at && self.network.is_cut(at, *other));
             recording.look(self.now, at, &self.members[at], cut.map(name).collect());
         }
+    }
+}
+
+/// The entries of a log after the first `count`, in words; none if there are none.
+fn entries_after(count: usize, log: &[Entry]) -> Option<String> {
+    match log.get(count..)? {
+        [] => None,
+        [only] => Some(entry(log.len() as u64, only)),
+        [.., last] => Some(format!("all from entry {} to {}", count + 1, entry(log.len() as u64, last))),
     }
 }
 
@@ -572,10 +650,19 @@ mod tests {
             leader_id: name(1),
             prev_log_index: 0,
             prev_log_term: 0,
-            entries: vec![protocol::Entry { term: 1, command: Value::Null }],
+            entries: vec![Entry { term: 1, command: Value::Null }],
             leader_commit: 0,
         };
-        let packet = Packet { from: 1, to: 0, message, extra: None, story_message: None, says: None };
+        let packet = Packet {
+            from: 1,
+            to: 0,
+            message,
+            extra: None,
+            shared: 0,
+            has_diverged: false,
+            story_message: None,
+            says: None,
+        };
         for crashes in [true, false] {
             let mut world = JudgedCluster::new(&mut programs, &plan, false);
             world.members[0].is_up = true;

@@ -2,7 +2,7 @@
 
 pub struct Mistake {
     pub what: &'static str,
-    /// The first level that finds the mistake.
+    /// A level that finds the mistake.
     pub level: u8,
     /// Texts that occur once in the file, each with its replacement.
     pub swaps: &'static [(&'static str, &'static str)],
@@ -255,7 +255,7 @@ pub const MISTAKES: &[Mistake] = &[
     },
     Mistake {
         what: "keeps the votes of the last term when it asks again",
-        level: 5,
+        level: 6,
         swaps: &[(
             r#"self.role, self.leader, self.votes = "candidate", None, {self.id}"#,
             r#"self.role, self.leader, self.votes = "candidate", None, self.votes | {self.id}"#,
@@ -307,7 +307,7 @@ pub const MISTAKES: &[Mistake] = &[
     },
     Mistake {
         what: "grants votes in a term that is over",
-        level: 4,
+        level: 5,
         swaps: &[(r#"is_current = line["term"] == self.term"#, "is_current = True")],
     },
     Mistake {

@@ -132,10 +132,11 @@ fn judge_level(
 ) -> Result<Option<FailingRun>, Trouble> {
     for seed in seeds(arguments, level) {
         *last = (last.0 + 1, seed);
-        let plan = Plan::of(level, seed);
-        let report = judge::run(children, &plan, false)?;
-        if report.broken.is_some() {
-            return shorten(children, arguments, &plan, report).map(Some);
+        for plan in Plan::all(level, seed) {
+            let report = judge::run(children, &plan, false)?;
+            if report.broken.is_some() {
+                return shorten(children, arguments, &plan, report).map(Some);
+            }
         }
     }
     Ok(None)

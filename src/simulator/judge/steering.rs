@@ -1,0 +1,110 @@
+//! The choices that depend on the state of the nodes: who wins an election, which old messages arrive again, and which
+//! keys clients read.
+//!
+//! The judge only loses, delays and repeats messages, and chooses `random`. It never invents a message or wakes a node
+//! early, so every run can happen in a real network.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::Programs;
+use super::checks::Member;
+use super::clients::{Op, written_key};
+use super::evidence::can_win;
+use super::network::{Campaigns, Packet};
+use super::plan::{MessageKind, Sent, Successor};
+use super::protocol::{Message, Role};
+use super::world::{End, JudgedCluster};
+
+impl<P: Programs> JudgedCluster<'_, P> {
+    /// Lets only one node ask for votes, among those whose log can win.
+    pub fn favour(&mut self, successor: Successor) {
+        if self.leader().is_some() {
+            return;
+        }
+        let there: Vec<usize> = self.some_nodes().into_iter().filter(|at| self.is_there(*at)).collect();
+        let electable = there.iter().copied().filter(|at| can_win(&self.members, *at, there.iter().copied()));
+        let history = |at: usize| {
+            let member = &self.members[at];
+            (!member.dropped_keys.is_empty(), member.led_up_to)
+        };
+        let favourite = match successor {
+            Successor::Former => electable.max_by_key(|at| history(*at)),
+            Successor::Behind => electable.min_by_key(|at| (self.members[*at].log_end(), Reverse(history(*at)))),
+        };
+        self.network.campaigns = favourite.map_or(Campaigns::All, Campaigns::Only);
+    }
+
+    /// The candidate of the newest term, among those whose requests arrive.
+    pub fn candidate(&self) -> Option<usize> {
+        let heard = self.candidates().filter(|at| self.network.campaigns.includes(*at));
+        heard.max_by_key(|at| self.members[*at].stored.current_term)
+    }
+
+    /// Whether two candidates have the same term.
+    pub fn has_rivals(&self) -> bool {
+        let mut terms = BTreeSet::new();
+        self.candidates().any(|at| !terms.insert(self.members[at].stored.current_term))
+    }
+
+    fn candidates(&self) -> impl Iterator<Item = usize> {
+        (0..self.members.len()).filter(|at| self.is_there(*at) && self.members[*at].role == Role::Candidate)
+    }
+
+    /// Whether all nodes that this one reaches have its last entry.
+    pub fn is_copied(&self, from: usize) -> bool {
+        let (term, index) = self.members[from].log_end();
+        let mut reached =
+            (0..self.members.len()).filter(|to| self.members[*to].is_up && !self.network.is_cut(from, *to));
+        reached.all(|to| self.members[to].term_at(index) == term)
+    }
+
+    /// Delivers one old message of each sender. It has been under way all the time, so no partition stops it.
+    pub fn replay(&mut self, to: usize, kind: MessageKind, sent: Sent) -> Result<(), End<P::Fault>> {
+        for from in 0..self.members.len() {
+            let receiver = &self.members[to];
+            let packet = most_misleading(self.network.history(from, to, kind, self.now), receiver, sent);
+            if let Some(packet) = packet.filter(|_| receiver.is_up).cloned() {
+                self.account.happens(self.now, format!("a late copy of {} arrived", packet.described()));
+                self.deliver(&packet)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the keys that this node most likely has wrong: those of the writes that it has dropped, and that of the
+    /// newest committed write.
+    pub fn read_back(&mut self, at: usize) -> Result<(), End<P::Fault>> {
+        let member = &mut self.members[at];
+        // A follower redirects the client, so its keys wait until it leads.
+        let mut keys =
+            if member.role == Role::Leader { std::mem::take(&mut member.dropped_keys) } else { BTreeSet::new() };
+        keys.extend(self.checks.entries().rev().find_map(|(_, entry)| written_key(&entry.command)));
+        for key in keys {
+            if self.members[at].is_up {
+                self.tell_of_client(at, Op::Get(key));
+                self.ask(at, Op::Get(key))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The message that does the most harm if its receiver takes it for a new one. `history` begins with the oldest.
+fn most_misleading<'a>(
+    mut history: impl Iterator<Item = &'a Packet>,
+    receiver: &Member,
+    sent: Sent,
+) -> Option<&'a Packet> {
+    let term = receiver.stored.current_term;
+    let harm = |packet: &&Packet| match packet.message {
+        Message::AppendEntriesReply { success: true, match_index, .. } => {
+            ((receiver.commit + 1..=receiver.last()).contains(&match_index), match_index)
+        }
+        _ => (false, 0),
+    };
+    match sent {
+        Sent::ThisTerm => history.find(|packet| packet.message.term() == term),
+        Sent::EarlierTerm => history.filter(|packet| packet.message.term() < term).max_by_key(harm),
+    }
+}
