@@ -518,13 +518,14 @@ impl<P> JudgedCluster<'_, P> {
     /// Continues the sentence about a leader that answers no write: names an entry that it should have committed.
     fn uncommitted(&self, leader: usize) -> String {
         let member = &self.members[leader];
-        let last = member.last();
         let voters = self.checks.current_voters(self.members.len());
-        let holders = (0..self.members.len()).filter(|at| self.members[*at].entry(last) == member.entry(last));
-        let is_due = last > member.commit && member.term_at(last) == member.stored.current_term;
-        match is_due && has_majority(holders, &voters) {
-            true => format!(": a majority has entry {last} of its term, and it does not commit it"),
-            false => String::new(),
+        let is_due = |index: &u64| {
+            let holders = (0..self.members.len()).filter(|at| self.members[*at].entry(*index) == member.entry(*index));
+            member.term_at(*index) == member.stored.current_term && has_majority(holders, &voters)
+        };
+        match (member.commit + 1..=member.last()).rev().find(is_due) {
+            Some(index) => format!(": a majority has entry {index} of its term, and it does not commit it"),
+            None => String::new(),
         }
     }
 }
