@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A cluster whose nodes and clients are far apart: puts of small and of large values, and a follower that catches up by a
+# A cluster whose nodes are far apart: puts of small and of large values, and a follower that catches up by a
 # snapshot, while every packet takes its time and some are lost.
 #
 #   benches/network.sh [-d MILLISECONDS] [-l PERCENT] [-s SECONDS]
