@@ -62,9 +62,15 @@ function follow(term, leader) {
   Object.assign(volatile, { role: "follower", leader, reads: [] });
 }
 
+// Until its removal is committed, this node may have the only log that can win (section 4.2.2 of the thesis).
+function isLeaving() {
+  const before = stored.log.filter(isChange).at(-2)?.command.value ?? stored.snapshot?.data.members ?? firstMembers;
+  return before.includes(self) && entriesFrom(volatile.commitIndex + 1).some(isChange);
+}
+
 function wake() {
   if (volatile.role === "leader") replicate();
-  else if (members().includes(self)) campaign();
+  else if (members().includes(self) || isLeaving()) campaign();
   else restartElectionTimer();
 }
 

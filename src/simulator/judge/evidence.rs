@@ -31,7 +31,9 @@ impl Evidence {
                 *highest = (*highest).max(*match_index);
                 has_risen && *match_index < leader.last()
             }
-            (Message::AppendEntriesReply { .. }, Some(Message::AppendEntries { prev_log_index, .. })) => {
+            (Message::AppendEntriesReply { .. }, Some(Message::AppendEntries { term, prev_log_index, .. }))
+                if *term == message.term() =>
+            {
                 let lowest = self.refused.entry(key).or_insert(*prev_log_index);
                 let has_fallen = *prev_log_index < *lowest;
                 *lowest = (*lowest).min(*prev_log_index);

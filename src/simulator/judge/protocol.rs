@@ -228,6 +228,7 @@ pub fn read(text: &str, at: usize, count: usize) -> Result<NodeLine, Complaint> 
             let to = node(to.as_ref(), "to", at, count)?.ok_or_else(|| {
                 complain(format!("the `{kind}` names no receiver"), "add `to`, such as \"to\": \"n2\"")
             })?;
+            refuse_wrapped(kind, &fields)?;
             let message = read_as(kind, fields)?;
             if let Message::AppendEntries { entries, .. } = &message {
                 refuse_dummy(kind, entries)?;
@@ -241,6 +242,14 @@ pub fn read(text: &str, at: usize, count: usize) -> Result<NodeLine, Complaint> 
         }
         None => Err(complain("no `type`", format!("the types are {}", TYPES.join(" ")))),
     }
+}
+
+/// An unsigned index that falls below 0 becomes so large that the checks could not add to it.
+fn refuse_wrapped(kind: &str, fields: &Map<String, Value>) -> Result<(), Complaint> {
+    let wrapped = fields.iter().find(|(field, value)| *field != "data" && value.is_u64() && !value.is_i64());
+    wrapped.map_or(Ok(()), |(field, value)| {
+        Err(complain(format!("a `{kind}` whose `{field}` is {value}"), "an unsigned number has fallen below 0"))
+    })
 }
 
 /// Many courses keep a dummy entry at index 0. Among the real entries, it would shift every index by one.
@@ -387,6 +396,7 @@ mod tests {
         for (text, said) in [
             ("hello", "not a JSON object; stdout is for the judge alone"),
             ("[]", "not a JSON object"),
+            (r#"{"type":"AppendEntries","to":"n2","prevLogIndex":18446744073709551615}"#, "fallen below 0"),
             ("{'type': 'done', 'wakeAt': None}", "double quotes"),
             (r#"{"type":"done","role":"leader","commitIndex":0,"wakeAt":Infinity}"#, "no None, True or Infinity"),
             (r#"{"term":1}"#, "no `type`; the types are store RequestVote"),

@@ -449,10 +449,10 @@ impl<P: Programs> JudgedCluster<'_, P> {
         };
         match settling.asked {
             Some((id, since)) if self.clients.is_open(id) && self.now < since + ASK_AGAIN_MS => {}
-            Some((id, since)) if self.plan.repeats_ids() && op == PUT => {
-                if self.now >= since + LOOK_MS
-                    && let Some(command) = self.clients.repeat(id, leader)
-                {
+            // Without a pause, a leader that redirects and wakes at once would stop the clock.
+            Some((_, since)) if self.now < since + LOOK_MS => {}
+            Some((id, _)) if self.plan.repeats_ids() && op == PUT => {
+                if let Some(command) = self.clients.repeat(id, leader) {
                     settling.asked = Some((id, self.now));
                     self.ask_again(leader, &command)?;
                 }

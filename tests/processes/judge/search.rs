@@ -138,6 +138,16 @@ fn every_planted_mistake_is_found() {
 }
 
 #[test]
+fn a_leader_that_redirects_and_wakes_at_once_does_not_stop_the_clock() {
+    let Some([node, more]) = example_with_more() else { return };
+    let redirect = r#"return (volatile.wakeAt = now), print("redirect", { id: command.id, leader: null });"#;
+    let program = with_swaps(Path::new(&more), &[("return read(command);", redirect)]);
+    let (_, plan) = plans(2, 1).next().expect("each level has a plan");
+    let finding = Nodes::of(&node, "-e", &program).finding(&plan).expect("no read is answered");
+    assert!(finding.starts_with("progress"), "{finding}");
+}
+
+#[test]
 #[ignore = "thorough"]
 fn correct_rafts_in_other_styles_pass() {
     let Some(python) = python() else { return };

@@ -226,7 +226,8 @@ const PROGRESS: Text = Text {
         (4, "A voter refuses a log that equals its own, or resets its timer when it refuses."),
         (8, "The leader sends no InstallSnapshot to a follower that needs compacted entries."),
         (9, "A new leader appends no no-op entry, so reads wait for ever."),
-        (10, "A node that is not a member starts elections."),
+        (10, "A node that has never been a member starts elections."),
+        (10, "A node whose removal is still uncommitted starts no election, although only it can win."),
         (10, "The leader has no `nextIndex` for a new member."),
     ],
 };
