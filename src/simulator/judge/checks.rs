@@ -342,9 +342,12 @@ impl Checks {
             let holders = holders(members, index, &committed.entry);
             // Only a leader of a term before the commit can lack the entry, and overwrite it on a minority.
             let may_be_overwritten = before.current_term < committed.commit_term;
-            hold(may_be_overwritten && has_majority(holders.iter().copied(), &voters), Promise::CommittedKept, || {
-                let (left, entry) = (only(&holders, "nobody"), entry(index, &committed.entry));
-                format!("{} drops {entry}, which is committed; {left} it now", name(at))
+            let drops = || format!("{} drops {}, which is committed", name(at), entry(index, &committed.entry));
+            hold(has_majority(holders.iter().copied(), &voters), Promise::CommittedKept, || {
+                format!("{}; {} it now", drops(), only(&holders, "nobody"))
+            })?;
+            hold(may_be_overwritten, Promise::CommittedKept, || {
+                format!("{}; the other nodes could do the same", drops())
             })?;
         }
         Ok(())

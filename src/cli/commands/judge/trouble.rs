@@ -47,9 +47,12 @@ pub(super) fn failure(trouble: &Trouble, arguments: &Args, level: usize, context
                     (None, signal) => format!("was killed by signal {}", signal.unwrap_or_default()),
                 },
             };
-            let lines: Vec<String> = last_lines.iter().map(|line| shown(line)).collect();
+            let lines: Vec<String> = last_lines.iter().map(|line| shown(&line.replace('\t', "    "))).collect();
             let cause = if lines.is_empty() { "it printed nothing to stderr".to_owned() } else { lines.join("\n") };
-            failure(format!("{node} {how}")).cause(cause).fix("read and answer lines until stdin ends")
+            let has_crashed = code != Some(0) && !lines.is_empty();
+            let fix =
+                if has_crashed { "fix this error in your program" } else { "read and answer lines until stdin ends" };
+            failure(format!("{node} {how}")).cause(cause).fix(fix)
         }
         TroubleKind::Silent { sent, printed, incomplete } => {
             let seconds = context.timeout_or(super::ANSWER_TIMEOUT);

@@ -109,7 +109,8 @@ fn loads_snapshot(step: &Step) -> Option<String> {
 }
 
 fn drops_entry(step: &Step) -> Option<String> {
-    step.first_dropped().map(|index| format!("drops entry {index}. That entry must not have reached its state machine"))
+    step.first_dropped()
+        .map(|index| format!("drops entry {index}. It must neither apply that entry nor answer its client"))
 }
 
 fn commits_retry(step: &Step) -> Option<String> {

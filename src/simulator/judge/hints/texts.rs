@@ -129,6 +129,7 @@ const LOG_MATCHING: Text = Text {
         (1, "The check of `prevLogTerm` is missing, or is skipped for heartbeats."),
         (1, "Entries are appended at the end of the log, even if the log already has their index."),
         (1, "A conflicting entry is kept, or the entries after it are."),
+        (3, "An entry is replaced in memory without a `store`."),
         (1, "`matchIndex` is the length of the log instead of `prevLogIndex` plus the number of entries."),
         (1, "An index is off by one. The first entry has index 1."),
     ],
@@ -259,10 +260,10 @@ const ONE_CHANGE: Text = Text {
 const EXITED: Text = Text {
     rule: "A node reads and answers lines until stdin ends.",
     causes: &[
-        (1, "The program does not compile, or the command names the wrong file."),
-        (1, "The program handles only one line."),
         (1, "A log index is out of range. Index 0 has no entry, and `prevLogIndex` may lie beyond the log."),
         (1, "A map is used before it is made, or a null `command` or `votedFor` is dereferenced."),
+        (3, "`nextIndex` lies beyond the log, because `matchIndex` or a reply of an earlier term has raised it."),
+        (1, "If it exits at once: it does not compile, the command names the wrong file, or it reads only one line."),
     ],
 };
 
