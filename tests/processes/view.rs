@@ -353,6 +353,8 @@ fn a_real_leader_is_killed_by_a_button_and_another_one_takes_over() {
         "$('#caption').textContent.endsWith('{next}') && $('#challenge').textContent == 'Start {leader}'"
     ));
     if std::env::var_os(REGENERATE).is_some() {
+        // The colour of the new leader fades in.
+        browser.wait("document.getAnimations().every((one) => one.transitionProperty != 'fill')");
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/view.png");
         fs::write(path, browser.picture()).expect("the picture can be written");
     }
