@@ -663,6 +663,20 @@ fn changes(rng: &mut SeededRng) -> Vec<NodesAndSteps> {
             wait,
             Remove(Follower),
         ]),
+        // A leader's change is overwritten, and that node is elected again.
+        case(vec![
+            Catch { kind: Entries, count: 3, fate: Lost },
+            Remove(Follower),
+            CutOff(Leader),
+            AwaitLeader,
+            Ask(Leader, PUT),
+            AwaitAnswers,
+            Heal,
+            PlanStep::AwaitCopies(Leader),
+            CutOff(Leader),
+            PlanStep::Favour(Successor::Former),
+            PlanStep::RequireLeader,
+        ]),
     ]
 }
 

@@ -433,7 +433,8 @@ pub const MISTAKES_IN_MORE: &[Mistake] = &[
         level: 10,
         swaps: &[(
             "const members = () => stored.log.findLast(isChange)",
-            "let last;\nconst members = () => (last = stored.log.findLast(isChange) ?? last)",
+            "const newer = (entry) => (entry?.command.id > (volatile.change?.command.id ?? 0) ? entry : volatile.change);
+const members = () => (volatile.change = newer(stored.log.findLast(isChange)))",
         )],
     },
     Mistake {
