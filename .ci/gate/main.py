@@ -66,6 +66,9 @@ LEFT_OUT = ["of_each_bug", "loses_a_committed_entry"]
 # Runs a command on a loopback interface of its own, so that no other test takes the port of its stopped node.
 OWN_NETWORK = ["unshare", "--net", "sh", "-ec", 'PATH=$PATH:/usr/sbin ip link set lo up; exec "$@"', "sh"]
 
+# The test of the packages cannot download, and its `cargo metadata` may read more crates than the build.
+FETCH = 'cargo fetch --locked --target "$(rustc --print host-tuple)"'
+
 # The simulator runs hundreds of clusters here, which is worth compiling it for speed.
 BUILD_OPTIONS = ["--config", "profile.dev.package.raftctl-simulator.opt-level = 1"]
 
@@ -135,7 +138,7 @@ class Gate:
             self.runner.background.append(laboratory_step())
         with self.stage("build"):
             line = shlex.join([*self.cargo_test, "--no-run", "--message-format=json-render-diagnostics"])
-            *_, build = self.runner.run([*packages, step("build", f"{line} >{BUILD_MESSAGES}")], width=2)
+            *_, build = self.runner.run([*packages, step("build", f"{FETCH}; {line} >{BUILD_MESSAGES}")], width=2)
         if "lint" in self.stages:
             self.runner.background += lint_steps(has_build=not build.failure)
             self.runner.run([step("tests of the gate", "python3 -B .ci/gate/test_gate.py")])
