@@ -241,15 +241,16 @@ fn only_the_loop_acts() {
     let steps = [".act(", "carry_out::carry_out", "rolling::", "steps::changes"];
     assert_none(
         "steps outside the loop",
-        &lines_with(&steps, |path| path.starts_with("cli") || path.starts_with("hosts")),
+        &lines_with(&steps, |path| ["backends", "cli", "hosts"].iter().any(|name| path.starts_with(name))),
     );
     let changes =
         ["Request::Prepare", "Request::Save(", "Request::Start", "Request::Stop", "Request::Remove", "hosts::act"];
-    let is_judged = |path: &Path| path.starts_with("cli") && !path.ends_with("hosts/machines.rs");
+    let is_judged = |path: &Path| path.starts_with("cli");
+    assert_none("backends in the command line", &lines_with(&["Backend for "], is_judged));
     assert_none("changes of hosts outside the loop", &lines_with(&changes, is_judged));
     let processes =
-        ["clusters::start(", "clusters::stop(", "stop_cluster(", "purge(", "start_and_wait(", "applied::save"];
-    let is_judged = |path: &Path| path.starts_with("cli/commands/cluster") && !path.ends_with("this_machine.rs");
+        ["clusters::start(", "stop::stop(", "stop_cluster(", "remove_cluster(", "start_and_wait(", "applied::save"];
+    let is_judged = |path: &Path| path.starts_with("cli/commands/cluster");
     assert_none("changes of this machine outside the loop", &lines_with(&processes, is_judged));
 }
 
@@ -437,7 +438,9 @@ fn advice_names_commands_as_values() {
     let names = commands.map(|entry| entry.expect("folders can be listed").file_name().to_string_lossy().into_owned());
     let lines: Vec<String> = names.map(|name| format!("raftctl {} ", name.trim_end_matches(".rs"))).collect();
     let mut wrong = Vec::new();
-    for source in sources().into_iter().filter(|source| ["admin", "cli", "hosts"].contains(&&*source.module)) {
+    for source in
+        sources().into_iter().filter(|source| ["admin", "backends", "cli", "hosts"].contains(&&*source.module))
+    {
         let code = code_lines(production(&source.text)).map(|(_, line)| line).collect::<Vec<_>>().join("\n");
         for advice in [".fix(", ".next_step("].iter().flat_map(|start| code.split(start).skip(1)) {
             let mut depth = 1;

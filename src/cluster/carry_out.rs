@@ -6,16 +6,17 @@ use std::net::UdpSocket;
 use std::time::Duration;
 
 use raftctl_client::view::ClusterReport;
+use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::{Config, Member};
 use raftctl_storage::layout::NodeFile;
 use raftctl_transport::free_port;
 
+use super::failures::unknown_member;
 use super::local::LocalNode;
-use super::operator::Operator;
+use super::operator::{Membership, Operator};
 use super::plan::action::Change;
 use super::plan::pods::assignment;
-use super::plan::policy::Policy;
 pub use super::plan::safety::needs_every_voter;
 use super::spec::{NodeConfig, at_port};
 use super::work_error::WorkError;
@@ -23,41 +24,53 @@ use super::work_error::WorkError;
 /// Time to wait for an answer of another voter, which can then become the leader.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// `leaving`: all nodes that the whole plan removes; none of them becomes the leader.
-pub fn carry_out(
-    operator: &dyn Operator,
-    policy: Policy,
-    change: &Change,
-    leaving: &[String],
-) -> Result<(), WorkError> {
+/// Runs under the permit, before the member with this name loses its vote.
+type Prepare<'a> = &'a dyn Fn(&Config, &str) -> Result<(), Failure>;
+
+/// Makes a change. One that takes a vote holds the stop permit meanwhile.
+pub fn carry_out(membership: &dyn Membership, change: &Change, prepare: Prepare<'_>) -> Result<(), Failure> {
+    let Some(node) = change.takes_vote_of() else { return send(membership, change, prepare) };
+    membership.take_permit_to_leave(node)?;
+    let result = send(membership, change, prepare);
+    match &result {
+        Ok(()) if matches!(change, Change::Demote(_)) => membership.return_stop_permit()?,
+        // After an unknown outcome, the node may still lose its vote.
+        Err(failure) if matches!(failure.exit, Exit::Unknown | Exit::Interrupted) => {}
+        // The permit of a removed node holds up nobody, and any other one expires.
+        _ => drop(membership.return_stop_permit()),
+    }
+    result
+}
+
+fn send(membership: &dyn Membership, change: &Change, prepare: Prepare<'_>) -> Result<(), Failure> {
     let (name, request): (_, fn(_) -> _) = match change {
         Change::Promote(name) => (name, MemberChange::Promote),
         Change::Demote(name) => (name, MemberChange::Demote),
         Change::Remove(name) => (name, MemberChange::Remove),
         Change::Settings(values) => {
             let wanted: Vec<String> = values.iter().map(|(key, value)| assignment(key, value)).collect();
-            return Ok(operator.change_settings(&wanted)?);
+            return membership.change_settings(&wanted);
         }
     };
-    let config = operator.config()?;
+    let config = membership.config()?;
     let member = match config.member_named(name) {
         Some(member) => member,
         None if matches!(change, Change::Remove(_)) => return Ok(()),
-        None => return Err(WorkError::UnknownNode(name.clone())),
+        None => return Err(unknown_member(name)),
     };
-    if policy.hands_over_first && change.takes_vote_of().is_some() {
-        hand_over_leadership(operator, &config, name, leaving)?;
+    if change.takes_vote_of().is_some() {
+        prepare(&config, name)?;
     }
-    Ok(operator.change(&change.step().text(), request(member.id))?)
+    membership.change(&change.step().text(), request(member.id))
 }
 
 /// If this node leads, transfers its leadership to a node that is not in `leaving`.
-fn hand_over_leadership(
+pub(crate) fn hand_over_leadership(
     operator: &dyn Operator,
     config: &Config,
     name: &str,
     leaving: &[String],
-) -> Result<(), WorkError> {
+) -> Result<(), Failure> {
     if operator.leader()?.is_none_or(|leader| leader != name) {
         return Ok(());
     }

@@ -25,6 +25,10 @@ pub fn unusable(path: &Path, error: &(dyn std::error::Error + 'static)) -> Failu
     Failure::new(Code::StateDirectory, format!("cannot use {}", path.display())).because(error)
 }
 
+pub fn unknown_member(name: &str) -> Failure {
+    Failure::new(Code::UnknownNode, format!("member {name} not found")).fix(raftctl("member list"))
+}
+
 /// The error for a thread that the system has refused.
 pub fn no_thread(error: &std::io::Error) -> Failure {
     Failure::new(Code::ClientFailed, "cannot create a thread")

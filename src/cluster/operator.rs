@@ -11,8 +11,41 @@ use raftctl_raft::Config;
 use super::local::LocalCluster;
 use super::progress::Progress;
 
+/// The requests that change the members and the settings. Pods need no others.
+pub trait Membership {
+    /// Reads the configuration in force from the leader.
+    ///
+    /// # Errors
+    /// No leader answers.
+    fn config(&self) -> Result<Config, Failure>;
+
+    /// Changes the members. The same change may be repeated. `what` describes it for error messages.
+    ///
+    /// # Errors
+    /// The cluster refuses, or does not answer in time.
+    fn change(&self, what: &str, change: MemberChange) -> Result<(), Failure>;
+
+    /// Changes `raft:` and `limits:` of the whole cluster, each as `KEY=VALUE`.
+    ///
+    /// # Errors
+    /// The cluster refuses, or does not answer in time.
+    fn change_settings(&self, wanted: &[String]) -> Result<(), Failure>;
+
+    /// Waits for the permit before this node loses its vote. Another holder may count on that vote.
+    ///
+    /// # Errors
+    /// Another node has the permit for too long.
+    fn take_permit_to_leave(&self, node: &str) -> Result<(), Failure>;
+
+    /// Returns the permit once its node is back.
+    ///
+    /// # Errors
+    /// The cluster does not answer in time.
+    fn return_stop_permit(&self) -> Result<(), Failure>;
+}
+
 /// The caller of this library.
-pub trait Operator {
+pub trait Operator: Membership {
     fn cluster(&self) -> &LocalCluster;
 
     /// The time limit that the user has set for each step, or else `default`.
@@ -40,24 +73,6 @@ pub trait Operator {
         self.watch(timeout, done)
     }
 
-    /// Reads the configuration in force from the leader.
-    ///
-    /// # Errors
-    /// No leader answers.
-    fn config(&self) -> Result<Config, Failure>;
-
-    /// Changes the members. The same change may be repeated. `what` describes it for error messages.
-    ///
-    /// # Errors
-    /// The cluster refuses, or does not answer in time.
-    fn change(&self, what: &str, change: MemberChange) -> Result<(), Failure>;
-
-    /// Changes `raft:` and `limits:` of the whole cluster, each as `KEY=VALUE`.
-    ///
-    /// # Errors
-    /// The cluster refuses, or does not answer in time.
-    fn change_settings(&self, wanted: &[String]) -> Result<(), Failure>;
-
     /// The name of the leader, if there is one.
     ///
     /// # Errors
@@ -75,18 +90,4 @@ pub trait Operator {
     /// # Errors
     /// Another node has the permit for too long, or no majority would remain.
     fn take_stop_permit(&self, node: &str) -> Result<(), Failure>;
-
-    /// Waits for the permit before this node loses its vote. Another holder may count on that vote.
-    ///
-    /// # Errors
-    /// Another node has the permit for too long.
-    fn take_permit_to_leave(&self, node: &str) -> Result<(), Failure> {
-        self.take_stop_permit(node)
-    }
-
-    /// Returns the permit once its node is back.
-    ///
-    /// # Errors
-    /// The cluster does not answer in time.
-    fn return_stop_permit(&self) -> Result<(), Failure>;
 }

@@ -9,7 +9,7 @@ use raftctl_kv::api::MemberChange;
 use raftctl_raft::Config;
 
 use super::local::LocalCluster;
-use super::operator::Operator;
+use super::operator::{Membership, Operator};
 use super::progress::Progress;
 
 pub(crate) struct TestOperator<'a> {
@@ -48,6 +48,20 @@ impl Operator for TestOperator<'_> {
         Ok((self.report)())
     }
 
+    fn leader(&self) -> Result<Option<String>, Failure> {
+        Ok((self.report)().leader.clone())
+    }
+
+    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure> {
+        Err(unanswered(format!("transfer leadership to {to:?}")))
+    }
+
+    fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
+        Err(unanswered(format!("permit the stop of {node}")))
+    }
+}
+
+impl Membership for TestOperator<'_> {
     fn config(&self) -> Result<Config, Failure> {
         Ok(self.config.clone())
     }
@@ -60,16 +74,8 @@ impl Operator for TestOperator<'_> {
         Err(unanswered(wanted.join(" ")))
     }
 
-    fn leader(&self) -> Result<Option<String>, Failure> {
-        Ok((self.report)().leader.clone())
-    }
-
-    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure> {
-        Err(unanswered(format!("transfer leadership to {to:?}")))
-    }
-
-    fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
-        Err(unanswered(format!("permit the stop of {node}")))
+    fn take_permit_to_leave(&self, node: &str) -> Result<(), Failure> {
+        self.take_stop_permit(node)
     }
 
     fn return_stop_permit(&self) -> Result<(), Failure> {

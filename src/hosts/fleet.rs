@@ -17,6 +17,7 @@ use crate::parallel::at_once;
 use crate::protocol::{DISK_FIX, Examined, HostState, Locked, Request, SILENCE_MAX};
 use crate::session::{Agent, Session};
 use crate::site::{classify, no_node};
+use crate::transport::Transport;
 
 /// Default time to wait for the lock of a host. A lost session gives it up after `SILENCE_MAX`.
 pub const LOCK_TIMEOUT: Duration = SILENCE_MAX.saturating_add(Duration::from_secs(15));
@@ -42,6 +43,7 @@ pub struct Fleet {
     pub binaries: Binaries,
     /// See `Known::seeks_survivors`.
     pub seeks_survivors: bool,
+    transport: Box<dyn Transport>,
     agent: Agent,
     /// None for a command that changes nothing.
     locking: Option<Locking>,
@@ -67,6 +69,8 @@ pub enum Notice<'a> {
     OldAgent(&'a Route),
     /// Another user runs a node with the same cluster name.
     Ignored(&'a Route, &'a Path),
+    /// The host has the data of a former node, and no plan will change it.
+    LeftAlone(&'a Route),
     Staged(&'a Route),
     Started(&'a Route),
     Restarted(&'a Route),
@@ -141,13 +145,26 @@ impl Machine {
     }
 }
 
+/// The directories that a purge deletes on a host.
+pub fn purged_directories(Machine { site, state, .. }: &Machine) -> impl Iterator<Item = &PathBuf> {
+    let has_data = !matches!(site.state, SiteState::Empty | SiteState::DiskMissing(_));
+    site.record.iter().filter(move |_| has_data).map(|record| &record.data_dir).chain(&state.set_aside)
+}
+
 impl Fleet {
-    pub fn new(cluster: &str, binaries: Binaries, agent: Agent, locking: Option<Locking>) -> Fleet {
+    pub fn new(
+        cluster: &str,
+        transport: Box<dyn Transport>,
+        binaries: Binaries,
+        agent: Agent,
+        locking: Option<Locking>,
+    ) -> Fleet {
         let (hosts, lock_id) = (Observed::new(cluster, Placement::Hosts), rand::random());
         Fleet {
             hosts,
             binaries,
             seeks_survivors: false,
+            transport,
             agent,
             locking,
             lock_id,
@@ -202,7 +219,7 @@ impl Fleet {
     fn visit(&mut self, routes: &[Route], notify: Notify<'_>) -> Result<(), Failure> {
         let has_failed = |route: &Route| self.failures.iter().any(|(destination, _)| *destination == route.destination);
         let new: Vec<&Route> = routes.iter().filter(|route| self.at(route).is_err() && !has_failed(route)).collect();
-        let open = |route: &&Route| Session::open(&route.to_string(), &route.destination, &self.binaries, self.agent);
+        let open = |route: &&Route| self.transport.open(route, &self.binaries, self.agent);
         for (route, opened) in new.iter().zip(at_once(&new, open)?) {
             match opened {
                 Ok(session) => {

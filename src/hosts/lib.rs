@@ -5,7 +5,7 @@
 //! nodes whose ports are closed to this machine. Nothing here prints for users, and `error` has the typed errors.
 //!
 //! A `fleet` has the sessions with all hosts of a cluster, and describes each as a `site` for the planner. `readiness`
-//! makes the checks of a plan, and `act` does its actions.
+//! makes the checks of a plan, and `act` does its actions. The fleet opens its sessions through a `transport`.
 
 #![forbid(unsafe_code)]
 
@@ -24,6 +24,7 @@ pub mod session;
 mod shared_login;
 pub mod site;
 pub mod ssh;
+pub mod transport;
 pub mod tunnel;
 pub mod unit;
 

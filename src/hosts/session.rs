@@ -15,6 +15,7 @@ use super::protocol::{self, Answer, GREETING, HEARTBEAT_INTERVAL, Kind, Refusal,
 use crate::error::unreadable;
 use crate::parallel;
 use crate::ssh::{Ssh, check_binaries};
+use crate::transport::AgentOutput;
 
 /// Becomes root, describes the host, and reads the size of an agent. With 0 it starts the installed agent. Otherwise it
 /// starts the bytes that follow, and deletes them afterwards. It has no `!`, backslash or line break, which some login
@@ -67,7 +68,7 @@ pub struct Session {
     pub agent: String,
     /// Whether that is the installed agent of version 0.3.
     pub has_agent_of_0_3: bool,
-    ssh: Mutex<Ssh>,
+    output: Mutex<Box<dyn AgentOutput>>,
     input: Arc<Mutex<UnixStream>>,
 }
 
@@ -118,23 +119,34 @@ impl Session {
             match upload(&mut input, *choice).and_then(|()| ssh.line_after(GREETING)) {
                 Ok(agent) => {
                     let address = login.split(' ').nth(2).and_then(|address| address.parse().ok());
-                    let (ssh, input) = (Mutex::new(ssh), Arc::new(Mutex::new(input)));
-                    keep_alive(&input)?;
                     let has_agent_of_0_3 = installed == Some("0.3") && choice.is_none();
-                    return Ok(Session {
-                        name: name.to_owned(),
-                        platform,
-                        address,
-                        agent,
-                        has_agent_of_0_3,
-                        ssh,
-                        input,
-                    });
+                    let session = Session::over(name, platform, Box::new(ssh), input)?;
+                    return Ok(Session { address, agent, has_agent_of_0_3, ..session });
                 }
                 Err(_) => refusal = Some(not_started(&ssh, name, &platform, *choice)),
             }
         }
         unreachable!("the choices end")
+    }
+
+    /// A session with an installed agent that has sent its greeting.
+    pub fn over(
+        name: &str,
+        platform: String,
+        output: Box<dyn AgentOutput>,
+        input: UnixStream,
+    ) -> Result<Session, Failure> {
+        let input = Arc::new(Mutex::new(input));
+        keep_alive(&input)?;
+        Ok(Session {
+            name: name.to_owned(),
+            platform,
+            address: None,
+            agent: crate::tunnel::AGENT.to_owned(),
+            has_agent_of_0_3: false,
+            output: Mutex::new(output),
+            input,
+        })
     }
 
     pub fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T, Failure> {
@@ -162,11 +174,9 @@ impl Session {
         sink: Sink<'_, E>,
     ) -> Result<T, E> {
         let open = |path: &Path| File::open(path).map_err(|error| unreadable(&path.to_string_lossy(), &error));
-        let (data, mut ssh) = (data.map(open).transpose()?, locked(&self.ssh));
-        let lost = |ssh: &Ssh, error: io::Error| {
-            ssh.note(&error);
-            ssh.failure(format!("lost the connection with {}", self.name))
-        };
+        let data = data.map(open).transpose()?;
+        let mut output = locked(&self.output);
+        let what = || format!("lost the connection with {}", self.name);
         let message = serde_json::to_vec(request).map_err(|error| {
             Failure::new(Code::HostUnsuitable, format!("cannot write to {}", self.name)).because(&error)
         })?;
@@ -175,9 +185,9 @@ impl Session {
             |file| protocol::in_pieces(file, |piece| send(Kind::Data, piece)).and_then(|()| send(Kind::Data, &[]));
         send(Kind::Message, &message)
             .and_then(|()| data.map_or(Ok(()), send_data))
-            .map_err(|error| lost(&ssh, error))?;
+            .map_err(|error| output.lost(what(), &error))?;
         loop {
-            match protocol::read_frame(&mut ssh.output).map_err(|error| lost(&ssh, error))? {
+            match output.read_frame().map_err(|error| output.lost(what(), &error))? {
                 (Kind::Message, bytes) => {
                     let answer: Answer<T> = serde_json::from_slice(&bytes).map_err(|error| {
                         Failure::new(Code::HostUnsuitable, format!("cannot read the answer of {}", self.name))

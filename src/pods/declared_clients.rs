@@ -5,8 +5,6 @@
 use std::io;
 
 use raftctl_cluster::declared::CLIENTS;
-use raftctl_cluster::drive::Driver;
-use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::pods::PodGoal;
 use raftctl_cluster::spec::{Spec, parse_clients};
 use raftctl_diagnostic::{Code, Failure};
@@ -49,7 +47,7 @@ impl ClientKeeper {
         let goal = PodGoal::Settings { file: Box::new(file), section: CLIENTS.to_owned() };
         // An attempt that fails may still have an effect.
         self.applied = None;
-        if drive(pod, session, &goal, &mut Driver::new(Goal::Pods(goal.clone())))? == Outcome::Done {
+        if drive(pod, session, &goal, &mut Vec::new())? == Outcome::Done {
             // The next check reads the file again, because another pod may have applied a newer one meanwhile.
             self.applied = wanted;
         }

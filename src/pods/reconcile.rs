@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
+use raftctl_cluster::carry_out::carry_out;
 use raftctl_cluster::declared::CLIENTS;
-use raftctl_cluster::drive::{Driver, Halt};
-use raftctl_cluster::plan::action::{Action, Change};
-use raftctl_cluster::plan::finding::{Refusal, Warning};
-use raftctl_cluster::plan::pods::{PodGoal, Replicas};
-use raftctl_cluster::plan::{Goal, Plan};
-use raftctl_cluster::shared_settings::Difference;
+use raftctl_cluster::differences::Difference;
+use raftctl_cluster::plan::action::Change;
+use raftctl_cluster::plan::pods::{PodGoal, PodPlan, PodRefusal, Replicas, plan};
+use raftctl_cluster::shared_settings;
 use raftctl_cluster::spec::MemberRole;
-use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::{Code, Failure};
 
 use crate::admin::{Session, as_admin};
-use crate::backend::{PodBackend, in_force_and_wanted, not_for_pods};
+use crate::backend::PodBackend;
 use crate::declared_clients::ClientKeeper;
 use crate::duties::INTERVAL;
 use crate::group::Group;
@@ -36,10 +34,10 @@ pub(crate) fn goals(group: &Group) -> Vec<Duty> {
             duties.push(Duty::every(INTERVAL, move |pod| keeper.check(pod, &set).map(|()| Outcome::Open)));
             continue;
         }
-        let mut driver = Driver::new(Goal::Pods(goal.clone()));
+        let mut reported = Vec::new();
         duties.push(Duty::every(INTERVAL, move |pod| match Session::with_leader(pod)? {
             Some(_) if is_outdated(&pod.group)? => Ok(Outcome::Done),
-            Some(session) => drive(pod, session, &goal, &mut driver),
+            Some(session) => drive(pod, session, &goal, &mut reported),
             None => Ok(Outcome::Open),
         }));
     }
@@ -81,28 +79,46 @@ fn follow_replicas(pod: &Pod, set: &StatefulSet) -> Result<(), Failure> {
     }
     std::thread::sleep(DRAIN_TIME);
     let goal = PodGoal::Replicas(replicas(set.replicas().map_err(unknown)?));
-    drive(pod, session()?, &goal, &mut Driver::new(Goal::Pods(goal.clone()))).map(drop)
+    drive(pod, session()?, &goal, &mut Vec::new()).map(drop)
 }
 
-/// Makes one attempt at a goal, and reports what it has changed.
-pub(crate) fn drive(pod: &Pod, session: Session<'_>, goal: &PodGoal, driver: &mut Driver) -> Result<Outcome, Failure> {
-    let result = driver.reach(&PodBackend::new(pod, session, goal));
-    for action in std::mem::take(&mut driver.done) {
-        report_member(pod, goal, &action);
-    }
-    match result {
-        // The roles are reached only when a further look finds nothing to change.
-        Ok(round) if matches!(goal, PodGoal::Roles(_)) && !round.plan.actions.is_empty() => Ok(Outcome::Open),
-        Ok(round) => {
-            report_settings(pod, round.plan);
-            Ok(Outcome::Done)
+/// Makes one attempt at a goal, and reports what it has changed. `reported` has the kept settings of earlier attempts.
+pub(crate) fn drive(
+    pod: &Pod,
+    session: Session<'_>,
+    goal: &PodGoal,
+    reported: &mut Vec<Difference>,
+) -> Result<Outcome, Failure> {
+    let backend = PodBackend::new(pod, session, goal);
+    let PodPlan { changes, hands_over, settings } = match plan(goal, &backend.observe()?) {
+        Ok(plan) => plan,
+        Err(PodRefusal::NoLeader(_)) => return Ok(Outcome::Open),
+        Err(PodRefusal::NoVoterStays) => {
+            return Err(Failure::new(Code::WaitsForPeers, "no pod can leave")
+                .cause("no pod that would stay is a running voter; start one, or use `raftctl member promote`"));
         }
-        Err(halt) => failure_of(halt).map_or(Ok(Outcome::Open), Err),
+    };
+    for kept in settings.kept {
+        if !reported.contains(&kept) {
+            pod.report(Event::SettingKept(in_force_and_wanted(&kept)));
+            reported.push(kept);
+        }
     }
+    for change in &changes {
+        // A leader that loses its vote steps down once the change is committed.
+        carry_out(&backend, change, &|_, _| Ok(()))?;
+        report_member(pod, goal, change);
+    }
+    if hands_over {
+        backend.hand_over()?;
+    }
+    settings.changes.iter().for_each(|change| pod.report(Event::SettingApplied(in_force_and_wanted(change))));
+    settings.resets.iter().for_each(|reset| pod.report(Event::SettingReset(in_force_and_wanted(reset))));
+    // The roles are reached only when a further look finds nothing to change.
+    Ok(if matches!(goal, PodGoal::Roles(_)) && !changes.is_empty() { Outcome::Open } else { Outcome::Done })
 }
 
-fn report_member(pod: &Pod, goal: &PodGoal, action: &Action) {
-    let Action::Change { change, .. } = action else { return };
+fn report_member(pod: &Pod, goal: &PodGoal, change: &Change) {
     pod.report(match (change, goal) {
         (Change::Promote(node), _) => Event::RoleApplied { node, role: MemberRole::Voter },
         (Change::Demote(node), _) => Event::RoleApplied { node, role: MemberRole::Learner },
@@ -111,31 +127,10 @@ fn report_member(pod: &Pod, goal: &PodGoal, action: &Action) {
     });
 }
 
-fn report_settings(pod: &Pod, plan: Plan) {
-    for difference in &plan.steps.differences {
-        pod.report(Event::SettingApplied(in_force_and_wanted(difference)));
+fn in_force_and_wanted(Difference { key, was, is, .. }: &Difference) -> shared_settings::Difference {
+    shared_settings::Difference {
+        key: key.clone(),
+        from: was.clone().unwrap_or_default(),
+        to: is.clone().unwrap_or_default(),
     }
-    for remark in plan.remarks {
-        if let Warning::SettingReset { key, was, is } = remark {
-            pod.report(Event::SettingReset(Difference { key, from: was, to: is }));
-        }
-    }
-}
-
-/// None if the goal only waits for a leader.
-fn failure_of(halt: Halt) -> Option<Failure> {
-    Some(match halt {
-        Halt::Refused(refusal) => match *refusal {
-            Refusal::NoLeader(_) => return None,
-            Refusal::NoVoterStays => Failure::new(Code::WaitsForPeers, "no pod can leave")
-                .cause("no pod that would stay is a running voter; start one, or use `raftctl member promote`"),
-            _ => not_for_pods(),
-        },
-        Halt::Hindered(failure) => *failure,
-        Halt::Failed { error, .. } => match *error {
-            WorkError::RequestFailed(failure) => failure,
-            _ => not_for_pods(),
-        },
-        Halt::RolledBack { .. } => not_for_pods(),
-    })
 }

@@ -84,11 +84,11 @@ pub trait Frontend {
 }
 
 impl dyn Frontend + '_ {
-    fn timeout_or(&self, default: Duration) -> Duration {
+    pub fn timeout_or(&self, default: Duration) -> Duration {
         self.timeout().unwrap_or(default)
     }
 
-    fn during<T>(&self, activity: &str, work: impl FnOnce() -> T) -> T {
+    pub fn during<T>(&self, activity: &str, work: impl FnOnce() -> T) -> T {
         let mut work = Some(work);
         let mut result = None;
         self.show_activity(activity, &mut || result = work.take().map(|work| work()));

@@ -2,40 +2,16 @@
 
 use std::fs;
 use std::io::{self, ErrorKind};
-use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use raftctl_cluster::atomic_file::{self, TemporaryDirectory, refuse_special};
-use raftctl_cluster::file_failures::unwritable;
+use raftctl_cluster::atomic_file::{self, TemporaryDirectory};
+pub use raftctl_cluster::file_failures::check_output_file;
+use raftctl_cluster::file_failures::{refuse_tilde, unwritable};
 use raftctl_cluster::place;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::{self, TextError};
-use raftctl_storage::disk;
-use rustix::fs::{Access, access};
-
-/// Checks whether a command can write this file, before it does any work.
-///
-/// # Errors
-/// The file exists and may not be replaced, or its directory is not writable. A device or a pipe is never replaced.
-pub fn check_output_file(path: &Path, may_replace: bool) -> Result<(), Failure> {
-    if path.is_dir() || path.as_os_str().as_bytes().ends_with(b"/") {
-        return Err(Failure::new(Code::Unwritable, format!("{} is a directory, not a file", path.display()))
-            .fix(format!("add a name, such as {}", quoted_path(&path.join("FILE")))));
-    }
-    refuse_tilde(Code::Unwritable, path)?;
-    refuse_special(path).map_err(|error| unwritable(path, &error))?;
-    if !may_replace && path.exists() {
-        let what = format!("{} already exists", path.display());
-        return Err(Failure::new(Code::Unwritable, what).fix("use --force to overwrite it"));
-    }
-    let directory = disk::parent(path);
-    if directory.exists() && !directory.is_dir() {
-        return Err(unwritable(path, &ErrorKind::NotADirectory.into()));
-    }
-    access(directory, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| unwritable(path, &error.into()))
-}
 
 /// Writes a file atomically: creates a temporary file, syncs it, and renames it.
 ///
@@ -103,24 +79,6 @@ pub fn create_home(directory: &Path) -> Result<(), Failure> {
         }
     };
     fs::create_dir_all(directory).map_err(|error| failed(&error))
-}
-
-/// Refuses a path that begins with `~`. A shell replaces it only at the start of a word: in `--data-dir=~/n1` and in
-/// files it would become the name of a directory.
-///
-/// # Errors
-/// The path begins with `~`, and there is no directory with that name.
-fn refuse_tilde(code: Code, path: &Path) -> Result<(), Failure> {
-    let Some(at) = path.components().position(|part| part.as_os_str() == "~") else { return Ok(()) };
-    if path.components().take(at + 1).collect::<PathBuf>().exists() {
-        return Ok(());
-    }
-    Err(Failure::new(code, format!("cannot use {}", path.display()))
-        .cause(
-            "`~` was not expanded: a shell expands it only at the start of a word, and it is never expanded in \
-            files",
-        )
-        .fix("write the full path, or \"$HOME\" in place of `~`"))
 }
 
 /// Checks that a new node gets an empty directory, before any other step.

@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::time::{Duration, Instant};
 
 use raftctl_admin::errors::{OPEN_THE_PORT, new_identity, not_accepted, repeat_only_if_harmless, wait_for_writes};
+use raftctl_backends::local::failures::as_user;
 use raftctl_client::{
     Aim, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, Reply,
     with_addresses_of,
@@ -36,7 +37,6 @@ use crate::targets::joined;
 use crate::targets::saved_contexts::{self, SavedContext};
 use crate::targets::selection::{self, Target};
 use crate::terminal::context::Context;
-use crate::text::hints::as_user;
 use crate::text::hints::issue_options;
 use crate::text::words::counted;
 

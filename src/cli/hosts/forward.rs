@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::ValueEnum as _;
 use raftctl_cluster::plan::processes::named;
+use raftctl_cluster::plan::safety;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::{Fleet, Machine};
@@ -120,8 +121,8 @@ fn keeps_up(context: &Context, machine: &Machine) -> bool {
     let name = &machine.site.route.node;
     machine.site.is_running()
         && remote::block_on(status_report::view_now(context, STATUS_TIMEOUT)).is_ok_and(|report| {
-            let counts = report.judgement.voters.iter().any(|voter| voter.name == *name && voter.standing.counts());
-            let has_all = report.members.iter().any(|member| member.name == *name && member.lag == Some(0));
-            report.leader.is_some() && (counts || has_all)
+            // The leader judges only voters.
+            let has_all = safety::member(&report, name).is_some_and(|member| member.lag == Some(0));
+            report.leader.is_some() && (safety::keeps_up(&report, name) || has_all)
         })
 }

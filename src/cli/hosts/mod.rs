@@ -1,7 +1,7 @@
 //! Connects commands with clusters on hosts.
 //!
 //! `visit` opens the sessions, and `access` gives commands an identity and a tunnel for their usual requests.
-//! `machines` offers both to the loop of `cluster::drive`, and `wording` has the words for its plans and findings.
+//! `machines` offers both to `raftctl_backends`, and `wording` has the words for plans and findings.
 
 pub(crate) mod access;
 pub(crate) mod forward;

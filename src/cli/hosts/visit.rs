@@ -1,60 +1,38 @@
 //! Visits the hosts of a file or a context. Nothing here changes a host or its cluster.
 
-use std::time::Duration;
-
-use raftctl_cluster::plan::addresses::is_on_answering_host;
+use raftctl_backends::hosts::{LEADER_TIMEOUT, SavedCluster, survey, why_no_leader};
 use raftctl_cluster::plan::finding::Warning;
-use raftctl_cluster::plan::observed::{Leader, NoLeader, Observed};
-use raftctl_cluster::plan::site::Route;
-use raftctl_cluster::plan::survey::Known;
+use raftctl_cluster::plan::observed::Leader;
 use raftctl_cluster::plan::{Patience, old_nodes, processes};
 use raftctl_cluster::shared_settings::Shared;
 use raftctl_cluster::spec::Spec;
-use raftctl_diagnostic::{Exit, Failure};
+use raftctl_diagnostic::Failure;
 use raftctl_hosts::binaries::Binaries;
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::session::Agent;
+use raftctl_hosts::transport::OverSsh;
 use raftctl_storage::layout::OldNode;
 
 use super::access::{Access, saved_context};
 use super::wording::{self, Words};
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
-use crate::connection::{leadership, members, remote};
+use crate::connection::{members, remote};
 use crate::targets::saved_contexts::SavedContext;
-use crate::terminal::progress::with_spinner;
 
-/// Time for a running cluster to report its members, before a plan does without them.
-pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Asks the hosts what they have now. `file`: the hosts of the cluster file, if the user has named one.
-pub(super) fn survey(context: &Context, fleet: &mut Fleet, file: Option<&[Route]>) -> Result<(), Failure> {
-    let mut known = Known {
-        cluster: fleet.hosts.cluster.clone(),
-        file: file.map(<[Route]>::to_vec),
-        seeks_survivors: fleet.seeks_survivors,
-        now_s: jiff::Timestamp::now().as_second(),
-        ..Known::default()
-    };
-    if let Some(saved) = saved_context(context, &known.cluster)? {
-        known.context_hosts = saved
-            .hosts()?
-            .iter()
-            .map(|host| (Route::new(&host.node, &host.destination, true), host.address.clone()))
-            .collect();
-        known.context_id = Some(saved.cluster_id);
-    }
-    let is_first = fleet.hosts.sites.is_empty();
-    with_spinner(context, "looking at the hosts", || fleet.survey(&known, &|notice| wording::notice(context, notice)))?;
-    for Route { node, destination, .. } in fleet.hosts.left_alone.iter().filter(|_| is_first) {
-        context.printer.alert(format_args!("{destination} has the data of a former {node}, and is left as it is"));
-    }
-    Ok(())
+pub(super) fn saved_cluster(context: &Context, cluster: &str) -> Result<Option<SavedCluster>, Failure> {
+    let Some(saved) = saved_context(context, cluster)? else { return Ok(None) };
+    Ok(Some(SavedCluster {
+        hosts: saved.hosts()?,
+        addresses: saved.addresses(),
+        directory: saved.directory(),
+        cluster_id: saved.cluster_id,
+    }))
 }
 
-fn look(context: &Context, cluster: &str, file: Option<&[Route]>) -> Result<Fleet, Failure> {
-    let mut fleet = Fleet::new(cluster, Binaries::new(&[])?, Agent::Installed, None);
-    survey(context, &mut fleet, file)?;
+fn look(context: &Context, cluster: &str, file: Option<&Spec>) -> Result<Fleet, Failure> {
+    let mut fleet = Fleet::new(cluster, Box::new(OverSsh), Binaries::new(&[])?, Agent::Installed, None);
+    survey(context, &mut fleet, file, saved_cluster(context, cluster)?, &|notice| wording::notice(context, notice))?;
     let hosts = &fleet.hosts;
     let usable = if hosts.cluster_id().is_none() { hosts.require_all() } else { hosts.refuse_conflict() };
     usable.map_err(|refusal| Words::new(context, &fleet).refusal(&refusal))?;
@@ -75,7 +53,7 @@ pub fn fleet_to_read(context: &Context, saved: &SavedContext) -> Result<Fleet, F
 ///
 /// Returns the running nodes of a replaced cluster that the status will not show.
 pub fn save_context(context: &Context, spec: &Spec) -> Result<Vec<OldNode>, Failure> {
-    let fleet = look(context, &spec.cluster, Some(&Route::of_file(spec)))?;
+    let fleet = look(context, &spec.cluster, Some(spec))?;
     let unreported = old_nodes::unreported(&fleet.hosts);
     warn(context, &fleet, unreported.iter().cloned().map(Warning::OldNodeRuns));
     let current =
@@ -99,21 +77,6 @@ pub(super) fn ask_leader(access: &Access, patience: Patience) -> Result<Leader, 
         let settings = Shared::of(&settings.map_err(|error| remote::failure(WHAT, &error))?, &config).facts();
         Ok(Leader { name: None, config, settings })
     })
-}
-
-/// Whether the cluster of the context has a leader, although none of these hosts has a node. None if no node answers.
-pub(super) fn has_leader_elsewhere(context: &Context, hosts: &Observed) -> Option<bool> {
-    let saved = saved_context(context, &hosts.cluster).ok()??;
-    if saved.addresses().iter().all(|address| is_on_answering_host(hosts, address)) {
-        return None;
-    }
-    // With a time limit, the first contact would wait that long for the nodes to start.
-    let global = GlobalArguments { timeout: None, ..context.global.for_cluster(&saved.name, &context.environment) };
-    leadership::find(&context.with(global), None).ok().map(|leader| leader.is_some())
-}
-
-pub(super) fn why_no_leader(failure: &Failure) -> NoLeader {
-    if failure.exit == Exit::Unavailable { NoLeader::NoAnswer } else { NoLeader::NoAccess }
 }
 
 fn warn(context: &Context, fleet: &Fleet, warnings: impl IntoIterator<Item = Warning>) {

@@ -8,6 +8,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_backends::local::failures::as_user;
 use raftctl_cluster::check::user_name;
 use raftctl_cluster::joined::{HOST_RECORDS, PROCESSES_MAX, paths_in};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
@@ -22,7 +23,6 @@ use raftctl_transport::identity::{CertificateFacts, Identity, read_certificates}
 use crate::base::arguments::are_on_one_machine;
 use crate::targets::disk_status;
 use crate::targets::local_clusters::Endpoint;
-use crate::text::hints::as_user;
 
 /// Whether the node of this cluster here is a service of `cluster up`. A local cluster with the same name is not.
 pub fn is_managed(cluster: &LocalCluster) -> bool {

@@ -2,15 +2,14 @@
 //! machines, or a restored backup. The cluster is registered like any other on this machine, so that all commands find
 //! it.
 
-use std::io::ErrorKind;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use raftctl_backends::local::failures::creation_failure;
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::local::{LocalCluster, free_name};
 use raftctl_cluster::make::{self, Backup, MakeError, NewCluster};
 use raftctl_cluster::spec::{self, NodeConfig, Source};
-use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source as LogSource;
 use raftctl_kv::codec::Settings;
@@ -141,47 +140,4 @@ fn last_commit(directory: &Path) -> Index {
     let Ok(nodes) = std::fs::read_dir(directory.join("nodes")) else { return Index(0) };
     let known = nodes.flatten().map(|node| LogSource::at(layout::data_dir(&node.path())).newest_commit());
     known.max().unwrap_or_default()
-}
-
-/// Advice for several nodes with the same address. If that is on the command line, the line is repeated with port 0.
-pub(crate) fn shared_port_advice(address: SocketAddr) -> Advice {
-    let fixed = address.to_string();
-    if !std::env::args_os().any(|word| word.to_string_lossy().ends_with(&fixed)) {
-        return "give each node its own port, or use port 0 for a free one".into();
-    }
-    let line = same_command().replacing(fixed, SocketAddr::new(address.ip(), 0).to_string());
-    ("let each node pick a free port: ", line, "\na fixed port needs --nodes 1, or a file with one for each node")
-        .into()
-}
-
-pub(crate) fn creation_failure(cluster: &str, error: &MakeError) -> Failure {
-    let what = format!("cannot create {cluster}");
-    match error {
-        MakeError::Bind { source, .. } if source.kind() == ErrorKind::AddrNotAvailable => {
-            Failure::new(Code::AddressTaken, what)
-                .because(error)
-                .fix("use an address of this machine, as `ip address` lists them")
-        }
-        MakeError::PortTaken { .. } | MakeError::Bind { .. } => Failure::new(Code::AddressTaken, what)
-            .because(error)
-            .fix("choose another port, or omit `listen` to use a free one"),
-        MakeError::HttpShared { address, .. } => {
-            Failure::new(Code::AddressTaken, what).because(error).fix(shared_port_advice(*address))
-        }
-        MakeError::Io { source, .. } if source.kind() == ErrorKind::Unsupported => {
-            Failure::new(Code::NotCreated, what).because(error).fix(
-                "use a directory on a local file system, such as RAFTCTL_HOME=$HOME/.local/state/raftctl, or \
-                --data-dir for a single node",
-            )
-        }
-        MakeError::Io { source, .. } if source.kind() == ErrorKind::StorageFull => Failure::new(Code::NotCreated, what)
-            .because(error)
-            .fix("free up space, or set RAFTCTL_HOME to a directory on another disk"),
-        MakeError::Io { source, .. } if source.kind() == ErrorKind::DirectoryNotEmpty => {
-            Failure::new(Code::NotCreated, what)
-                .because(error)
-                .fix("move these files elsewhere, or choose another name")
-        }
-        _ => Failure::new(Code::NotCreated, what).because(error),
-    }
 }

@@ -2,7 +2,6 @@
 //! change.
 
 use raftctl_cluster::quoting::quoted;
-use raftctl_diagnostic::advice::{Advice, same_command};
 use strsim::osa_distance;
 
 pub use raftctl_admin::errors::repeat_only_if_harmless;
@@ -20,13 +19,6 @@ pub fn did_you_mean<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str
     let one = nearest(word, candidates);
     let distance_max = DISTANCE_MAX.min(word.len().min(one.len()).saturating_sub(1) / 2);
     (!one.is_empty() && osa_distance(word, one) <= distance_max).then_some(one)
-}
-
-/// Advice to repeat this command as another user. `sudo` drops the variable that names the state directory.
-pub fn as_user(user: &str) -> Advice {
-    let home = std::env::var("RAFTCTL_HOME").ok().filter(|home| !home.is_empty());
-    let home = home.map_or_else(String::new, |home| format!("env RAFTCTL_HOME={} ", quoted(&home)));
-    (format!("run the same command as the owner: sudo -u '{user}' {home}"), same_command()).into()
 }
 
 /// The options of `cert issue` for an identity with the same rights. Advice must never drop a limit.

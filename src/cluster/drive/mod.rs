@@ -22,7 +22,7 @@ use crate::work_error::WorkError;
 /// Maximum number of plans for one goal. A recovery onto several platforms needs the most.
 const ROUNDS_MAX: usize = 16;
 
-/// The sites of a cluster, and the user who commands them. There is one for each placement.
+/// The sites of a cluster, and the user who commands them. Pods have neither, and need only `Membership`.
 pub trait Backend {
     fn placement(&self) -> Placement;
 

@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use raftctl_client::view::ClusterReport;
-use raftctl_diagnostic::{Exit, Failure};
+use raftctl_diagnostic::Failure;
 
 use super::{Backend, Event, Halt, hindered};
-use crate::carry_out::carry_out;
+use crate::carry_out::{carry_out, hand_over_leadership};
 use crate::newcomers::wait_for_role;
 use crate::plan::action::{Change, Condition, Outage, SiteAction, Start};
 use crate::plan::finding::{Refusal, Warning};
@@ -150,15 +150,7 @@ pub(super) fn change(backend: &dyn Backend, change: &Change, leaving: &[String])
     {
         rolling::wait_caught_up(&*operator, name, operator.timeout_or(CATCH_UP_TIMEOUT))?;
     }
-    let Some(node) = change.takes_vote_of() else { return carry_out(&*operator, policy, change, leaving) };
-    operator.take_permit_to_leave(node)?;
-    let result = carry_out(&*operator, policy, change, leaving);
-    match &result {
-        Ok(()) if matches!(change, Change::Demote(_)) => operator.return_stop_permit()?,
-        // After an unknown outcome, the node may still lose its vote.
-        Err(RequestFailed(failure)) if matches!(failure.exit, Exit::Unknown | Exit::Interrupted) => {}
-        // The permit of a removed node holds up nobody, and any other one expires.
-        _ => drop(operator.return_stop_permit()),
-    }
-    result
+    Ok(carry_out(&*operator, change, &|config, node| {
+        if policy.hands_over_first { hand_over_leadership(&*operator, config, node, leaving) } else { Ok(()) }
+    })?)
 }

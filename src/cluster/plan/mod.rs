@@ -154,7 +154,7 @@ pub fn plan(goal: &Goal, observed: &Observed, done: &[Action]) -> Result<Plan, R
     observed.refuse_conflict()?;
     let Policy { shares_machine, has_services, file_wins, .. } = observed.policy();
     let mut plan = match goal {
-        Goal::Pods(goal) if file_wins => pods::plan(goal, observed),
+        Goal::Pods(goal) if file_wins => pods::plan(goal, observed).map(Plan::from).map_err(Refusal::from),
         _ if file_wins => Err(Refusal::WrongPlacement),
         Goal::File(goal) => match observed.require_all() {
             Ok(()) => {

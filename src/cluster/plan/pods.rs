@@ -10,10 +10,10 @@ use raftctl_raft::Member;
 
 use super::Plan;
 use super::action::{Action, Change};
-use super::changes::{Changes, reorder};
+use super::changes::reorder;
 use super::comparison::present_state;
 use super::differences::Difference;
-use super::finding::{Refusal, Warning};
+use super::finding::Refusal;
 use super::observed::{Leader, NoLeader, Observed};
 use super::site::Site;
 use super::steps::{Step, Steps, changes};
@@ -47,29 +47,66 @@ impl PodGoal {
     }
 }
 
-pub(super) fn plan(goal: &PodGoal, observed: &Observed) -> Result<Plan, Refusal> {
-    let leader = observed.leader.as_ref().map_err(|reason| Refusal::NoLeader(*reason))?;
+/// A plan that needs no site, no check and no question.
+#[derive(Debug, Default)]
+pub struct PodPlan {
+    pub changes: Vec<Change>,
+    /// Whether the leader then lets any other voter lead.
+    pub hands_over: bool,
+    /// The comparison of the settings with the file.
+    pub settings: Section,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PodRefusal {
+    NoLeader(NoLeader),
+    NoVoterStays,
+}
+
+/// The model of the loop judges the plans of all placements in this form.
+impl From<PodPlan> for Plan {
+    fn from(plan: PodPlan) -> Plan {
+        let mut actions: Vec<Action> = plan.changes.into_iter().map(Action::from).collect();
+        actions.extend(plan.hands_over.then_some(Action::HandOver));
+        Plan { actions, ..Plan::default() }
+    }
+}
+
+impl From<PodRefusal> for Refusal {
+    fn from(refusal: PodRefusal) -> Refusal {
+        match refusal {
+            PodRefusal::NoLeader(reason) => Refusal::NoLeader(reason),
+            PodRefusal::NoVoterStays => Refusal::NoVoterStays,
+        }
+    }
+}
+
+pub fn plan(goal: &PodGoal, observed: &Observed) -> Result<PodPlan, PodRefusal> {
+    let leader = observed.leader.as_ref().map_err(|reason| PodRefusal::NoLeader(*reason))?;
     match goal {
         // Unknown settings must not look like settings that match the file.
-        PodGoal::Settings { .. } if leader.settings.is_empty() => Err(Refusal::NoLeader(NoLeader::NoAnswer)),
+        PodGoal::Settings { .. } if leader.settings.is_empty() => Err(PodRefusal::NoLeader(NoLeader::NoAnswer)),
         PodGoal::Settings { file, section } => {
             Ok(settings(file, &leader.settings).remove(section).map(Section::into_plan).unwrap_or_default())
         }
-        PodGoal::Roles(file) => roles(file, observed),
+        PodGoal::Roles(file) => Ok(roles(file, observed)),
         PodGoal::Replicas(replicas) => replicas.next_removal(observed, leader),
     }
 }
 
 /// Promotions come first, and then the demotions of pods that are down.
-fn roles(file: &Spec, observed: &Observed) -> Result<Plan, Refusal> {
+fn roles(file: &Spec, observed: &Observed) -> PodPlan {
     let files = AppliedFiles::default();
     let mut steps = Steps::default();
     steps.changes = changes(file, &present_state(observed, &files, Some(file))).changes;
     steps.changes.retain(|step| matches!(step, Step::Promote(_) | Step::Demote(_)));
     reorder(&mut steps, observed, false);
-    let mut plan = Plan::default();
-    Changes { observed, steps: &steps, begun: files, purge: false, done: &[] }.add_to(&mut plan)?;
-    Ok(Plan { steps, ..plan })
+    let changes = steps.changes.into_iter().filter_map(|step| match step {
+        Step::Promote(name) => Some(Change::Promote(name)),
+        Step::Demote(name) => Some(Change::Demote(name)),
+        _ => None,
+    });
+    PodPlan { changes: changes.collect(), ..PodPlan::default() }
 }
 
 /// The differences in one section of the settings.
@@ -95,17 +132,9 @@ impl Section {
         self.values.clone().into_iter().chain(resets).collect()
     }
 
-    fn into_plan(self) -> Plan {
-        let mut plan = Plan::default();
-        if !self.changes.is_empty() {
-            plan.push(Change::Settings(self.new_values()));
-        }
-        plan.steps.differences = self.changes;
-        plan.warnings = self.kept.into_iter().map(Warning::NotInForce).collect();
-        for Difference { key, was, is, .. } in self.resets {
-            plan.remarks.push(Warning::SettingReset { key, was: was.unwrap_or_default(), is: is.unwrap_or_default() });
-        }
-        plan
+    fn into_plan(self) -> PodPlan {
+        let change = (!self.changes.is_empty()).then(|| Change::Settings(self.new_values()));
+        PodPlan { changes: change.into_iter().collect(), hands_over: false, settings: self }
     }
 }
 
@@ -124,23 +153,25 @@ impl Replicas {
     }
 
     /// The leader leaves last, and its successor removes it.
-    fn next_removal(&self, observed: &Observed, leader: &Leader) -> Result<Plan, Refusal> {
+    fn next_removal(&self, observed: &Observed, leader: &Leader) -> Result<PodPlan, PodRefusal> {
         let leads = |name: &String| leader.name.as_ref() == Some(name);
         let (mut leaving, staying): (Vec<&Member>, Vec<&Member>) =
             leader.config.members.iter().partition(|member| self.needed([&member.name]).is_some());
         leaving.sort_by_key(|member| leads(&member.name));
-        let mut plan = Plan::default();
-        plan.steps.changes = leaving.iter().map(|member| Step::Remove(member.name.clone())).collect();
-        reorder(&mut plan.steps, observed, false);
-        let Some(next) = plan.steps.leaving().into_iter().next() else { return Ok(plan) };
+        let mut steps = Steps::default();
+        steps.changes = leaving.iter().map(|member| Step::Remove(member.name.clone())).collect();
+        reorder(&mut steps, observed, false);
+        let Some(next) = steps.leaving().into_iter().next() else { return Ok(PodPlan::default()) };
         let is_running_voter = |member: &&Member| {
             leader.config.is_voter(member.id) && observed.site(&member.name).is_ok_and(Site::is_running)
         };
         if !staying.iter().any(is_running_voter) {
-            return Err(Refusal::NoVoterStays);
+            return Err(PodRefusal::NoVoterStays);
         }
-        plan.push(if leads(&next) { Action::HandOver } else { Change::Remove(next).into() });
-        Ok(plan)
+        if leads(&next) {
+            return Ok(PodPlan { hands_over: true, ..PodPlan::default() });
+        }
+        Ok(PodPlan { changes: vec![Change::Remove(next)], ..PodPlan::default() })
     }
 }
 
@@ -215,14 +246,15 @@ mod tests {
         let next = |count, leader: &str, silent: &str| {
             let leader = Leader { name: Some(leader.to_owned()), config: config.clone(), settings: [].into() };
             let observed = Observed::of_pods("db", leader, |member| member.name != silent);
-            plan(&PodGoal::Replicas(Replicas { set: "db".to_owned(), count }), &observed).map(|plan| plan.actions)
+            plan(&PodGoal::Replicas(Replicas { set: "db".to_owned(), count }), &observed)
+                .map(|plan| Plan::from(plan).actions)
         };
         let removal = |name: &str| Ok(vec![Action::from(Change::Remove(name.to_owned()))]);
         assert_eq!(next(3, "db-0", ""), removal("db-3"));
         assert_eq!(next(3, "db-0", "db-4"), removal("db-4"));
         assert_eq!(next(3, "db-3", ""), removal("db-4"));
         assert_eq!(next(4, "db-4", ""), Ok(vec![Action::HandOver]));
-        assert_eq!(next(1, "db-1", "db-0"), Err(Refusal::NoVoterStays));
+        assert_eq!(next(1, "db-1", "db-0"), Err(PodRefusal::NoVoterStays));
         assert_eq!(next(5, "db-0", ""), Ok(Vec::new()));
         assert_eq!(next(0, "db-0", ""), Ok(Vec::new()));
     }

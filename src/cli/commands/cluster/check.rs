@@ -1,28 +1,19 @@
-//! Checks the steps before the first one. If a later step were refused, the cluster would be left half changed.
+//! The errors for options and files of `cluster up` that do not fit an existing cluster.
 
-use std::net::SocketAddr;
 use std::path::Path;
 
-use raftctl_cluster::drive::Round;
 use raftctl_cluster::local::free_name;
 use raftctl_cluster::lost::LostNode;
-use raftctl_cluster::make;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::Observed;
 use raftctl_cluster::plan::finding::Refusal;
-use raftctl_cluster::ports::{self, PortError};
-use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::{Advice, SameCommand, same_command};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_storage::layout::{EtcdAddress, NodeFile};
 
 use super::request::Request;
 use crate::Context;
-use crate::connection::shared_settings::refuse_taken_witness;
-use crate::local::clusters::{
-    check_restart, file_of, lost_failure, no_nodes, refuse_copy, refuse_source_inside, refuse_unreadable,
-};
-use crate::targets::new_cluster::{creation_failure, exists, shared_port_advice};
+use crate::local::clusters::{file_of, lost_failure, no_nodes, refuse_copy};
+use crate::targets::new_cluster::exists;
 use crate::targets::selection::{self, LocalCluster};
 
 /// The error for a backup or a file that an existing cluster does not take; none for other refusals.
@@ -95,65 +86,4 @@ fn with_name(name: &str) -> SameCommand {
 fn made_from(cluster: &LocalCluster, file: &Path) -> Option<String> {
     let has_file = |other: &LocalCluster| file_of(other).as_deref() == Some(file);
     selection::clusters(cluster.directory.parent()?).ok()?.into_iter().find(has_file).map(|other| other.name)
-}
-
-/// Checks whether the ports, the files and the rights on this machine allow all steps.
-pub(super) fn check(cluster: &LocalCluster, description: &Description, round: &Round) -> Result<(), Failure> {
-    let steps = &round.plan.steps;
-    if let Some(address) = description.spec.witness.as_ref().filter(|_| steps.create) {
-        refuse_taken_witness(address)?;
-    }
-    if steps.delete {
-        refuse_unreadable(cluster)?;
-        // The old cluster is removed only if the new one can be created.
-        return make::check_addresses(&description.spec, &addresses(cluster)?)
-            .map_err(|error| creation_failure(&cluster.name, &error));
-    }
-    ports::check(&round.observed, steps).map_err(|error| port_failure(description, error))?;
-    let usable = round.observed.sites.iter().filter(|site| site.is_usable());
-    let restarted = usable.filter(|site| steps.updates().any(|update| update.name == site.route.node));
-    check_restart(&restarted.map(|site| cluster.node(&site.route.node)).collect::<Vec<_>>())
-}
-
-/// Refuses to delete the backup or the logs from which the new cluster is restored.
-pub(super) fn check_backup_survives(Request { cluster, arguments, .. }: &Request) -> Result<(), Failure> {
-    let sources: Vec<&Path> =
-        arguments.restore.as_deref().into_iter().chain(arguments.earlier.logs.iter().map(|log| &**log)).collect();
-    refuse_source_inside(&sources, arguments.earlier.moment.option(), &cluster.directory)
-}
-
-/// The addresses at which the nodes of this cluster listen and serve.
-pub(super) fn addresses(cluster: &LocalCluster) -> Result<Vec<SocketAddr>, Failure> {
-    let files = selection::nodes(cluster)?.into_iter().filter_map(|node| NodeFile::read(&node.directory).ok());
-    Ok(files
-        .flat_map(|file| {
-            file.listen.parse().ok().into_iter().chain(file.http).chain(file.etcd.map(EtcdAddress::socket))
-        })
-        .collect())
-}
-
-fn port_failure(description: &Description, error: PortError) -> Failure {
-    let what = error.to_string();
-    match error {
-        PortError::Taken { key, source, .. } => {
-            Failure::new(Code::AddressTaken, format!("{what}; nothing was changed"))
-                .because(&source)
-                .fix(format!("choose another port in {}, or use port 0 for a free one", place(description, &key)))
-        }
-        PortError::Shared { one, address, .. } => Failure::new(Code::AddressTaken, what)
-            .cause(format!("see {}; nothing was changed", place(description, &format!("nodes.{one}"))))
-            .fix(shared_port_advice(address)),
-        _ => Failure::new(Code::AddressTaken, what),
-    }
-}
-
-/// The place where this key is set, such as `/home/anna/three.yaml:7`.
-fn place(Description { spec, file, .. }: &Description, key: &str) -> String {
-    match (spec.option_of(key), file, spec.line_of(key)) {
-        (Some(option), ..) => option.to_owned(),
-        (None, None, _) => "the settings of the cluster".to_owned(),
-        // The first line is the result for a key that is not in the file.
-        (None, Some(file), 0 | 1) => file.display().to_string(),
-        (None, Some(file), line) => format!("{}:{line}", file.display()),
-    }
 }

@@ -1,21 +1,14 @@
-//! Creates the cluster of `cluster up` on this machine, perhaps from a backup.
+//! Describes the cluster that `cluster up` has created on this machine, perhaps from a backup.
 
-use std::net::SocketAddr;
-
-use raftctl_cluster::make::{self, Backup, NewCluster};
+use raftctl_cluster::make::{self, Backup};
 use raftctl_cluster::spec::Spec;
 use raftctl_cluster::steps::Description;
-use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::raftctl;
-use raftctl_node::wall_ms;
 use raftctl_storage::layout::NodeFile;
 
-use super::check::addresses;
-use super::request::{Request, given_name};
+use super::request::Request;
 use crate::Context;
-use crate::targets::new_cluster::creation_failure;
-use crate::targets::selection::{self, LocalCluster};
-use crate::terminal::progress::with_spinner;
+use crate::targets::selection::{self, LocalNode};
 use crate::text::words::counted;
 
 pub(super) fn describe_backup(backup: &Backup) -> String {
@@ -28,25 +21,9 @@ pub(super) fn describe_backup(backup: &Backup) -> String {
     }
 }
 
-pub(super) fn create(context: &Context, request: &Request) -> Result<(), Failure> {
+pub(super) fn print_created(context: &Context, request: &Request, nodes: &[LocalNode]) {
     let Request { cluster, backup, arguments, description, .. } = request;
-    let Description { spec, file, .. } = description.as_ref().expect("only a description leads to a new cluster");
-    let new_cluster = NewCluster {
-        directory: &cluster.directory,
-        spec,
-        file: file.as_deref(),
-        wall_ms: wall_ms(),
-        backup: backup.as_ref(),
-        node_dir: None,
-        external_ca: arguments.external_ca,
-        elsewhere: &addresses_elsewhere(context, request)?,
-        entry_version: raftctl_raft::ENTRY_VERSION_NEWEST,
-    };
-    let made = match backup {
-        None => make::make(&new_cluster),
-        Some(_) => with_spinner(context, "restoring", || make::make(&new_cluster)),
-    };
-    made.map_err(|error| creation_failure(&cluster.name, &error))?;
+    let Description { spec, .. } = description.as_ref().expect("only a description leads to a new cluster");
     let (name, printer) = (&cluster.name, &context.printer);
     printer.note(format_args!("{name}: created in {}", cluster.directory.display()));
     if arguments.external_ca {
@@ -63,30 +40,12 @@ pub(super) fn create(context: &Context, request: &Request) -> Result<(), Failure
         }
     }
     selection::advise_about(context, selection::About::Local(name.clone()));
-    note_moved_nodes(context, cluster, spec)
-}
-
-/// The addresses of all clusters on this machine, if the user creates another cluster from the same file under a new
-/// name. Otherwise, returns none.
-fn addresses_elsewhere(
-    context: &Context,
-    Request { cluster, arguments, .. }: &Request,
-) -> Result<Vec<SocketAddr>, Failure> {
-    let mut found = Vec::new();
-    if let Some(home) = cluster.directory.parent()
-        && arguments.file.is_some()
-        && given_name(context, arguments)?.is_some()
-    {
-        for cluster in selection::clusters(home)? {
-            found.extend(addresses(&cluster)?);
-        }
-    }
-    Ok(found)
+    note_moved_nodes(context, nodes, spec);
 }
 
 /// Prints a note for each node that listens on another address than the one in the file.
-fn note_moved_nodes(context: &Context, cluster: &LocalCluster, spec: &Spec) -> Result<(), Failure> {
-    for node in selection::nodes(cluster)? {
+fn note_moved_nodes(context: &Context, nodes: &[LocalNode], spec: &Spec) {
+    for node in nodes {
         let wanted = spec.nodes.iter().find(|one| one.name == node.name).and_then(|one| one.own.listen);
         let Some((wanted, file)) = wanted.filter(|one| one.port() != 0).zip(NodeFile::read(&node.directory).ok())
         else {
@@ -99,5 +58,4 @@ fn note_moved_nodes(context: &Context, cluster: &LocalCluster, spec: &Spec) -> R
                 .note(format_args!("{}: listens on {listen}, because another cluster uses {wanted}", node.name));
         }
     }
-    Ok(())
 }

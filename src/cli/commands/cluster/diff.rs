@@ -79,11 +79,11 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let description = Description { spec, file: file.clone(), is_fresh: false };
     let goal = Goal::File(Box::new(FileGoal { description, purge: false, adopts: true, backup: None }));
     let mut machine = ThisMachine::new(context, &cluster, goal.clone());
-    machine.only_looks = true;
+    machine.options.only_looks = true;
     let mut driver = Driver::new(goal);
     let failure = |halt| machine.failure(halt, "the comparison");
-    let round = driver.look(&machine).map_err(failure)?;
-    let refused = driver.check(&machine, &round).err().map(failure);
+    let round = driver.look(&machine.backend()).map_err(failure)?;
+    let refused = driver.check(&machine.backend(), &round).err().map(failure);
     let asks = machine.questions(&round.plan.questions)?;
     let comparison = Comparison::of(Some(&context_of(context, &cluster)), &round.plan.steps, asks);
     show_diff(context, file.as_deref(), &Plan::of(&cluster.name, Vec::new(), Vec::new(), refused.as_ref()), &comparison)

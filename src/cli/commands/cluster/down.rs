@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use raftctl_backends::hosts::Options;
 use raftctl_cluster::drive::{Driver, Halt};
 use raftctl_cluster::local::link_target;
 use raftctl_cluster::plan::Goal;
@@ -16,7 +17,6 @@ use crate::base::arguments::{GlobalArguments, cluster_name_or_file, is_cluster_f
 use crate::base::facts;
 use crate::entry::corrections::stop_or_remove;
 use crate::entry::surroundings;
-use crate::hosts::machines::Options;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::local::clusters::refuse_unreadable;
 use crate::targets::joined::refuse_managed;
@@ -185,7 +185,7 @@ fn take_down(context: &Context, cluster: &LocalCluster, arguments: &Args) -> Res
         if is_kept { Vec::new() } else { selection::nodes(cluster).map_err(|error| NotDown::Failed(error.into()))? };
     let mut machine = ThisMachine::new(context, cluster, goal.clone());
     machine.yes = arguments.yes;
-    Driver::new(goal).reach(&machine).map_err(|halt| match halt {
+    Driver::new(goal).reach(&machine.backend()).map_err(|halt| match halt {
         Halt::Hindered(failure) => NotDown::Declined(*failure),
         other => NotDown::Failed(machine.failure(other, "the stop")),
     })?;
@@ -217,8 +217,8 @@ fn planned_steps(context: &Context, cluster: &LocalCluster, goal: Goal) -> Resul
     let is_purged = matches!(goal, Goal::Purged);
     let machine = ThisMachine::new(context, cluster, goal.clone());
     let mut driver = Driver::new(goal);
-    let round = driver.look(&machine).map_err(|halt| machine.failure(halt, "the stop"))?;
-    driver.check(&machine, &round).map_err(|halt| machine.failure(halt, "the stop"))?;
+    let round = driver.look(&machine.backend()).map_err(|halt| machine.failure(halt, "the stop"))?;
+    driver.check(&machine.backend(), &round).map_err(|halt| machine.failure(halt, "the stop"))?;
     // A local plan stops the cluster as a whole. Only the removal of a link leaves the nodes as they are.
     let is_kept = is_purged && link_target(cluster).is_some();
     let running = selection::nodes(cluster)?.into_iter().filter(|node| selection::is_node_running(node) && !is_kept);

@@ -15,7 +15,6 @@ pub mod logs;
 mod logs_of_hosts;
 pub mod ls;
 pub mod nodes;
-mod observation;
 mod over_ssh;
 pub mod pause;
 mod remembered;

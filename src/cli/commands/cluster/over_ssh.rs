@@ -1,6 +1,7 @@
 //! Runs the commands below `cluster` for nodes on hosts, and prints their results.
 
 use raftctl_archive::rules::lineage::history;
+use raftctl_backends::hosts::Options;
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Route, Site, SiteState};
@@ -18,7 +19,7 @@ use crate::connection::leadership;
 use crate::connection::remote::{LEADER, REQUEST_TIMEOUT};
 use crate::connection::status_report::{WaitFor, wait_for_state};
 use crate::hosts::access::saved_context;
-use crate::hosts::machines::{HostMachines, Options};
+use crate::hosts::machines::HostMachines;
 use crate::hosts::wording::listed;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::targets::saved_contexts::SavedContext;
@@ -31,7 +32,10 @@ pub(super) fn up(context: &Context, request: Request) -> Result<Exit, Failure> {
     let machines = connect(context, &request)?;
     let is_empty =
         machines.fleet().hosts.sites.iter().all(|site| !site.answers() || matches!(site.state, SiteState::Empty));
-    if !request.restores_by_itself() || !is_empty || history(&machines.folders()?, &request.cluster.name).is_empty() {
+    if !request.restores_by_itself()
+        || !is_empty
+        || history(&machines.hosts.folders()?, &request.cluster.name).is_empty()
+    {
         return apply(context, &request, &machines);
     }
     // The context names the lost hosts, and only a confirmation gives them up.

@@ -3,6 +3,7 @@
 //! New nodes join one after another, each once the previous one is a voter. The nodes with the highest numbers leave
 //! first. The cluster accepts writes all the time.
 
+use raftctl_backends::local::disks::removed_nodes;
 use raftctl_cluster::drive::Driver;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::Action;
@@ -66,7 +67,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     machine.yes = arguments.yes;
     machine.title = format!("{} ({how})", cluster.name);
     let mut driver = Driver::new(goal);
-    let round = driver.look(&machine).map_err(|halt| machine.failure(halt, "scaling"))?;
+    let round = driver.look(&machine.backend()).map_err(|halt| machine.failure(halt, "scaling"))?;
     if arguments.dry_run {
         let line = |step: &Step| {
             let mut line = change_line(step, purge);
@@ -80,9 +81,10 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         );
     }
     machine.catch_interrupts()?;
-    let removed = driver.run(&machine, round).map_err(|halt| machine.failure(halt, "scaling"))?.plan.steps.leaving();
+    let removed =
+        driver.run(&machine.backend(), round).map_err(|halt| machine.failure(halt, "scaling"))?.plan.steps.leaving();
     if purge {
-        print_kept_data(context, &cluster)?;
+        print_kept_data(context, &removed_nodes(&cluster)?);
     }
     context.printer.note(format_args!("{} has {} now", cluster.name, counted(count, "voter")));
     let joined = driver.done.iter().filter_map(Action::joining_node).map(|node| NodeOutcome::new(&node.name, "joined"));

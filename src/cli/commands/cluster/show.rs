@@ -138,7 +138,7 @@ pub(super) fn show_local_plan(
     let left_running = running.iter().filter(|_| spec.is_some());
     let mut lines: Vec<Line> = left_running.map(|node| Line::plain(format!("leave {} running", node.name))).collect();
     lines.extend(plan_lines(request, machine, &round.plan)?);
-    round.plan.findings_of_preview().for_each(|warning| machine.report(Event::Warning(warning)));
+    round.plan.findings_of_preview().for_each(|warning| machine.backend().report(Event::Warning(warning)));
     let plan = Plan::of(&cluster.name, lines, machine.findings.all(), refused);
     match spec {
         None => {

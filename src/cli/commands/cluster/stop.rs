@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use raftctl_backends::hosts::Options;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::process;
 use raftctl_diagnostic::{Exit, Failure};
@@ -12,7 +13,6 @@ use super::this_machine::ThisMachine;
 use super::{down, over_ssh};
 use crate::Context;
 use crate::base::facts;
-use crate::hosts::machines::Options;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
 use crate::targets::selection;
 

@@ -1,44 +1,41 @@
-//! This machine as a backend of the loop. `raftctl_cluster` does the work, and this adds the terminal.
+//! A command for a cluster on this machine: it is the terminal and the workstation of the backend.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use raftctl_cluster::carry_out::write;
-use raftctl_cluster::drive::{Backend, Driver, Event, Halt, Round};
-use raftctl_cluster::failures::unusable;
+use raftctl_backends::local::{LocalBackend, LocalEvent, Options, Workstation};
+use raftctl_backends::{Event, Terminal};
+use raftctl_client::ClientOptions;
+use raftctl_client::view::ClusterReport;
+use raftctl_cluster::drive::{self, Driver, Halt, Round};
 use raftctl_cluster::inventory::Placement;
 use raftctl_cluster::local::linked_directories;
-use raftctl_cluster::local_sites::{self, record_failure};
 use raftctl_cluster::lost::LostNode;
+use raftctl_cluster::newcomers::Applicant;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::order::NodeUpdate;
-use raftctl_cluster::plan::action::TakeoverCheck;
-use raftctl_cluster::plan::action::{Action, Check, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
-use raftctl_cluster::plan::comparison::needs_stored_config;
+use raftctl_cluster::plan::action::{Action, Condition, Origin, Start};
 use raftctl_cluster::plan::finding::{Question, Refusal};
+use raftctl_cluster::plan::observed::Leader;
 use raftctl_cluster::plan::site::Route;
-use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
-use raftctl_cluster::plan::{Goal, Needs, Observed};
+use raftctl_cluster::plan::{Goal, Observed};
 use raftctl_cluster::steps::{Risk, Step};
 use raftctl_cluster::work_error::WorkError;
-use raftctl_cluster::{applied, keep_running, make, newcomers, process};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_recovery::archives::folders_in;
-use raftctl_recovery::archives::{ArchiveEnd, check_store};
+use raftctl_recovery::Frontend;
 
-use super::check::{check, check_backup_survives, not_for_this_cluster};
-use super::create::{create, describe_backup};
-use super::observation::{add_members, add_remains};
+use super::check::not_for_this_cluster;
+use super::create::{describe_backup, print_created};
 use super::request::Request;
 use super::supervision::Supervision;
 use crate::Context;
-use crate::connection::{leadership, old_witness};
-use crate::local::clusters::archive::{mark_archive, refuse_empty};
+use crate::base::arguments::GlobalArguments;
+use crate::connection::shared_settings::{refuse_taken_witness, shared_in_force};
+use crate::connection::{leadership, members, remote, status_report};
 use crate::local::clusters::findings::{Findings, difference, general_refusal, general_warning};
-use crate::local::clusters::{self, ClusterOperator, context_of, deletion, losses, read_record, work_failure};
+use crate::local::clusters::{self, ClusterOperator, ProgressPrinter, context_of, deletion, losses, work_failure};
 use crate::processes::interrupt::Interrupt;
-use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::confirm::confirm_all;
 use crate::terminal::plan::{Finding, Line};
@@ -52,11 +49,11 @@ pub(super) struct ThisMachine<'a> {
     request: Option<&'a Request>,
     supervision: Option<&'a Supervision<'a>>,
     pub yes: bool,
-    /// Whether the command changes nothing, and so has time to read the logs of a stopped cluster.
-    pub only_looks: bool,
+    pub options: Options<'a>,
     /// The cluster's name in a question.
     pub title: String,
     is_interrupted: Box<dyn Fn() -> bool + 'a>,
+    progress: ProgressPrinter<'a>,
     has_planned: Cell<bool>,
     /// The last observation, for the words of questions and steps.
     observed: RefCell<Observed>,
@@ -78,9 +75,10 @@ impl<'a> ThisMachine<'a> {
             request: None,
             supervision: None,
             yes: false,
-            only_looks: false,
+            options: Options::default(),
             title: cluster.name.clone(),
             is_interrupted: Box::new(|| false),
+            progress: ProgressPrinter::new(context),
             has_planned: Cell::new(false),
             observed: RefCell::new(Observed::new(&cluster.name, Placement::Local)),
             lost: RefCell::default(),
@@ -90,17 +88,38 @@ impl<'a> ThisMachine<'a> {
         }
     }
 
-    /// The backend of `cluster up`.
+    /// The command `cluster up`.
     pub fn of_request(context: &'a Context, request: &'a Request) -> ThisMachine<'a> {
+        let arguments = &request.arguments;
+        let is_named = arguments.name.is_some() || context.global.cluster.is_some();
+        let options = Options {
+            only_looks: arguments.dry_run,
+            restored: request.backup.as_ref().map(|backup| (backup, &request.lookout)),
+            sources: arguments.restore.iter().chain(&arguments.earlier.logs).map(|path| path.as_path()).collect(),
+            moment: arguments.earlier.moment.option(),
+            external_ca: arguments.external_ca,
+            // The user creates another cluster from the same file.
+            avoids_other_clusters: arguments.file.is_some() && is_named,
+        };
         ThisMachine {
             request: Some(request),
-            yes: request.arguments.yes,
-            only_looks: request.arguments.dry_run,
+            yes: arguments.yes,
+            options,
             ..ThisMachine::new(context, &request.cluster, request.goal())
         }
     }
 
-    /// The same backend, for a run that begins with this round.
+    pub fn backend(&self) -> LocalBackend<'_> {
+        LocalBackend {
+            cluster: self.cluster,
+            goal: &self.goal,
+            options: &self.options,
+            terminal: self,
+            workstation: self,
+        }
+    }
+
+    /// The same command, for a run that begins with this round.
     pub fn under(self, supervision: &'a Supervision<'a>, round: &Round) -> ThisMachine<'a> {
         ThisMachine {
             supervision: Some(supervision),
@@ -119,7 +138,7 @@ impl<'a> ThisMachine<'a> {
 
     /// `work` names the operation in errors.
     pub fn reach(&self, work: &str) -> Result<Round, Failure> {
-        Driver::new(self.goal.clone()).reach(self).map_err(|halt| self.failure(halt, work))
+        Driver::new(self.goal.clone()).reach(&self.backend()).map_err(|halt| self.failure(halt, work))
     }
 
     pub fn failure(&self, halt: Halt, work: &str) -> Failure {
@@ -187,94 +206,39 @@ impl<'a> ThisMachine<'a> {
         Ok(lines)
     }
 
-    fn nodes<'r>(&self, routes: impl IntoIterator<Item = &'r Route>) -> Vec<LocalNode> {
-        routes.into_iter().map(|route| self.cluster.node(&route.node)).collect()
-    }
-
     fn local_operator(&self) -> ClusterOperator<'_> {
         ClusterOperator::new(self.context, self.cluster, &*self.is_interrupted)
     }
 
-    /// Writes any new settings of stopped nodes, and returns the nodes.
-    fn configure(&self, starts: &[Start]) -> Result<Vec<LocalNode>, WorkError> {
-        let nodes = self.nodes(starts.iter().map(|start| &start.route));
-        for (node, start) in nodes.iter().zip(starts) {
-            start.config.iter().try_for_each(|config| write(node, config))?;
-        }
-        Ok(nodes)
+    /// The context for requests to the nodes with this time limit.
+    fn context_with(&self, timeout: Option<Duration>) -> Context {
+        let context = context_of(self.context, self.cluster);
+        context.with(GlobalArguments { timeout, ..context.global.clone() })
     }
 
-    fn start(&self, nodes: &[LocalNode]) -> Result<(), Failure> {
-        let in_foreground =
-            self.supervision.and_then(|supervision| supervision.start_in_foreground(nodes, &self.findings));
-        in_foreground.unwrap_or_else(|| clusters::start(self.context, &self.cluster.directory, nodes))
-    }
-
-    fn try_start(&self, starts: &[Start]) -> Result<(), WorkError> {
-        for (node, start) in self.configure(starts)?.into_iter().zip(starts) {
-            // The command ends with a report about the damaged nodes, and only those get new settings here.
-            if let (Err(failure), None) = (self.start(&[node]), &start.config) {
-                self.context.printer.warning(format_args!("{}, which is being removed", failure.what));
+    fn take_event(&self, event: LocalEvent<'_>) {
+        match event {
+            LocalEvent::Observed(observed, lost) => {
+                self.observed.replace(observed.clone());
+                self.lost.replace(lost);
             }
+            LocalEvent::Progress(progress) => self.progress.print(progress),
+            LocalEvent::Created(nodes) => {
+                print_created(self.context, self.request.expect("only `cluster up` creates a cluster"), nodes)
+            }
+            LocalEvent::NotStarted { error, is_leaving } => {
+                // This prints the end of the node's log. The command ends with a report about the damaged nodes.
+                let failure = work_failure(self.context, "the start", error);
+                if is_leaving {
+                    self.context.printer.warning(format_args!("{}, which is being removed", failure.what));
+                }
+            }
+            LocalEvent::Killed(node) => self.killed.borrow_mut().push(node),
+            LocalEvent::Restarted(starts) => {
+                self.restarted.borrow_mut().extend(starts.iter().map(|start| start.route.node.clone()))
+            }
+            LocalEvent::DataKept(nodes) => clusters::print_kept_data(self.context, nodes),
         }
-        Ok(())
-    }
-
-    fn stop(&self, nodes: &[LocalNode]) -> Result<(), Failure> {
-        let stopped = clusters::stop(self.context, nodes)?;
-        let killed = stopped.into_iter().filter_map(|(name, was_killed)| was_killed.then_some(name));
-        self.killed.borrow_mut().extend(killed);
-        Ok(())
-    }
-
-    fn restart(&self, starts: &[Start]) -> Result<(), WorkError> {
-        let mut running = self.nodes(starts.iter().map(|start| &start.route));
-        running.retain(|node| process::is_held(&node.directory));
-        if !running.is_empty() {
-            self.stop(&running)?;
-        }
-        self.start(&self.configure(starts)?)?;
-        self.restarted.borrow_mut().extend(starts.iter().map(|start| start.route.node.clone()));
-        Ok(())
-    }
-
-    fn create(&self, new: &NewNode) -> Result<(), WorkError> {
-        let Origin::Join { node, .. } = &new.origin else {
-            return Ok(create(self.context, self.request.expect("only `cluster up` creates a cluster"))?);
-        };
-        let operator = self.local_operator();
-        newcomers::create(&operator, node, self.goal.purges(), &|applicant| operator.admit(applicant))
-    }
-
-    fn retire(&self, routes: &[Route], purge: bool) -> Result<(), Failure> {
-        // A member on another machine has no directory here.
-        let mut nodes = selection::nodes_with_removed(self.cluster)?;
-        nodes.retain(|node| routes.iter().any(|route| route.node == node.name));
-        nodes.iter().try_for_each(|node| clusters::retire(self.context, node, purge))
-    }
-
-    fn check_takeover(&self, wanted: &TakeoverCheck) -> Result<(), Failure> {
-        let Some(Request { backup: Some(backup), lookout, .. }) = self.request else {
-            return Err(self.refusal(&Refusal::WrongPlacement));
-        };
-        if lookout.applies_to(&backup.takeover) {
-            lookout.refuse_living(self.context, &wanted.ended)?;
-        }
-        self.findings.add_takeover(self.context, &self.cluster.name, &backup.takeover, Some(backup));
-        Ok(())
-    }
-
-    /// Records the path of the cluster file.
-    fn save_path(&self) -> Result<(), Failure> {
-        let directory = &self.cluster.directory;
-        let Some(path) = self.goal.description().and_then(|description| description.file.as_ref()) else {
-            return Ok(());
-        };
-        let Some(mut record) = read_record(directory)?.filter(|record| record.file.as_ref() != Some(path)) else {
-            return Ok(());
-        };
-        record.file = Some(path.clone());
-        make::write_record(directory, &record).map_err(|error| creation_failure(&self.cluster.name, &error))
     }
 
     /// The step that an action begins.
@@ -298,125 +262,36 @@ impl<'a> ThisMachine<'a> {
     }
 }
 
-impl Backend for ThisMachine<'_> {
-    fn placement(&self) -> Placement {
-        Placement::Local
+impl Terminal for ThisMachine<'_> {
+    fn frontend(&self) -> &dyn Frontend {
+        self.context
     }
 
-    fn observe(&self, needs: Needs) -> Result<Observed, Failure> {
-        let (mut observed, lost) = local_sites::observe(self.cluster, &self.goal, needs)?;
-        if needs.logs {
-            if self.request.is_some_and(|request| request.backup.is_some()) {
-                add_remains(self.context, self.cluster, &mut observed);
+    fn report(&self, event: Event<'_>) {
+        match event {
+            Event::Loop(drive::Event::Planned(plan)) if self.request.is_some() && !self.has_planned.replace(true) => {
+                let edits = plan.steps.differences.iter().filter(|found| found.edited);
+                edits.for_each(|edit| self.findings.note_once(self.context, difference(edit)));
             }
-        } else if let Some(patience) = needs.leader.filter(|_| observed.has_cluster()) {
-            let spec = self.goal.description().map(|description| &description.spec);
-            let reads_logs = self.only_looks || spec.is_some_and(|spec| needs_stored_config(spec, &observed));
-            add_members(self.context, self.cluster, patience, reads_logs, &mut observed)?;
-        }
-        self.lost.replace(lost);
-        self.observed.replace(observed.clone());
-        Ok(observed)
-    }
-
-    fn check(&self, wanted: &Check, round: &Round) -> Result<(), Failure> {
-        let Some(description) = self.goal.description() else { return Err(self.refusal(&Refusal::WrongPlacement)) };
-        match wanted {
-            Check::Sites(_) => check(self.cluster, description, round),
-            Check::BackupSurvives => self.request.map_or(Ok(()), check_backup_survives),
-            Check::Store { continues, .. } => {
-                let record = if *continues { read_record(&self.cluster.directory)? } else { None };
-                let folder = record.map(|record| format!("{}-{}", record.cluster, record.cluster_id));
-                check_store(&description.spec.backup(), folder)
+            Event::Loop(drive::Event::Warning(warning)) => {
+                general_warning(warning).into_iter().for_each(|found| self.findings.add(self.context, found));
             }
-            Check::ArchiveNotNewer { cluster_id, last, .. } => {
-                let end = ArchiveEnd::read(&description.spec.backup(), &self.cluster.name, *cluster_id, *last);
+            Event::Action(action) => {
+                if let Some(step) = self.step(action).filter(|_| self.goal.description().is_some()) {
+                    self.context.printer.note(format_args!("{}: {}", self.cluster.name, step.text()));
+                }
+            }
+            Event::ArchiveEnd(end) => {
                 if let Some((kind, message)) = end.warning() {
                     self.findings.add(self.context, Finding::warning(kind, message));
                 }
-                Ok(())
             }
-            Check::NoArchive => refuse_empty(&folders_in(&description.spec.backup(), None)?, &description.spec),
-            Check::Takeover(wanted) => self.check_takeover(wanted),
-            Check::BackupFile { .. } => Err(self.refusal(&Refusal::WrongPlacement)),
-        }
-    }
-
-    fn begin(&self, action: &Action) -> Result<(), Failure> {
-        if let Some(supervision) = self.supervision {
-            supervision.begin(action)?;
-        }
-        if let Some(step) = self.step(action).filter(|_| self.goal.description().is_some()) {
-            self.context.printer.note(format_args!("{}: {}", self.cluster.name, step.text()));
-        }
-        Ok(())
-    }
-
-    fn act(&self, action: &SiteAction) -> Result<(), WorkError> {
-        let directory = &self.cluster.directory;
-        match action {
-            SiteAction::Start(starts) => self.start(&self.configure(starts)?)?,
-            SiteAction::TryStart(starts) => self.try_start(starts)?,
-            SiteAction::Restart(starts) => self.restart(starts)?,
-            SiteAction::Stop(routes) => self.stop(&self.nodes(routes))?,
-            SiteAction::StopAll(_) => {
-                // The mark for `cluster up --all` goes first, so that the cluster stays down after an interruption.
-                keep_running::forget(directory).map_err(|error| unusable(directory, &error))?;
-                clusters::stop_cluster(self.context, self.cluster)?;
+            Event::Takeover(takeover, backup) => {
+                self.findings.add_takeover(self.context, &self.cluster.name, takeover, backup)
             }
-            SiteAction::MarkArchive(_) => mark_archive(self.context, self.cluster)?,
-            SiteAction::Create(new) => self.create(new)?,
-            SiteAction::SaveFiles { files, .. } => {
-                applied::save(directory, files).map_err(|error| record_failure(&error))?;
-            }
-            SiteAction::Retire { routes, purge } => self.retire(routes, *purge)?,
-            // Local nodes use the binary, the programs and the files of this command, so nothing is copied or tried.
-            SiteAction::Stage(_)
-            | SiteAction::CopyRelease { .. }
-            | SiteAction::Clean(_)
-            | SiteAction::TryPrograms(_)
-            | SiteAction::TryBackup { .. }
-            | SiteAction::DeliverSecrets(_) => {}
-            SiteAction::SaveReleases(_)
-            | SiteAction::NoteSuccessor { .. }
-            | SiteAction::Disable(_)
-            | SiteAction::SaveSurvivor { .. }
-            | SiteAction::SaveOldData { .. } => return Err(self.refusal(&Refusal::WrongPlacement).into()),
+            Event::Local(event) => self.take_event(event),
+            Event::Loop(_) | Event::Hosts(_) => {}
         }
-        Ok(())
-    }
-
-    fn act_on_workstation(&self, action: WorkstationAction) -> Result<(), Failure> {
-        match action {
-            WorkstationAction::SaveContext => {
-                if self.goal.purges() {
-                    clusters::print_kept_data(self.context, self.cluster)?;
-                }
-                self.save_path()
-            }
-            WorkstationAction::DeleteContext => clusters::purge(self.context, self.cluster),
-            WorkstationAction::SaveBackup => Err(self.refusal(&Refusal::WrongPlacement)),
-        }
-    }
-
-    fn read_witness(&self, witness: &NamedWitness) -> Result<(Route, WitnessContents), String> {
-        old_witness::read(witness)
-    }
-
-    fn close_witness(&self, _: &Route, witness: &NamedWitness) -> Result<(), String> {
-        old_witness::close(witness)
-    }
-
-    fn operator(&self) -> Result<Box<dyn Operator + '_>, Failure> {
-        Ok(Box::new(self.local_operator()))
-    }
-
-    fn knows_leader(&self, timeout: Duration) -> Result<bool, Failure> {
-        Ok(leadership::find(&context_of(self.context, self.cluster), Some(timeout))?.is_some())
-    }
-
-    fn is_interrupted(&self) -> bool {
-        (self.is_interrupted)()
     }
 
     fn confirm(&self, questions: &[Question]) -> Result<(), Failure> {
@@ -435,16 +310,51 @@ impl Backend for ThisMachine<'_> {
         Box::new(move || progress.advance(1))
     }
 
-    fn report(&self, event: Event<'_>) {
-        match event {
-            Event::Planned(plan) if self.request.is_some() && !self.has_planned.replace(true) => {
-                let edits = plan.steps.differences.iter().filter(|found| found.edited);
-                edits.for_each(|edit| self.findings.note_once(self.context, difference(edit)));
-            }
-            Event::Warning(warning) => {
-                general_warning(warning).into_iter().for_each(|found| self.findings.add(self.context, found));
-            }
-            _ => {}
-        }
+    fn is_interrupted(&self) -> bool {
+        (self.is_interrupted)()
+    }
+}
+
+impl Workstation for ThisMachine<'_> {
+    fn operator(&self) -> Box<dyn Operator + '_> {
+        Box::new(self.local_operator())
+    }
+
+    fn knows_leader(&self, timeout: Duration) -> Result<bool, Failure> {
+        Ok(leadership::find(&context_of(self.context, self.cluster), Some(timeout))?.is_some())
+    }
+
+    fn ask_leader(&self, timeout: Option<Duration>, elsewhere: Option<ClientOptions>) -> Result<Leader, Failure> {
+        let context = &self.context_with(timeout);
+        remote::block_on_read("the request for the member list", async {
+            let mut client = match elsewhere {
+                Some(options) => remote::start(options)?,
+                None => remote::open(context, None).await?,
+            };
+            let config = members::view(context, &mut client).await?.config;
+            let settings = shared_in_force(context, &mut client, &config).await;
+            client.close().await;
+            Ok(Leader { name: None, config, settings })
+        })
+    }
+
+    fn status(&self, timeout: Option<Duration>) -> Result<ClusterReport, Failure> {
+        remote::block_on(status_report::view_now(&self.context_with(timeout), remote::REQUEST_TIMEOUT))
+    }
+
+    fn admit(&self, applicant: Applicant<'_>) -> Result<LocalNode, Failure> {
+        self.local_operator().admit(applicant)
+    }
+
+    fn refuse_taken_witness(&self, address: &str) -> Result<(), Failure> {
+        refuse_taken_witness(address)
+    }
+
+    fn prepare_supervisor(&self, action: &Action) -> Result<(), Failure> {
+        self.supervision.map_or(Ok(()), |supervision| supervision.begin(action))
+    }
+
+    fn start_in_foreground(&self, nodes: &[LocalNode]) -> Option<Result<(), Failure>> {
+        self.supervision?.start_in_foreground(nodes, &self.findings)
     }
 }

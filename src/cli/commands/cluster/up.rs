@@ -58,7 +58,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     let lock = if arguments.dry_run { None } else { Some(lock_cluster(&home, cluster)?) };
     let machine = ThisMachine::of_request(context, &request);
     let mut driver = Driver::new(request.goal());
-    let round = driver.look(&machine).map_err(|halt| machine.failure(halt, up_here::CHANGE))?;
+    let round = driver.look(&machine.backend()).map_err(|halt| machine.failure(halt, up_here::CHANGE))?;
     match description {
         Some(description) if round.plan.steps.create => {
             warn_of_other_file(context, read_record(&cluster.directory).ok().flatten().as_ref(), description);
@@ -70,7 +70,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         }
     }
     if arguments.dry_run {
-        let refused = driver.check(&machine, &round).err().map(|halt| machine.failure(halt, up_here::CHANGE));
+        let refused = driver.check(&machine.backend(), &round).err().map(|halt| machine.failure(halt, up_here::CHANGE));
         return show_local_plan(context, &request, &machine, &round, refused.as_ref());
     }
     drop(machine);

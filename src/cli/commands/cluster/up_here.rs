@@ -71,7 +71,7 @@ fn apply(
     let cluster = &request.cluster;
     let supervision = Supervision::new(context, request, has_created(&round.plan.actions), main_thread);
     let machine = ThisMachine::of_request(context, request).under(&supervision, &round);
-    match driver.run(&machine, round).map_err(|halt| explained(cluster, &machine, &driver, halt)) {
+    match driver.run(&machine.backend(), round).map_err(|halt| explained(cluster, &machine, &driver, halt)) {
         Ok(last) if driver.done.contains(&Action::Observe) => print_verdict(context, cluster, &last),
         Ok(_) => {}
         // The nodes keep running.
@@ -140,7 +140,7 @@ fn explained(cluster: &LocalCluster, machine: &ThisMachine<'_>, driver: &Driver,
 }
 
 fn with_remaining_steps(machine: &ThisMachine<'_>, goal: &Goal, failure: Failure) -> Failure {
-    let remaining = match Driver::new(goal.clone()).look(machine).map(|round| round.plan.steps.changes) {
+    let remaining = match Driver::new(goal.clone()).look(&machine.backend()).map(|round| round.plan.steps.changes) {
         Ok(steps) if steps.is_empty() => "none".to_owned(),
         Ok(steps) => steps.iter().map(Step::text).collect::<Vec<_>>().join("; "),
         Err(_) => "unknown".to_owned(),

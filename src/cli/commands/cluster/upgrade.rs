@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use raftctl_backends::hosts::Options;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::{Action, WorkstationAction};
 use raftctl_cluster::plan::releases::{Phase, former_binary, has_changed, phase};
@@ -12,7 +13,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
 use crate::base::facts;
-use crate::hosts::machines::{HostMachines, Options};
+use crate::hosts::machines::HostMachines;
 use crate::targets::selection;
 use crate::terminal::output::object;
 use crate::terminal::plan;
@@ -106,7 +107,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         };
         let nodes: Vec<_> = hosts.nodes().map(|(_, found)| node(found)).collect();
         let backup =
-            machines.backup.take().filter(|_| done.contains(&Action::Workstation(WorkstationAction::SaveBackup)));
+            machines.hosts.backup().filter(|_| done.contains(&Action::Workstation(WorkstationAction::SaveBackup)));
         let (backup, warnings) = (backup.map(|path| path.display().to_string()), machines.findings.all());
         context.printer.document("raftctl.upgrade/v1", &object! { cluster, outcome, backup, nodes, warnings })?;
     }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_backends::local::failures::creation_failure;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -16,7 +17,7 @@ use crate::base::arguments::cluster_name;
 use crate::base::facts;
 use crate::local::clusters::findings::Findings;
 use crate::local::clusters::losses::{warn_of_open_witness, warn_of_witnesses};
-use crate::targets::new_cluster::{creation_failure, exists};
+use crate::targets::new_cluster::exists;
 use crate::targets::{saved_contexts, selection};
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_backends::hosts::Options;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Node, Site};
@@ -11,7 +12,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
-use crate::hosts::machines::{HostMachines, Options};
+use crate::hosts::machines::HostMachines;
 use crate::terminal::output::object;
 use crate::terminal::plan;
 
@@ -88,7 +89,7 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
         cluster: &hosts.cluster,
         cluster_id: hosts.cluster_id().map(|id| id.to_string()),
         source,
-        backup: source.and(machines.backup.take()).map(|path| path.display().to_string()),
+        backup: source.and(machines.hosts.backup()).map(|path| path.display().to_string()),
         leader: machines.leader.take(),
         nodes: hosts.nodes().map(node).collect::<Vec<_>>(),
         warnings: machines.findings.all(),

@@ -11,8 +11,8 @@ use raftctl_hosts::fleet::Fleet;
 
 pub use self::actions::step;
 pub use self::halts::names_binaries;
-pub use self::progress::{activity, lock_holder, notice, notice_for};
-pub use self::questions::purged_directories;
+pub use self::progress::{lock_holder, notice, notice_for};
+pub use raftctl_backends::hosts::listed;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::observed::Observed;
 use raftctl_cluster::plan::releases::WhyFinal;
@@ -88,10 +88,6 @@ impl<'a> Words<'a> {
         let successor = successor.map(|member| format!("; the member {} is at {}", member.name, member.address));
         format!("{route} is no longer a member{}", successor.unwrap_or_default())
     }
-}
-
-pub fn listed<'a>(routes: impl IntoIterator<Item = &'a Route>) -> String {
-    routes.into_iter().map(Route::to_string).collect::<Vec<_>>().join(", ")
 }
 
 fn why_final(why: &WhyFinal) -> String {

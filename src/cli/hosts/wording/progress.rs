@@ -2,27 +2,10 @@
 
 use raftctl_cluster::check::user_name;
 use raftctl_cluster::plan::Goal;
-use raftctl_cluster::plan::action::SiteAction;
+use raftctl_cluster::plan::site::Route;
 use raftctl_hosts::fleet::{Machine, Notice, OLD_AGENT_FIX};
 
-use super::listed;
 use crate::Context;
-
-/// The text beside the spinner.
-pub fn activity(action: &SiteAction) -> String {
-    let started = || listed(action.starts().iter().map(|start| &start.route));
-    match action {
-        SiteAction::Start(_) | SiteAction::TryStart(_) => format!("starting {}", started()),
-        SiteAction::Restart(_) => format!("restarting {}", started()),
-        SiteAction::Stop(routes) | SiteAction::StopAll(routes) => format!("stopping {}", listed(routes)),
-        SiteAction::Stage(_) | SiteAction::CopyRelease { .. } => "copying the binary".to_owned(),
-        SiteAction::Create(new) => format!("creating {}", new.route),
-        SiteAction::SaveSurvivor { .. } | SiteAction::SaveOldData { .. } | SiteAction::TryBackup { .. } => {
-            "copying the backup".to_owned()
-        }
-        _ => "working on the hosts".to_owned(),
-    }
-}
 
 /// The description of this command for those that wait for its locks.
 pub fn lock_holder(goal: &Goal) -> String {
@@ -61,6 +44,9 @@ pub fn notice(context: &Context, notice: Notice<'_>) {
         Notice::Ignored(route, directory) => {
             printer
                 .alert(format_args!("{route}: ignoring the node in {directory:?}, which uses the same cluster name"));
+        }
+        Notice::LeftAlone(Route { node, destination, .. }) => {
+            printer.alert(format_args!("{destination} has the data of a former {node}, and is left as it is"));
         }
         Notice::Staged(route) => printer.note(format_args!("{route}: is ready")),
         Notice::Started(route) => printer.note(format_args!("{route}: started")),

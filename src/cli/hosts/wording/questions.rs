@@ -5,19 +5,14 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::place;
 use raftctl_cluster::plan::finding::{MissingWrites, Question};
 use raftctl_cluster::plan::remains::Log;
-use raftctl_cluster::plan::site::{Route, SiteState};
+use raftctl_cluster::plan::site::Route;
 use raftctl_hosts::fleet::Machine;
+use raftctl_hosts::fleet::purged_directories;
 
 use super::Words;
 use crate::local::clusters::losses;
 use crate::targets::saved_contexts;
 use crate::terminal::plan::Line;
-
-/// The directories that a purge deletes on a host.
-pub fn purged_directories(Machine { site, state, .. }: &Machine) -> impl Iterator<Item = &PathBuf> {
-    let has_data = !matches!(site.state, SiteState::Empty | SiteState::DiskMissing(_));
-    site.record.iter().filter(move |_| has_data).map(|record| &record.data_dir).chain(&state.set_aside)
-}
 
 impl Words<'_> {
     pub fn questions(&self, questions: &[Question]) -> Vec<Line> {

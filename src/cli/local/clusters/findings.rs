@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 
 use raftctl_admin::settings::clients_need_upgrade;
+use raftctl_backends::local::failures::wrong_placement;
 use raftctl_cluster::declared;
 use raftctl_cluster::differences::{Cost, Difference};
 use raftctl_cluster::make::Backup;
@@ -117,8 +118,7 @@ pub fn general_refusal(cluster: &str, refusal: &Refusal) -> Failure {
                 .cause("nodes end after their start, or another command undoes its work")
                 .fix(raftctl("status"))
         }
-        _ => Failure::new(Code::Usage, format!("this command does not work where {cluster} runs"))
-            .fix(("edit its file, and apply that: ", raftctl("cluster up").with_cluster_file())),
+        _ => wrong_placement(cluster),
     }
 }
 

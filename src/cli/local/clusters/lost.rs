@@ -1,9 +1,7 @@
 //! Errors about nodes that have lost their data: the cause, and the commands that replace the nodes one after another.
 
-use std::net::SocketAddr;
-use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
-
+use raftctl_backends::local::disks::{cluster_of, config_on_disks, nodes_here};
+use raftctl_backends::local::failures::{access_advice, loss_cause, obstacle_advice, replacement_advice};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::quoting::quoted_path;
@@ -12,27 +10,9 @@ use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Config;
 use raftctl_raft::quorum::{Tally, tally};
-use raftctl_storage::layout::{EtcdAddress, NodeFile};
 
-use super::{file_of, obstacle_advice, owner_advice};
-use crate::targets::disk_status;
+use super::file_of;
 use crate::targets::joined::members_elsewhere;
-use crate::text::hints::as_user;
-
-/// The newest configuration on the disks of this machine.
-pub fn config_on_disks(here: &[(LocalNode, NodeFile)]) -> Option<Config> {
-    let read = |(node, file): &(LocalNode, NodeFile)| {
-        let (disk, config) = disk_status::read_config(&node.directory, file);
-        Some(((disk.config_index, disk.term), config?))
-    };
-    here.iter().filter_map(read).max_by_key(|(newness, _)| *newness).map(|(_, config)| config)
-}
-
-/// The nodes on this machine whose files can be read.
-pub fn nodes_here(cluster: &LocalCluster) -> Result<Vec<(LocalNode, NodeFile)>, Failure> {
-    let nodes = local::nodes(cluster)?;
-    Ok(nodes.into_iter().filter_map(|node| NodeFile::read(&node.directory).ok().map(|file| (node, file))).collect())
-}
 
 /// Members that had a directory on this machine and have none now.
 pub fn without_directory(cluster: &LocalCluster) -> Vec<LostNode> {
@@ -42,7 +22,7 @@ pub fn without_directory(cluster: &LocalCluster) -> Vec<LostNode> {
 /// The error for lost nodes. `others_have_quorum`: the remaining nodes can still replace the lost ones.
 pub fn lost_failure(cluster: &LocalCluster, lost: &[LostNode], others_have_quorum: bool) -> Failure {
     let names: Vec<&str> = lost.iter().map(|node| node.name.as_str()).collect();
-    let causes: Vec<String> = lost.iter().map(|node| format!("{}: {}", node.name, cause(node))).collect();
+    let causes: Vec<String> = lost.iter().map(|node| format!("{}: {}", node.name, loss_cause(node))).collect();
     let failure = Failure::new(Code::DataLost, format!("{} cannot run", names.join(" "))).cause(causes.join("\n"));
     let next = if lost.len() > 1 { "; then the next one" } else { "" };
     match &lost[0].loss {
@@ -113,40 +93,6 @@ pub fn damaged_data_advice(node: &LocalNode) -> Advice {
     }
 }
 
-fn cluster_of(node_directory: &Path) -> LocalCluster {
-    let directory = node_directory.ancestors().nth(2).unwrap_or(node_directory).to_path_buf();
-    let name = directory.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    LocalCluster { name, directory }
-}
-
-/// Refuses to stop or delete a cluster with nodes whose directories this user cannot read: they may be running.
-pub fn refuse_unreadable(cluster: &LocalCluster) -> Result<(), Failure> {
-    let unreadable = lost::nodes(cluster).into_iter().find(|node| matches!(node.loss, Loss::Unreadable { .. }));
-    unreadable.map_or(Ok(()), |node| {
-        Err(Failure::new(
-            Code::ClusterFiles,
-            format!("cannot tell whether {} is running; nothing was stopped", node.name),
-        )
-        .cause(cause(&node))
-        .fix(access_advice(&node.directory, &node.directory)))
-    })
-}
-
-fn cause(node: &LostNode) -> String {
-    let directory = node.directory.display();
-    match &node.loss {
-        Loss::Unreadable { path, source } => format!("{} cannot be read: {source}", path.display()),
-        Loss::MissingDirectory => format!("its directory {directory} is missing"),
-        Loss::MissingTarget(target) => {
-            format!("{directory} is a symbolic link to {}, which is missing", target.display())
-        }
-        Loss::MissingFile(path) => format!("{} is missing", path.display()),
-        Loss::EmptyFile(path) => format!("{} is empty", path.display()),
-        Loss::DamagedFile { path, because } => format!("{} is damaged: {because}", path.display()),
-        Loss::Hindered(obstacle) => obstacle.to_string(),
-    }
-}
-
 /// What lets a node start whose data may be intact.
 fn hindered_advice(node: &LostNode) -> Advice {
     let local = LocalNode { name: node.name.clone(), directory: node.directory.clone() };
@@ -154,47 +100,6 @@ fn hindered_advice(node: &LostNode) -> Advice {
         Err(obstacle) => obstacle_advice(&[(local, obstacle)]),
         Ok(()) => ("start it: ", raftctl("cluster start").with(&node.name)).into(),
     }
-}
-
-/// Advice for a user who cannot read a directory, or a file in it.
-fn access_advice(place: &Path, file: &Path) -> Advice {
-    let user = rustix::process::geteuid().as_raw();
-    let owner = |path: &Path| std::fs::symlink_metadata(path).map(|facts| facts.uid()).ok();
-    match owner(place).filter(|owner| *owner != user) {
-        None if owner(file).is_some_and(|owner| owner != user) => owner_advice(place).into(),
-        Some(owner) => as_user(&check::user_name(owner)),
-        None => format!("check its permissions and its disk: ls -la {}", quoted_path(place)).into(),
-    }
-}
-
-/// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
-pub fn replacement_advice(node: &LostNode) -> Advice {
-    let LostNode { name, directory, loss, address } = node;
-    // A node that was created with `--data-dir` is linked here, and its service expects it at the same place.
-    let target = std::fs::canonicalize(directory).ok().filter(|_| directory.is_symlink());
-    let set_aside =
-        |path: &PathBuf| format!("mv {} {}; ", quoted_path(path), quoted_path(&path.with_added_extension("lost")));
-    let rename = match loss {
-        Loss::MissingDirectory => String::new(),
-        _ => target.iter().chain([directory]).map(set_aside).collect(),
-    };
-    let place = target.map_or_else(String::new, |target| format!(" --data-dir {}", quoted_path(&target)));
-    // A host name is not an address to listen on.
-    let address = address.as_ref().filter(|address| address.parse::<SocketAddr>().is_ok());
-    let listen = address.map_or_else(String::new, |address| format!(" --listen {address}"));
-    let etcd = etcd_address(node).map_or_else(String::new, |address| format!(" --etcd {address}"));
-    let invite = raftctl("token create").with(format_args!("--replace {name}"));
-    let join = raftctl("join").with(format_args!("- --prepare --name {name}{listen}{etcd}{place}"));
-    (rename, (invite, " | ", join), "; ", raftctl("cluster start").with(name)).into()
-}
-
-/// Where the node served the etcd API. If its own file is lost, the logs of the other nodes know.
-fn etcd_address(node: &LostNode) -> Option<EtcdAddress> {
-    if let Ok(file) = NodeFile::read(&node.directory) {
-        return file.etcd;
-    }
-    let config = config_on_disks(&nodes_here(&cluster_of(&node.directory)).ok()?)?;
-    config.client_url(config.member_named(&node.name)?.id)?.parse().ok()
 }
 
 /// The command that creates the cluster again, from its cluster file if it has one, with the data of a backup. It
@@ -242,6 +147,8 @@ pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use raftctl_cluster::make::{NewCluster, make};
     use raftctl_cluster::spec;
     use raftctl_storage::layout;

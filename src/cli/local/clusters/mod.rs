@@ -1,7 +1,6 @@
 //! Connects commands with `src/cluster`, which does the work on local clusters: prints its progress, and turns its
 //! errors into failures with advice.
 
-pub mod archive;
 pub mod faults;
 pub mod findings;
 pub mod losses;
@@ -13,35 +12,33 @@ mod ready;
 pub mod temporary;
 
 use std::fs;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use raftctl_backends::local::failures::{as_user, copy_advice, obstacles};
 use raftctl_cluster::check::{self, Obstacle};
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::follow::last_lines;
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lock::{self, Lock};
-use raftctl_cluster::lost::{Loss, LostNode};
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::start::StartError;
 use raftctl_cluster::stop::{self};
-use raftctl_cluster::{make, place, process, settle, start};
+use raftctl_cluster::{make, settle, start};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
-use raftctl_transport::identity::IdentityError;
 
 use crate::Context;
 use crate::targets::joined::members_elsewhere;
 use crate::targets::selection;
-use crate::text::hints::as_user;
 
-pub use lost::{config_on_disks, lost_failure, no_nodes, nodes_here, refuse_unreadable, without_directory};
-use lost::{damaged_data_advice, replacement_advice};
-pub use operator::{ClusterOperator, TOKEN_TTL, work_failure};
+use lost::damaged_data_advice;
+pub use lost::{lost_failure, no_nodes, without_directory};
+pub use operator::{ClusterOperator, work_failure};
 pub use outcomes::NodeOutcome;
 pub use progress_printer::ProgressPrinter;
+pub use raftctl_backends::local::checks::{check_restart, refuse_unreadable};
+pub use raftctl_backends::local::disks::{config_on_disks, nodes_here, read_record};
 pub use ready::wait_until_ready;
 
 /// Number of log lines that are shown when a node did not start.
@@ -63,15 +60,6 @@ pub fn etcd_endpoints(cluster: &LocalCluster, without: &[&str]) -> Result<Vec<St
     let files = selection::nodes(cluster)?.into_iter().filter_map(|node| NodeFile::read(&node.directory).ok());
     // Nodes without this API, or without a port for it yet, have no address.
     Ok(files.filter(|file| !without.contains(&file.name.as_str())).filter_map(|file| file.etcd_endpoint()).collect())
-}
-
-/// Reads the record of the cluster in `directory`; none if there is no cluster.
-///
-/// # Errors
-/// The record cannot be read.
-pub fn read_record(directory: &Path) -> Result<Option<ClusterRecord>, Failure> {
-    make::read_record(directory)
-        .map_err(|error| Failure::new(Code::ClusterFiles, "cannot read the cluster's file").because(&error))
 }
 
 /// The cluster file to which a cluster belongs. It is for advice, so a record that cannot be read names none.
@@ -97,29 +85,6 @@ pub fn wait_until_heard(context: &Context, cluster: &LocalCluster, nodes: &[Loca
     settle::wait(&operator, nodes).map_err(|error| start_failure(context, error))
 }
 
-/// Checks that this process could start these nodes again. Call this before you stop them.
-pub fn check_restart(nodes: &[LocalNode]) -> Result<(), Failure> {
-    let is_first_process = |node: &&LocalNode| process::running(&node.directory).is_some_and(|run| run.pid == 1);
-    if let Some(LocalNode { name, .. }) = nodes.iter().find(is_first_process) {
-        return Err(Failure::new(Code::RunByService, format!("{name} cannot be restarted from here"))
-            .cause("its container would end with it")
-            .fix("use `kubectl rollout restart`, or `docker compose restart`; to upgrade, apply another image"));
-    }
-    start::check_restart(nodes).map_err(|error| match error {
-        StartError::Obstacles(found) => obstacles(&found, "could not be started again, so nothing was stopped"),
-        StartError::Service { node, service } => {
-            Failure::new(Code::RunByService, format!("{node} cannot be restarted from here"))
-                .cause(format!("it is run by the service manager, as {service}"))
-                .fix((
-                    format!("systemctl restart {service}; wait for `"),
-                    raftctl("status").with("--wait healthy"),
-                    "` before the next one",
-                ))
-        }
-        other => Failure::new(Code::NotStarted, other.to_string()),
-    })
-}
-
 /// The failure for nodes that do not start. Prints the end of the log of a node that has exited.
 pub fn start_failure(context: &Context, error: StartError) -> Failure {
     match error {
@@ -139,84 +104,12 @@ pub fn start_failure(context: &Context, error: StartError) -> Failure {
     }
 }
 
-/// The error for nodes that this process cannot start. `consequence` follows their names, such as `cannot be started`.
-fn obstacles(found: &[(LocalNode, Obstacle)], consequence: &str) -> Failure {
-    let names: Vec<&str> = found.iter().map(|(node, _)| node.name.as_str()).collect();
-    let (node, first) = &found[0];
-    let code = if matches!(first, Obstacle::Mixed { .. }) { Code::MixedDirectory } else { Code::CannotStart };
-    let failure = Failure::new(code, format!("{} {consequence}", names.join(" "))).because(first);
-    match first {
-        Obstacle::Identity(IdentityError::Mode { .. }) if !place::keeps_permissions(&node.directory) => {
-            failure.cause(format!("{}: {}", node.directory.display(), place::NO_PERMISSIONS))
-        }
-        _ => failure,
-    }
-    .fix(match LostNode::here(node) {
-        Some(lost) if !matches!(lost.loss, Loss::Hindered(_) | Loss::Unreadable { .. }) => {
-            ("restore the file, or replace the node: ", replacement_advice(&lost)).into()
-        }
-        _ => obstacle_advice(found),
-    })
-}
-
-/// What lets these nodes start.
-fn obstacle_advice(found: &[(LocalNode, Obstacle)]) -> Advice {
-    let (node, first) = &found[0];
-    match first {
-        Obstacle::Owner { owner, .. } => as_user(&check::user_name(*owner)),
-        Obstacle::Identity(IdentityError::Mode { .. }) if !place::keeps_permissions(&node.directory) => {
-            "copy the directory to a file system on this machine, and start the node there".into()
-        }
-        Obstacle::Identity(IdentityError::Mode { .. }) => {
-            let places: Vec<String> = found
-                .iter()
-                .filter(|(_, why)| matches!(why, Obstacle::Identity(IdentityError::Mode { .. })))
-                .map(|(node, _)| quoted_path(&layout::identity_dir(&node.directory)))
-                .collect();
-            format!("chmod -R go= {}", places.join(" ")).into()
-        }
-        Obstacle::Mixed { node: found, cluster, .. } => mixed_advice(node, found, cluster),
-        Obstacle::Identity(IdentityError::Owner { .. }) => owner_advice(&node.directory).into(),
-        Obstacle::Identity(IdentityError::Read { source, .. }) if source.kind() == ErrorKind::PermissionDenied => {
-            owner_advice(&node.directory).into()
-        }
-        _ => {
-            let place = quoted_path(&node.directory);
-            ("fix the cause, then try again; ", raftctl("inspect").with(place), " may help").into()
-        }
-    }
-}
-
-/// Advice for a node whose directory is that of the node `found` of `cluster`.
-fn mixed_advice(node: &LocalNode, found: &str, cluster: &str) -> Advice {
-    let own = node.directory.ancestors().nth(2).filter(|_| node.name == found);
-    let Some(own) = own else { return format!("restore the complete directory of {}", node.name).into() };
-    let original = own.with_file_name(cluster);
-    match original.exists() {
-        true => copy_advice(cluster),
-        false => {
-            format!("restore the cluster's original name: mv {} {}", quoted_path(own), quoted_path(&original)).into()
-        }
-    }
-}
-
-/// The command that gives all files of a node to the owner of its directory.
-fn owner_advice(directory: &Path) -> String {
-    let place = quoted_path(directory);
-    format!("restore the owner of its files: sudo chown -R --reference={place} {place}")
-}
-
 /// Refuses to start the copy of a cluster.
 pub fn refuse_copy(cluster: &LocalCluster) -> Result<(), Failure> {
     let Some(original) = local::original(cluster) else { return Ok(()) };
     Err(Failure::new(Code::MixedDirectory, format!("{} is a copy of {}, and cannot run", cluster.name, original.name))
         .cause("its nodes have the identities and addresses of the original")
         .fix(copy_advice(&original.name)))
-}
-
-fn copy_advice(original: &str) -> Advice {
-    let start = format!("use --cluster {original}; for another cluster with the same data, restore a backup of it: ");
-    (start, raftctl("cluster up").with("--name NAME --restore FILE --copy")).into()
 }
 
 /// Finds in a node's log why the node did not start, and prints the last lines of that log.
@@ -321,27 +214,9 @@ fn show_log(context: &Context, name: &str, log: &Path) {
     }
 }
 
-/// Stops nodes gracefully. Returns the name of each node, and whether the node had to be killed.
-pub fn stop(context: &Context, nodes: &[LocalNode]) -> Result<Vec<(String, bool)>, Failure> {
-    let printer = ProgressPrinter::new(context);
-    Ok(stop::stop(nodes, &|progress| printer.print(progress))?)
-}
-
 /// Checks that these nodes are down.
 pub fn check_stopped(directories: &[PathBuf]) -> Result<(), Failure> {
     Ok(stop::check_stopped(directories)?)
-}
-
-/// Stops all nodes of a cluster gracefully, and their supervisor.
-pub fn stop_cluster(context: &Context, cluster: &LocalCluster) -> Result<(), Failure> {
-    let printer = ProgressPrinter::new(context);
-    Ok(stop::stop_cluster(cluster, &|progress| printer.print(progress))?)
-}
-
-/// Stops the cluster, and deletes all its files on this machine.
-pub fn purge(context: &Context, cluster: &LocalCluster) -> Result<(), Failure> {
-    let printer = ProgressPrinter::new(context);
-    Ok(stop::remove_cluster(cluster, &|progress| printer.print(progress))?)
 }
 
 /// The question before a cluster is deleted, with everything that will be gone. Members on other machines go on without
@@ -376,24 +251,6 @@ pub fn deletion_elsewhere(nodes: &[LocalNode]) -> String {
     linked.map(|(name, place)| format!(", and {}, the directory of {name}", place.display())).collect()
 }
 
-/// Refuses to delete the backup or a log that is restored. It may be the only copy. `moment`: the option
-/// that selects a point in time.
-pub fn refuse_source_inside(sources: &[&Path], moment: Option<String>, deleted: &Path) -> Result<(), Failure> {
-    // The sources are already read, so an unreadable path is not that of a regular file.
-    let Ok(directory) = deleted.canonicalize() else { return Ok(()) };
-    let is_inside = |source: &&&Path| source.canonicalize().is_ok_and(|place| place.starts_with(&directory));
-    let Some(source) = sources.iter().find(is_inside) else { return Ok(()) };
-    let failure = Failure::new(Code::ClusterExists, format!("--fresh would delete {}", quoted_path(source)))
-        .cause(format!("it deletes all files of the old cluster, in {}", quoted_path(&directory)));
-    if !source.is_dir() {
-        return Err(failure.fix("copy the backup to another directory, and restore it from there"));
-    }
-    // Nodes may be running in the directory.
-    let save = raftctl("snapshot save").with("state.snap").with(moment.unwrap_or_default()).with("--from");
-    let save = sources.iter().fold(save, |save, source| save.with(quoted_path(source)));
-    Err(failure.fix(("save the state as a file, and restore that: ", save)))
-}
-
 /// Waits until a node that the cluster has removed is down, and deletes its data with `purge`.
 pub fn retire(context: &Context, node: &LocalNode, purge: bool) -> Result<(), Failure> {
     let printer = ProgressPrinter::new(context);
@@ -402,14 +259,13 @@ pub fn retire(context: &Context, node: &LocalNode, purge: bool) -> Result<(), Fa
 
 /// Prints where the data of removed nodes still is, for a user who wants such data deleted: an earlier command may have
 /// been interrupted before it deleted the data.
-pub fn print_kept_data(context: &Context, cluster: &LocalCluster) -> Result<(), Failure> {
-    for node in selection::nodes_with_removed(cluster)?.iter().filter(|node| layout::is_removed(&node.directory)) {
+pub fn print_kept_data(context: &Context, removed: &[LocalNode]) {
+    for node in removed {
         // The cluster's directory may have only a link to the node's directory.
         let place = std::fs::canonicalize(&node.directory).unwrap_or_else(|_| node.directory.clone());
         let (name, place) = (&node.name, quoted_path(&place));
         context.printer.note(format_args!("{name}: was removed earlier; its data is no longer needed: rm -r {place}"));
     }
-    Ok(())
 }
 
 /// Takes the lock on changes of a cluster. Meanwhile, other commands fail, and their errors say that `command` holds

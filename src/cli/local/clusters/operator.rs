@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use raftctl_admin::invitations::InvitationRequest;
 use raftctl_admin::permit::{self, PermitRequest, Purpose};
+use raftctl_backends::TOKEN_TTL;
 use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_cluster::failures::unknown_member;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::newcomers::{Applicant, snapshot_problem};
-use raftctl_cluster::operator::Operator;
+use raftctl_cluster::operator::{Membership, Operator};
 use raftctl_cluster::progress::Progress;
 use raftctl_cluster::spec::MemberRole;
 use raftctl_cluster::work_error::WorkError;
@@ -26,9 +28,6 @@ use crate::connection::{admin, leadership, members, status_report, stop_permit};
 use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
-
-/// Lifetime of the token for a new node, which joins at once.
-pub const TOKEN_TTL: Duration = Duration::from_secs(600);
 
 /// Time to wait for the permit to stop a node.
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -118,18 +117,6 @@ impl Operator for ClusterOperator<'_> {
         with_spinner(&self.context, &format!("{node} is catching up"), || self.watch(timeout, done))
     }
 
-    fn config(&self) -> Result<Config, Failure> {
-        members::look(&self.context).map(|view| view.config)
-    }
-
-    fn change(&self, what: &str, change: MemberChange) -> Result<(), Failure> {
-        members::change_once(&self.context, what, change).map(drop)
-    }
-
-    fn change_settings(&self, wanted: &[String]) -> Result<(), Failure> {
-        change_shared(&self.context, wanted)
-    }
-
     fn leader(&self) -> Result<Option<String>, Failure> {
         let report = leadership::find(&self.context, Some(crate::connection::remote::REQUEST_TIMEOUT))?;
         Ok(report.map(|report| report.leader))
@@ -141,6 +128,20 @@ impl Operator for ClusterOperator<'_> {
 
     fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
         self.take_permit(node, Purpose::Stop)
+    }
+}
+
+impl Membership for ClusterOperator<'_> {
+    fn config(&self) -> Result<Config, Failure> {
+        members::look(&self.context).map(|view| view.config)
+    }
+
+    fn change(&self, what: &str, change: MemberChange) -> Result<(), Failure> {
+        members::change_once(&self.context, what, change).map(drop)
+    }
+
+    fn change_settings(&self, wanted: &[String]) -> Result<(), Failure> {
+        change_shared(&self.context, wanted)
     }
 
     fn take_permit_to_leave(&self, node: &str) -> Result<(), Failure> {
@@ -191,9 +192,7 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure 
         WorkError::Settings { node, source } => {
             Failure::new(Code::Unwritable, format!("cannot save the settings of {node}")).because(source.as_ref())
         }
-        WorkError::UnknownNode(node) => {
-            Failure::new(Code::UnknownNode, format!("member {node} not found")).fix(raftctl("member list"))
-        }
+        WorkError::UnknownNode(node) => unknown_member(&node),
         WorkError::NotOnThisMachine(node) => Failure::new(
             Code::InvalidChange,
             format!("{node} is already a member, and has no directory on this machine"),

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use raftctl_backends::local::failures::creation_failure;
 use raftctl_cluster::leftover;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::spec::{self, Source, Spec};
@@ -12,7 +13,6 @@ use raftctl_node::wall_ms;
 use super::{ProgressPrinter, context_of, etcd_endpoints, start_failure, wait_until_ready};
 use crate::Context;
 use crate::base::files::create_home;
-use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection;
 
 /// First word in the names of clusters for lessons.

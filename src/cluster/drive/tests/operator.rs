@@ -13,7 +13,7 @@ use super::command::{Command, Error};
 use super::mistakes::{Mistake, PLANTED};
 use super::world::{self, Cluster, Witness};
 use crate::local::LocalCluster;
-use crate::operator::Operator;
+use crate::operator::{Membership, Operator};
 use crate::progress::Progress;
 
 impl Operator for &Command<'_> {
@@ -36,6 +36,30 @@ impl Operator for &Command<'_> {
         Ok(self.run.world.borrow().report(self.cluster.get().ok_or(Error::Lost)?))
     }
 
+    fn leader(&self) -> Result<Option<String>, Failure> {
+        let world = self.run.world.borrow();
+        let cluster = &world.clusters[self.working(&world)?];
+        Ok(cluster.leader.map(|id| cluster.config.name_of(id)))
+    }
+
+    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure> {
+        let mut world = self.run.world.borrow_mut();
+        let at = self.working(&world)?;
+        let Cluster { config, leader, .. } = &world.clusters[at];
+        let fits = |id: &&NodeId| {
+            Some(**id) != *leader && world.process(at, **id).is_some() && to.is_none_or(|to| config.name_of(**id) == to)
+        };
+        let next = *config.voters.iter().find(fits).ok_or(Error::Refused)?;
+        world.clusters[at].leader = Some(next);
+        Ok(world.clusters[at].config.name_of(next))
+    }
+
+    fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
+        self.take_permit(node, Purpose::Stop)
+    }
+}
+
+impl Membership for &Command<'_> {
     fn config(&self) -> Result<Config, Failure> {
         let world = self.run.world.borrow();
         Ok(world.clusters[self.working(&world)?].config.clone())
@@ -89,28 +113,6 @@ impl Operator for &Command<'_> {
             world.clusters[at].settings = settings;
             Ok(())
         })?)
-    }
-
-    fn leader(&self) -> Result<Option<String>, Failure> {
-        let world = self.run.world.borrow();
-        let cluster = &world.clusters[self.working(&world)?];
-        Ok(cluster.leader.map(|id| cluster.config.name_of(id)))
-    }
-
-    fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure> {
-        let mut world = self.run.world.borrow_mut();
-        let at = self.working(&world)?;
-        let Cluster { config, leader, .. } = &world.clusters[at];
-        let fits = |id: &&NodeId| {
-            Some(**id) != *leader && world.process(at, **id).is_some() && to.is_none_or(|to| config.name_of(**id) == to)
-        };
-        let next = *config.voters.iter().find(fits).ok_or(Error::Refused)?;
-        world.clusters[at].leader = Some(next);
-        Ok(world.clusters[at].config.name_of(next))
-    }
-
-    fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
-        self.take_permit(node, Purpose::Stop)
     }
 
     fn take_permit_to_leave(&self, node: &str) -> Result<(), Failure> {

@@ -1,0 +1,102 @@
+//! Does the actions of a plan on hosts, with the tokens and backups that they need from this machine.
+
+use std::path::{Path, PathBuf};
+
+use raftctl_admin::invitations::InvitationRequest;
+use raftctl_cluster::plan::action::{NewNode, Origin, SiteAction};
+use raftctl_cluster::plan::site::Route;
+use raftctl_cluster::spec::MemberRole;
+use raftctl_cluster::work_error::WorkError;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_hosts::act::{Supplies, act};
+use raftctl_hosts::fleet::Notice;
+
+use super::{HostBackend, HostEvent};
+use crate::TOKEN_TTL;
+use crate::backups::write_new;
+
+impl HostBackend<'_> {
+    pub(super) fn on_hosts(&self, action: &SiteAction, supplies: Supplies<'_>) -> Result<(), Failure> {
+        let notify = |notice: Notice<'_>| self.notify(HostEvent::Notice(notice));
+        self.terminal
+            .frontend()
+            .during(&activity(action), || act(&mut self.hosts.fleet.borrow_mut(), action, supplies, &notify))
+    }
+
+    pub(super) fn start(&self, action: &SiteAction) -> Result<(), WorkError> {
+        match self.on_hosts(action, Supplies::default()) {
+            Ok(()) => {}
+            Err(error) if matches!(action, SiteAction::TryStart(_)) => {
+                _ = self.hosts.start_failure.replace(Some(error))
+            }
+            Err(error) if error.code == Code::ServiceFailed => return Err(WorkError::NodeFailed(error)),
+            Err(error) => return Err(WorkError::RequestFailed(error)),
+        }
+        let mut configs = action.starts().iter().filter_map(|start| start.config.as_ref());
+        configs.try_for_each(|config| self.workstation.follow(config)).map_err(WorkError::RequestFailed)
+    }
+
+    pub(super) fn create(&self, action: &SiteAction, new: &NewNode) -> Result<(), Failure> {
+        let Origin::Join { node, replaces } = &new.origin else {
+            let (backup, takeover) = (self.hosts.backup.borrow(), self.hosts.takeover.borrow());
+            self.on_hosts(
+                action,
+                Supplies { backup: backup.as_deref(), takeover: Some(&takeover), ..Supplies::default() },
+            )?;
+            self.notify(HostEvent::Created(&new.route));
+            self.hosts.keeps_context.set(true);
+            return self.survey();
+        };
+        let old =
+            replaces.map(|id| self.workstation.operator()?.config().map(|config| config.name_of(id))).transpose()?;
+        let is_learner = node.role == MemberRole::Learner;
+        let invitation =
+            InvitationRequest { ttl: TOKEN_TTL, name: Some(&node.name), replaces: old.as_deref(), is_learner };
+        let token = self.workstation.invite(&invitation)?;
+        self.on_hosts(action, Supplies { token: &token, ..Supplies::default() })?;
+        // If it replaces the only member, no other node can tell its address afterwards.
+        self.workstation.learn(new.config.advertised().into_iter().collect())
+    }
+
+    pub(super) fn new_backup_name(&self, occasion: &str) -> PathBuf {
+        let time = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.3fZ");
+        format!("{}-{occasion}-{time}.snap", self.hosts.cluster).into()
+    }
+
+    pub(super) fn save_backup(&self, write: impl FnOnce(&Path) -> Result<(), Failure>) -> Result<(), Failure> {
+        let path = self.hosts.backup.borrow().clone().expect("a check has chosen the file");
+        write_new(&path, write)?;
+        self.notify(HostEvent::BackupSaved(&path));
+        Ok(())
+    }
+
+    pub(super) fn save_from_host(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
+        self.on_hosts(action, Supplies { backup: Some(path), ..Supplies::default() })
+    }
+
+    pub(super) fn save_old_data(&self, action: &SiteAction, route: &Route) {
+        let path = self.new_backup_name(&format!("old-{}", route.node));
+        let saved = write_new(&path, |temporary| self.save_from_host(action, temporary));
+        self.notify(HostEvent::WritesLost { route, saved: saved.map(|()| path.as_path()) });
+    }
+}
+
+/// The text beside the spinner.
+fn activity(action: &SiteAction) -> String {
+    let started = || listed(action.starts().iter().map(|start| &start.route));
+    match action {
+        SiteAction::Start(_) | SiteAction::TryStart(_) => format!("starting {}", started()),
+        SiteAction::Restart(_) => format!("restarting {}", started()),
+        SiteAction::Stop(routes) | SiteAction::StopAll(routes) => format!("stopping {}", listed(routes)),
+        SiteAction::Stage(_) | SiteAction::CopyRelease { .. } => "copying the binary".to_owned(),
+        SiteAction::Create(new) => format!("creating {}", new.route),
+        SiteAction::SaveSurvivor { .. } | SiteAction::SaveOldData { .. } | SiteAction::TryBackup { .. } => {
+            "copying the backup".to_owned()
+        }
+        _ => "working on the hosts".to_owned(),
+    }
+}
+
+pub fn listed<'a>(routes: impl IntoIterator<Item = &'a Route>) -> String {
+    routes.into_iter().map(Route::to_string).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,231 @@
+//! The errors and the advice for local nodes that cannot be created or started.
+
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use raftctl_cluster::check::{self, Obstacle};
+use raftctl_cluster::local::LocalNode;
+use raftctl_cluster::lost::{Loss, LostNode};
+use raftctl_cluster::make::MakeError;
+use raftctl_cluster::place;
+use raftctl_cluster::ports::PortError;
+use raftctl_cluster::quoting::{quoted, quoted_path};
+use raftctl_cluster::steps::Description;
+use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_storage::layout::{self, EtcdAddress, NodeFile};
+use raftctl_transport::identity::IdentityError;
+
+use super::disks::{cluster_of, config_on_disks, nodes_here};
+
+/// The error for a step that only another placement has.
+pub fn wrong_placement(cluster: &str) -> Failure {
+    Failure::new(Code::Usage, format!("this command does not work where {cluster} runs"))
+        .fix(("edit its file, and apply that: ", raftctl("cluster up").with_cluster_file()))
+}
+
+pub fn creation_failure(cluster: &str, error: &MakeError) -> Failure {
+    let what = format!("cannot create {cluster}");
+    match error {
+        MakeError::Bind { source, .. } if source.kind() == ErrorKind::AddrNotAvailable => {
+            Failure::new(Code::AddressTaken, what)
+                .because(error)
+                .fix("use an address of this machine, as `ip address` lists them")
+        }
+        MakeError::PortTaken { .. } | MakeError::Bind { .. } => Failure::new(Code::AddressTaken, what)
+            .because(error)
+            .fix("choose another port, or omit `listen` to use a free one"),
+        MakeError::HttpShared { address, .. } => {
+            Failure::new(Code::AddressTaken, what).because(error).fix(shared_port_advice(*address))
+        }
+        MakeError::Io { source, .. } if source.kind() == ErrorKind::Unsupported => {
+            Failure::new(Code::NotCreated, what).because(error).fix(
+                "use a directory on a local file system, such as RAFTCTL_HOME=$HOME/.local/state/raftctl, or \
+                --data-dir for a single node",
+            )
+        }
+        MakeError::Io { source, .. } if source.kind() == ErrorKind::StorageFull => Failure::new(Code::NotCreated, what)
+            .because(error)
+            .fix("free up space, or set RAFTCTL_HOME to a directory on another disk"),
+        MakeError::Io { source, .. } if source.kind() == ErrorKind::DirectoryNotEmpty => {
+            Failure::new(Code::NotCreated, what)
+                .because(error)
+                .fix("move these files elsewhere, or choose another name")
+        }
+        _ => Failure::new(Code::NotCreated, what).because(error),
+    }
+}
+
+/// Advice for several nodes with the same address. If that is on the command line, the line is repeated with port 0.
+fn shared_port_advice(address: SocketAddr) -> Advice {
+    let fixed = address.to_string();
+    if !std::env::args_os().any(|word| word.to_string_lossy().ends_with(&fixed)) {
+        return "give each node its own port, or use port 0 for a free one".into();
+    }
+    let line = same_command().replacing(fixed, SocketAddr::new(address.ip(), 0).to_string());
+    ("let each node pick a free port: ", line, "\na fixed port needs --nodes 1, or a file with one for each node")
+        .into()
+}
+
+pub(super) fn port_failure(description: &Description, error: PortError) -> Failure {
+    let what = error.to_string();
+    match error {
+        PortError::Taken { key, source, .. } => {
+            Failure::new(Code::AddressTaken, format!("{what}; nothing was changed"))
+                .because(&source)
+                .fix(format!("choose another port in {}, or use port 0 for a free one", place(description, &key)))
+        }
+        PortError::Shared { one, address, .. } => Failure::new(Code::AddressTaken, what)
+            .cause(format!("see {}; nothing was changed", place(description, &format!("nodes.{one}"))))
+            .fix(shared_port_advice(address)),
+        _ => Failure::new(Code::AddressTaken, what),
+    }
+}
+
+/// The place where this key is set, such as `/home/anna/three.yaml:7`.
+fn place(Description { spec, file, .. }: &Description, key: &str) -> String {
+    match (spec.option_of(key), file, spec.line_of(key)) {
+        (Some(option), ..) => option.to_owned(),
+        (None, None, _) => "the settings of the cluster".to_owned(),
+        // The first line is the result for a key that is not in the file.
+        (None, Some(file), 0 | 1) => file.display().to_string(),
+        (None, Some(file), line) => format!("{}:{line}", file.display()),
+    }
+}
+
+/// The error for nodes that this process cannot start. `consequence` follows their names, such as `cannot be started`.
+pub fn obstacles(found: &[(LocalNode, Obstacle)], consequence: &str) -> Failure {
+    let names: Vec<&str> = found.iter().map(|(node, _)| node.name.as_str()).collect();
+    let (node, first) = &found[0];
+    let code = if matches!(first, Obstacle::Mixed { .. }) { Code::MixedDirectory } else { Code::CannotStart };
+    let failure = Failure::new(code, format!("{} {consequence}", names.join(" "))).because(first);
+    match first {
+        Obstacle::Identity(IdentityError::Mode { .. }) if !place::keeps_permissions(&node.directory) => {
+            failure.cause(format!("{}: {}", node.directory.display(), place::NO_PERMISSIONS))
+        }
+        _ => failure,
+    }
+    .fix(match LostNode::here(node) {
+        Some(lost) if !matches!(lost.loss, Loss::Hindered(_) | Loss::Unreadable { .. }) => {
+            ("restore the file, or replace the node: ", replacement_advice(&lost)).into()
+        }
+        _ => obstacle_advice(found),
+    })
+}
+
+/// What lets these nodes start.
+pub fn obstacle_advice(found: &[(LocalNode, Obstacle)]) -> Advice {
+    let (node, first) = &found[0];
+    match first {
+        Obstacle::Owner { owner, .. } => as_user(&check::user_name(*owner)),
+        Obstacle::Identity(IdentityError::Mode { .. }) if !place::keeps_permissions(&node.directory) => {
+            "copy the directory to a file system on this machine, and start the node there".into()
+        }
+        Obstacle::Identity(IdentityError::Mode { .. }) => {
+            let places: Vec<String> = found
+                .iter()
+                .filter(|(_, why)| matches!(why, Obstacle::Identity(IdentityError::Mode { .. })))
+                .map(|(node, _)| quoted_path(&layout::identity_dir(&node.directory)))
+                .collect();
+            format!("chmod -R go= {}", places.join(" ")).into()
+        }
+        Obstacle::Mixed { node: found, cluster, .. } => mixed_advice(node, found, cluster),
+        Obstacle::Identity(IdentityError::Owner { .. }) => owner_advice(&node.directory).into(),
+        Obstacle::Identity(IdentityError::Read { source, .. }) if source.kind() == ErrorKind::PermissionDenied => {
+            owner_advice(&node.directory).into()
+        }
+        _ => {
+            let place = quoted_path(&node.directory);
+            ("fix the cause, then try again; ", raftctl("inspect").with(place), " may help").into()
+        }
+    }
+}
+
+pub fn copy_advice(original: &str) -> Advice {
+    let start = format!("use --cluster {original}; for another cluster with the same data, restore a backup of it: ");
+    (start, raftctl("cluster up").with("--name NAME --restore FILE --copy")).into()
+}
+
+/// Advice for a node whose directory is that of the node `found` of `cluster`.
+fn mixed_advice(node: &LocalNode, found: &str, cluster: &str) -> Advice {
+    let own = node.directory.ancestors().nth(2).filter(|_| node.name == found);
+    let Some(own) = own else { return format!("restore the complete directory of {}", node.name).into() };
+    let original = own.with_file_name(cluster);
+    match original.exists() {
+        true => copy_advice(cluster),
+        false => {
+            format!("restore the cluster's original name: mv {} {}", quoted_path(own), quoted_path(&original)).into()
+        }
+    }
+}
+
+/// The command that gives all files of a node to the owner of its directory.
+fn owner_advice(directory: &Path) -> String {
+    let place = quoted_path(directory);
+    format!("restore the owner of its files: sudo chown -R --reference={place} {place}")
+}
+
+/// Advice to repeat this command as another user. `sudo` drops the variable that names the state directory.
+pub fn as_user(user: &str) -> Advice {
+    let home = std::env::var("RAFTCTL_HOME").ok().filter(|home| !home.is_empty());
+    let home = home.map_or_else(String::new, |home| format!("env RAFTCTL_HOME={} ", quoted(&home)));
+    (format!("run the same command as the owner: sudo -u '{user}' {home}"), same_command()).into()
+}
+
+pub fn loss_cause(node: &LostNode) -> String {
+    let directory = node.directory.display();
+    match &node.loss {
+        Loss::Unreadable { path, source } => format!("{} cannot be read: {source}", path.display()),
+        Loss::MissingDirectory => format!("its directory {directory} is missing"),
+        Loss::MissingTarget(target) => {
+            format!("{directory} is a symbolic link to {}, which is missing", target.display())
+        }
+        Loss::MissingFile(path) => format!("{} is missing", path.display()),
+        Loss::EmptyFile(path) => format!("{} is empty", path.display()),
+        Loss::DamagedFile { path, because } => format!("{} is damaged: {because}", path.display()),
+        Loss::Hindered(obstacle) => obstacle.to_string(),
+    }
+}
+
+/// Advice for a user who cannot read a directory, or a file in it.
+pub fn access_advice(place: &Path, file: &Path) -> Advice {
+    let user = rustix::process::geteuid().as_raw();
+    let owner = |path: &Path| std::fs::symlink_metadata(path).map(|facts| facts.uid()).ok();
+    match owner(place).filter(|owner| *owner != user) {
+        None if owner(file).is_some_and(|owner| owner != user) => owner_advice(place).into(),
+        Some(owner) => as_user(&check::user_name(owner)),
+        None => format!("check its permissions and its disk: ls -la {}", quoted_path(place)).into(),
+    }
+}
+
+/// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
+pub fn replacement_advice(node: &LostNode) -> Advice {
+    let LostNode { name, directory, loss, address } = node;
+    // A node that was created with `--data-dir` is linked here, and its service expects it at the same place.
+    let target = std::fs::canonicalize(directory).ok().filter(|_| directory.is_symlink());
+    let set_aside =
+        |path: &PathBuf| format!("mv {} {}; ", quoted_path(path), quoted_path(&path.with_added_extension("lost")));
+    let rename = match loss {
+        Loss::MissingDirectory => String::new(),
+        _ => target.iter().chain([directory]).map(set_aside).collect(),
+    };
+    let place = target.map_or_else(String::new, |target| format!(" --data-dir {}", quoted_path(&target)));
+    // A host name is not an address to listen on.
+    let address = address.as_ref().filter(|address| address.parse::<SocketAddr>().is_ok());
+    let listen = address.map_or_else(String::new, |address| format!(" --listen {address}"));
+    let etcd = etcd_address(node).map_or_else(String::new, |address| format!(" --etcd {address}"));
+    let invite = raftctl("token create").with(format_args!("--replace {name}"));
+    let join = raftctl("join").with(format_args!("- --prepare --name {name}{listen}{etcd}{place}"));
+    (rename, (invite, " | ", join), "; ", raftctl("cluster start").with(name)).into()
+}
+
+/// Where the node served the etcd API. If its own file is lost, the logs of the other nodes know.
+fn etcd_address(node: &LostNode) -> Option<EtcdAddress> {
+    if let Ok(file) = NodeFile::read(&node.directory) {
+        return file.etcd;
+    }
+    let config = config_on_disks(&nodes_here(&cluster_of(&node.directory)).ok()?)?;
+    config.client_url(config.member_named(&node.name)?.id)?.parse().ok()
+}
