@@ -40,6 +40,7 @@ const CLI_LAYERS: &[&str] =
 /// Modules, and folders of modules, that may not use clocks, files, sockets, threads, random numbers or unordered maps.
 const PURE: &[&str] = &[
     "cluster/plan",
+    "cluster/replacing",
     "archive/rules",
     "raft",
     "state_machine",

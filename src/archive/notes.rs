@@ -79,12 +79,15 @@ impl Folder {
             facts.until_ms = facts.until_ms.max(log.until_ms);
         }
         facts.digest = head.state.filter(|(index, _)| *index == facts.last).map(|(_, digest)| digest);
+        facts.last_check = (facts.last == head.last).then_some(head.check);
+        facts.change = facts.end();
+        facts.interval_ms = head.interval_ms();
         facts.is_split = names.iter().any(|name| matches!(name, Name::Split(_)));
         Ok(())
     }
 
     /// Fails only if the store does.
-    fn facts(&self) -> Result<FolderFacts> {
+    pub fn facts(&self) -> Result<FolderFacts> {
         let mut facts = FolderFacts::new(&self.name.cluster, self.name.id);
         facts.is_deleted = self.is_deleted()?;
         match Head::read(self) {
@@ -92,7 +95,10 @@ impl Folder {
                 facts.has_data = !head.spans.is_empty();
                 self.add_end(&mut facts, &head)?;
                 match self.handover() {
-                    Ok(handover) => facts.origin = handover.and_then(|handover| handover.origin),
+                    Ok(handover) => {
+                        facts.origin = handover.as_ref().and_then(|handover| handover.origin.clone());
+                        facts.access = handover;
+                    }
                     Err(error) => facts.problem = Some(error.to_string()),
                 }
             }

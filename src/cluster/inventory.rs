@@ -126,6 +126,7 @@ impl LifeEvent {
     }
 }
 
+const NEW_FOLDER: Outcome = Fate::Replaced.because("A new folder begins, which [replaces the old ones](successors.md)");
 const NEW_AUTHORITY: Outcome = Fate::Replaced.because("A new cluster never admits a node of the old one");
 const OF_SUCCESSOR: Outcome = Fate::Kept.because("Only by a [successor](successors.md). A copy locks them out");
 const OF_ALL_SOURCES: Outcome = Fate::Kept.because("Also those that are newer than the data");
@@ -198,8 +199,8 @@ fn upgrade(part: Part, placement: Placement) -> Outcome {
 
 fn recover(part: Part, placement: Placement) -> Outcome {
     match part {
-        Part::Data | Part::EtcdUsers => Fate::Kept.because("Only what the chosen survivor has"),
-        Part::Declarations => Fate::Kept.because("They are those of the survivor"),
+        Part::Data | Part::EtcdUsers => Fate::Kept.because("Only what the chosen survivor or archive has"),
+        Part::Declarations => Fate::Kept.because("The newest that a survivor or the archive has"),
         Part::Settings => match placement {
             Placement::Local => Fate::Kept.because("They are those of the survivor"),
             Placement::Hosts => Fate::Kept.because("Also those from `config set`. Only edits of the file change them"),
@@ -220,17 +221,7 @@ fn recover(part: Part, placement: Placement) -> Outcome {
             Placement::Local | Placement::Hosts => Fate::Closed.because("No old node can use it to continue alone"),
             Placement::Pods => Fate::Closed.because("On Kubernetes. With Compose, a recovery is a restore"),
         },
-        Part::Archive => match placement {
-            Placement::Local => {
-                Fate::Replaced.because("A new folder begins. The command warns if the old one is newer")
-            }
-            Placement::Hosts => {
-                Fate::Replaced.because("A new folder begins. The command refuses if the old one is newer")
-            }
-            Placement::Pods => {
-                Fate::Replaced.because("A new folder begins. The old one supplies the data if it is newer")
-            }
-        },
+        Part::Archive => NEW_FOLDER,
         Part::ArchiveKey | Part::ArchiveCredentials => archive_secrets(placement),
         Part::Program => Fate::Kept.because("It runs the calls since the last snapshot again"),
         Part::Binary => match placement {
@@ -266,12 +257,7 @@ fn restore(part: Part, placement: Placement) -> Outcome {
             Placement::Hosts => Fate::Closed.because("Only that of the cluster that `--fresh` deletes"),
             Placement::Pods => Fate::LeftToOperator.because("It stays open, so keep the old nodes off"),
         },
-        Part::Archive => match placement {
-            Placement::Local | Placement::Hosts => {
-                Fate::Replaced.because("A new folder begins. `--fresh` warns if the old one is newer")
-            }
-            Placement::Pods => Fate::LeftToOperator.because("A new folder begins. Check whether the old one is newer"),
-        },
+        Part::Archive => NEW_FOLDER,
         Part::ArchiveKey | Part::ArchiveCredentials => archive_secrets(placement),
         Part::Binary => match placement {
             Placement::Hosts => Fate::Delivered.because("The nodes get the binary of the command, or `--binary`"),
@@ -323,7 +309,7 @@ fn delete(part: Part, placement: Placement) -> Outcome {
         Part::Witness => Fate::LeftToOperator.because("It stays open in its store"),
         Part::Archive => match placement {
             Placement::Local | Placement::Hosts => Fate::LeftToOperator
-                .because("You can still restore it. It gets a mark, so a new cluster may start empty"),
+                .because("You can still restore it. It counts as purged, so a new cluster may start empty"),
             Placement::Pods => Fate::LeftToOperator.because("It stays, and new pods do not start empty beside it"),
         },
         Part::ArchiveKey | Part::ArchiveCredentials => Fate::LeftToOperator.because("Your own files stay"),

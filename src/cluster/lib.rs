@@ -54,6 +54,7 @@ pub mod quoting;
 pub mod ready;
 pub mod record;
 pub mod renew;
+pub mod replacing;
 pub mod restarts;
 pub mod rolling;
 pub mod rotation;

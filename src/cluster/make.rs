@@ -137,6 +137,14 @@ impl Backup {
 /// # Errors
 /// See `MakeError`.
 pub fn make(new_cluster: &NewCluster<'_>) -> Result<(), MakeError> {
+    make_with(new_cluster, &new_cluster.backup.map(|backup| backup.takeover.clone()).unwrap_or_default())
+}
+
+/// As `make`, for a cluster that may replace others. `takeover` is used in place of that of the backup.
+///
+/// # Errors
+/// See `MakeError`.
+pub fn make_with(new_cluster: &NewCluster<'_>, takeover: &Takeover) -> Result<(), MakeError> {
     refuse_shared_ports(new_cluster.spec)?;
     let addresses = choose_addresses(new_cluster)?;
     let take = |directory, marker_file| {
@@ -146,7 +154,7 @@ pub fn make(new_cluster: &NewCluster<'_>) -> Result<(), MakeError> {
     let cluster = take(new_cluster.directory, CLUSTER_FILE)?;
     let node = new_cluster.node_dir.map(|dir| take(dir, NODE_FILE)).transpose()?;
     let node_dir = node.as_ref().map(Place::staging_dir);
-    write_files(new_cluster, &cluster.staging_dir(), node_dir.as_deref(), &addresses)?;
+    write_files(new_cluster, takeover, &cluster.staging_dir(), node_dir.as_deref(), &addresses)?;
     if let (Some(dir), Some(node)) = (new_cluster.node_dir, &node) {
         let link = cluster.staging_dir().join("nodes").join(&new_cluster.spec.nodes[0].name);
         std::os::unix::fs::symlink(dir, &link).map_err(|source| MakeError::Io { path: link, source })?;
@@ -164,13 +172,14 @@ pub fn make(new_cluster: &NewCluster<'_>) -> Result<(), MakeError> {
 
 fn write_files(
     new_cluster: &NewCluster<'_>,
+    takeover: &Takeover,
     directory: &Path,
     node_dir: Option<&Path>,
     addresses: &[SocketAddr],
 ) -> Result<(), MakeError> {
     let NewCluster { spec, wall_ms, backup, external_ca, .. } = *new_cluster;
     let cluster_id = ClusterId(rand::random());
-    let inherited = backup.map(|backup| inherit(new_cluster, backup, cluster_id)).transpose()?;
+    let inherited = backup.map(|backup| inherit(new_cluster, backup, takeover.clone(), cluster_id)).transpose()?;
     let authority = match &inherited {
         Some(inherited) => &inherited.authority,
         None => &Authority::create(&spec.cluster, cluster_id)?,
@@ -181,7 +190,8 @@ fn write_files(
     authority.issue_client(ClientRole::Admin, LOCAL_ADMIN)?.save(&directory.join(CLIENT_DIRECTORY))?;
     let members: Vec<Member> =
         spec.nodes.iter().zip(addresses).zip(1..).map(|((node, address), id)| member(node, *address, id)).collect();
-    let config = first_config(new_cluster, &members, inherited.as_ref())?;
+    let mut config = first_config(new_cluster, &members, inherited.as_ref())?;
+    takeover.add_marks(&mut config);
     let nodes = directory.join("nodes");
     fs::create_dir_all(&nodes).map_err(|source| MakeError::Io { path: nodes.clone(), source })?;
     for ((node, member), address) in spec.nodes.iter().zip(&members).zip(addresses) {
@@ -241,9 +251,13 @@ fn record_of(new_cluster: &NewCluster<'_>, cluster_id: ClusterId) -> ClusterReco
     }
 }
 
-fn inherit(new_cluster: &NewCluster<'_>, backup: &Backup, cluster_id: ClusterId) -> Result<Founding, MakeError> {
+fn inherit(
+    new_cluster: &NewCluster<'_>,
+    backup: &Backup,
+    mut takeover: Takeover,
+    cluster_id: ClusterId,
+) -> Result<Founding, MakeError> {
     let NewCluster { spec, wall_ms, external_ca, entry_version, .. } = *new_cluster;
-    let mut takeover = backup.takeover.clone();
     if external_ca {
         takeover = takeover.into_copy(CopyReason::ExternalCa);
     }

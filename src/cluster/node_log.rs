@@ -55,7 +55,14 @@ pub fn read(directory: &Path) -> Result<Log, Failure> {
 pub fn of_survivor(directory: &Path, survivor: &Survivor) -> Log {
     let Survivor { scan, file, loaded, .. } = survivor;
     let is_intact = scan.damage.is_none() && !scan.recovering;
-    Log { damage: scan.damage.clone(), ..describe(directory, file, &loaded.meta.config, scan.into(), is_intact) }
+    // In a log that cannot be read again, the last entry counts as a write.
+    let last = loaded.meta.last;
+    let last_write = summarize(&Source::at(directory), last).map_or(last, |summary| summary.last_write);
+    Log {
+        damage: scan.damage.clone(),
+        last_write,
+        ..describe(directory, file, &loaded.meta.config, scan.into(), is_intact)
+    }
 }
 
 fn describe(directory: &Path, file: &NodeFile, config: &Config, outline: Outline, is_intact: bool) -> Log {

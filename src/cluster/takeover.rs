@@ -1,4 +1,4 @@
-//! Decides whether a restored or recovered cluster is the successor of the old one or a copy, and what it inherits.
+//! What a new cluster inherits as the successor of an old one, or as a copy. `replacing` decides that.
 //!
 //! A successor serves the old clients, and old nodes retire when they meet it. A copy has nothing that either trusts.
 
@@ -8,12 +8,14 @@ use std::path::Path;
 use raftctl_admin::certificates::declare_known;
 use raftctl_inspect::stored_state;
 use raftctl_kv::api::clients::KnownClient;
-use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_OF_DECLARATIONS, Extension, LogId, Revoked};
+use raftctl_raft::{
+    ClusterId, Config, ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_SUCCESSION, Extension, LogId, Revoked,
+};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_transport::identity::{
     Authority, Declarations, Handover, IdentityError, LOCAL_ADMIN, NODE_ADMIN, Origin, Predecessor, Replaced, Rights,
-    authority_hash, authority_text,
+    Succession, authority_hash, authority_text,
 };
 use serde::{Deserialize, Serialize};
 
@@ -33,21 +35,15 @@ pub enum CopyReason {
     OldBinary,
 }
 
-/// What the user has said about the new cluster.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Wishes {
-    pub copy: bool,
-    /// A recovery makes a successor under any name, so it never sets this.
-    pub other_name: bool,
-    pub external_ca: bool,
-}
-
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Takeover {
     /// None if the data is all that is known. Only that of a successor has a spare CA.
     handover: Option<Handover>,
     /// None for a successor.
     copy: Option<CopyReason>,
+    /// None if it comes from a command of 0.4.0, or if an empty cluster replaces nothing.
+    #[serde(default)]
+    succession: Option<Succession>,
 }
 
 /// The state with which a new cluster begins.
@@ -85,27 +81,36 @@ impl Founding {
 
 impl Default for Takeover {
     fn default() -> Takeover {
-        Takeover { handover: None, copy: Some(CopyReason::BackupFile) }
+        Takeover { handover: None, copy: Some(CopyReason::BackupFile), succession: None }
     }
 }
 
 impl Takeover {
-    /// `handover` is none for a backup file.
-    pub fn decide(handover: Option<Handover>, wishes: Wishes) -> Takeover {
-        let has_spare = |handover: &Handover| {
-            handover.spare.as_ref().is_some_and(|spare| spare.top_among(&handover.authorities).is_some())
-        };
-        let reasons = [
-            (wishes.copy, CopyReason::Requested),
-            (wishes.other_name, CopyReason::OtherName),
-            (handover.is_none(), CopyReason::BackupFile),
-            (wishes.external_ca, CopyReason::ExternalCa),
-            (!handover.as_ref().is_some_and(has_spare), CopyReason::NoSpareCa),
-        ];
-        let successor = Takeover { handover, copy: None };
-        match reasons.into_iter().find(|(applies, _)| *applies) {
-            Some((_, reason)) => successor.into_copy(reason),
-            None => successor,
+    /// A successor, unless there is a reason for a `copy`.
+    pub(crate) fn new(
+        handover: Option<Handover>,
+        copy: Option<CopyReason>,
+        succession: Option<Succession>,
+    ) -> Takeover {
+        copy.into_iter().fold(Takeover { handover, copy: None, succession }, Takeover::into_copy)
+    }
+
+    pub fn handover(&self) -> Option<&Handover> {
+        self.handover.as_ref()
+    }
+
+    pub fn copy_reason(&self) -> Option<CopyReason> {
+        self.copy
+    }
+
+    pub fn succession(&self) -> Option<&Succession> {
+        self.succession.as_ref()
+    }
+
+    /// Adds the marks to the first configuration, if its members can keep them.
+    pub fn add_marks(&self, config: &mut Config) {
+        if let Some(succession) = self.succession().filter(|_| config.entry_version >= ENTRY_VERSION_OF_SUCCESSION) {
+            config.set_extension(Extension::Succession, &succession.text());
         }
     }
 
@@ -119,31 +124,11 @@ impl Takeover {
         Takeover { copy: self.copy.or(Some(reason)), ..self }
     }
 
-    /// For a source without a handover that is no backup file.
-    #[must_use]
-    pub fn lacking_spare(self) -> Takeover {
-        let copy = self.copy.filter(|reason| *reason != CopyReason::BackupFile).or(Some(CopyReason::NoSpareCa));
-        Takeover { copy, ..self }
-    }
-
     /// For a copy whose cluster file says who its clients are, so that no others are declared for it.
     #[must_use]
     pub fn without_undeclared(mut self) -> Takeover {
         self.handover.iter_mut().filter(|_| self.copy.is_some()).for_each(|handover| handover.known.clear());
         self
-    }
-
-    /// The same decision with what the survivors of the old cluster know, which may be newer than an archive.
-    #[must_use]
-    pub fn with_survivors(self, survivors: Handover, wishes: Wishes) -> Takeover {
-        match self.handover {
-            // The archive has a later cluster than that of the survivors.
-            Some(mut own) if own.cluster_id != survivors.cluster_id => {
-                own.add_revocations(&survivors);
-                Takeover { handover: Some(own), ..self }
-            }
-            own => Takeover::decide(combine(own.into_iter().chain([survivors]).collect()), wishes),
-        }
     }
 
     pub fn is_successor(&self) -> bool {
@@ -196,12 +181,14 @@ impl Takeover {
     fn merged(&self, of_data: &Handover) -> Handover {
         let mut handover = self.handover.clone().unwrap_or_else(|| of_data.clone());
         handover.merge(of_data);
+        let revoked = &handover.revoked;
+        handover.known.retain(|client| revoked.get(&client.name).is_none_or(|until_s| client.issued_s > *until_s));
         handover
     }
 
     /// What the clients of the old cluster can expect of the new one, in lines. `of_data`: as in `found`.
     pub fn describe(&self, name: &str, of_data: Option<&Handover>) -> String {
-        let handover = of_data.map(|of_data| self.merged(of_data)).or_else(|| self.handover.clone());
+        let handover = of_data.or(self.handover()).map(|of_data| self.merged(of_data));
         let clients = handover.as_ref().map(list_of_clients).unwrap_or_default();
         let Some(reason) = self.copy else {
             let handover = handover.expect("a successor has a handover");
@@ -223,7 +210,9 @@ impl Takeover {
                 authority_text(&hash)
             );
         };
-        let issue = if clients.is_empty() { "--role ROLE --name NAME --out DIR" } else { "--all --out DIR" };
+        // Only declarations let `--all` know the clients.
+        let are_declared = !clients.is_empty() && reason != CopyReason::OldBinary;
+        let issue = if are_declared { "--all --out DIR" } else { "--role ROLE --name NAME --out DIR" };
         format!(
             "{name} is a copy, and refuses the certificates of the old cluster, because {}{clients}\n\
              to issue new ones: raftctl cert issue --cluster {name} {issue}",
@@ -242,7 +231,7 @@ impl CopyReason {
                 "its source has no spare CA; only voters with the CA key and encrypted archives of 0.4.0 have one"
             }
             CopyReason::ExternalCa => "its nodes get no CA key",
-            CopyReason::OldBinary => "its nodes run a version before 0.4.0",
+            CopyReason::OldBinary => "a successor needs 0.4.0 or later, and no open upgrade from an earlier version",
         }
     }
 }
@@ -258,18 +247,16 @@ pub fn handover_in(directory: &Path) -> Result<Option<Handover>, IdentityError> 
     Handover::of_node(&identity, file.cluster_id, index, &config).map(Some)
 }
 
-/// One handover for all survivors of a cluster: that of the newest one with a spare CA, and the revocations of all.
-pub fn combine(handovers: Vec<Handover>) -> Option<Handover> {
-    let mut best = handovers.iter().max_by_key(|handover| (handover.spare.is_some(), handover.config_index))?.clone();
-    handovers.iter().for_each(|other| best.merge(other));
-    Some(best)
-}
-
 /// The clients that a handover knows, each on a line of its own that begins with a line break.
 pub fn list_of_clients(handover: &Handover) -> String {
     let declarations = Declarations::from_text(&declarations_of_copy(handover));
-    let mut lines: Vec<String> =
-        declarations.clients.iter().map(|(name, client)| format!("\n  {name}: {}", client_text(client))).collect();
+    let is_revoked =
+        |name: &str| handover.revoked.contains_key(name) && handover.known.iter().all(|one| one.name != name);
+    let line = |(name, client): (&String, _)| {
+        let revoked = if is_revoked(name) { "; its certificates stay revoked" } else { "" };
+        format!("\n  {name}: {}{revoked}", client_text(client))
+    };
+    let mut lines: Vec<String> = declarations.clients.iter().map(line).collect();
     if lines.len() > NAMED_MAX {
         let more = lines.split_off(NAMED_MAX).len();
         lines.push(format!("\n  and {more} more"));

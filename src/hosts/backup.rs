@@ -51,13 +51,13 @@ pub fn deliver(fleet: &Fleet, config: &BackupConfig, routes: &[Route]) -> Result
     on_all(routes, save).map(drop)
 }
 
-/// The folders in the store, as the first host of the file sees them. This machine may not reach the store.
+/// The folders in the store, as the first answering host of the file sees them. This machine may not reach the store.
 ///
 /// # Errors
 /// A secret cannot be read, or that host cannot use the store.
 pub fn folders(fleet: &Fleet, config: &BackupConfig) -> Result<Vec<FolderFacts>, Failure> {
     let secrets = Secrets::read(config).map_err(archive_failure)?;
-    let first = fleet.hosts.listed().next().expect("a cluster file has a node");
+    let first = fleet.hosts.listed().min_by_key(|site| !site.answers()).expect("a cluster file has a node");
     let store = Box::new(StoreTrial { config: config.clone(), secrets, trial: Trial::default() });
     fleet.at(&first.route)?.session.ask(&Request::ListArchives(store))
 }

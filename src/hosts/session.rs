@@ -49,8 +49,7 @@ const FORBIDDEN_FIX: &str = "let root create and run programs in /usr/local/lib/
 pub enum Agent {
     /// The one on the host, if there is one. That of version 0.2 lacks the trust rule, so it is the last resort.
     Installed,
-    /// As `Installed`, but that of version 0.3 is a last resort too, because it cannot close a witness, compare logs
-    /// or create a successor.
+    /// One from this machine, because an older one would drop a part of what the new cluster inherits.
     ForReplacement,
     /// One from this machine, which replaces the installed one at the first change.
     New,
@@ -106,7 +105,7 @@ impl Session {
             }
             let mut choices: Vec<Option<&LocalBinary>> = binaries.agents(&platform).into_iter().map(Some).collect();
             match (installed, agent) {
-                (Some("yes"), Agent::Installed | Agent::ForReplacement) | (Some("0.3"), Agent::Installed) => {
+                (Some("yes" | "0.3"), Agent::Installed) => {
                     choices.insert(0, None);
                 }
                 (Some("yes" | "0.3" | "0.2"), _) => choices.push(None),

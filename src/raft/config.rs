@@ -64,6 +64,9 @@ pub const ENTRY_VERSION_OF_DECLARATIONS: u16 = 15;
 /// and drop those that are older than 400 days when they lead.
 pub(super) const ENTRY_VERSION_OF_LASTING_REVOCATIONS: u16 = 16;
 
+/// The first entry version with `Extension::Succession`, which an older leader would drop.
+pub const ENTRY_VERSION_OF_SUCCESSION: u16 = 16;
+
 /// Largest id of a member. A larger one must be a mistake.
 pub(super) const ID_MAX: u64 = 1 << 62;
 
@@ -121,6 +124,8 @@ pub enum Extension {
     Declarations,
     /// The cluster from which this one was restored or recovered. Consensus only keeps this text.
     Origin,
+    /// The clusters that this one has replaced. Consensus only keeps this text.
+    Succession,
 }
 
 impl Extension {
@@ -130,6 +135,7 @@ impl Extension {
             Extension::WitnessId => NodeId(u64::MAX),
             Extension::Declarations => NodeId(u64::MAX - 1),
             Extension::Origin => NodeId(u64::MAX - 2),
+            Extension::Succession => NodeId(u64::MAX - 3),
         }
     }
 

@@ -101,8 +101,8 @@ pub use change::{
     ADDRESS_BYTES_MAX, CLIENT_URL_BYTES_MAX, Change, ChangeRefusal, name_of_predecessor, with_predecessor_name_restored,
 };
 pub use config::{
-    Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_WITNESS, ENTRY_VERSION_OF_WITNESS_ID,
-    Extension, MEMBERS_MAX, Member, MemberSets, WITNESS,
+    Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_SUCCESSION, ENTRY_VERSION_OF_WITNESS,
+    ENTRY_VERSION_OF_WITNESS_ID, Extension, MEMBERS_MAX, Member, MemberSets, WITNESS,
 };
 pub use effects::{Created, Effects, Fault, HardState, ReadFailure, ReadOutcome, ReadTicket, Refusal, Write};
 pub use election::{FOUNDING_TERM, TURNS_PER_ELECTION};

@@ -1,6 +1,5 @@
 //! Finds the archive of a continuous backup at an address, downloads a part of it, and words its errors.
 
-use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
 use raftctl_archive::access::{Access, Trial, key_files, mounted_key, read_keys};
@@ -24,7 +23,6 @@ use raftctl_kv::api::OldestState;
 use raftctl_objects::place::is_in_cloud;
 use raftctl_raft::{ClusterId, Index};
 use raftctl_storage::layout::BackupConfig;
-use raftctl_transport::identity::Handover;
 
 use crate::Frontend;
 
@@ -44,6 +42,7 @@ pub struct ArchiveKey<'a> {
 }
 
 /// The archive of one cluster.
+#[derive(Clone)]
 pub struct Archive {
     access: Access,
     folder: Folder,
@@ -51,8 +50,11 @@ pub struct Archive {
     shown: String,
     history: Option<u32>,
     /// The cluster that the address has led to. For an earlier time, `folder` may be that of an older one.
-    newest: ClusterId,
-    folders: OnceCell<Vec<FolderFacts>>,
+    pub newest: ClusterId,
+    /// Whether the address has named its folder.
+    pub is_named: bool,
+    /// The address of its store, with the options.
+    pub(crate) store_address: String,
 }
 
 /// A snapshot and the entries after it, in temporary files.
@@ -82,13 +84,6 @@ pub fn check_store(config: &BackupConfig, folder: Option<String>) -> Result<(), 
     Access::of(config, None).and_then(|access| access.try_out(&trial)).map_err(unusable)
 }
 
-/// The address of a cluster's archive, and the last entry that it can restore.
-fn last_entry(section: &BackupConfig, cluster: &str, id: ClusterId) -> Result<(String, u64), Failure> {
-    let archive = Archive::of_cluster(section, cluster, id)?;
-    let last = archive.reader()?.spans().last().map_or(0, |span| span.last);
-    Ok((archive.shown, last))
-}
-
 pub fn unusable(error: ArchiveError) -> Failure {
     let code = match error {
         ArchiveError::Unavailable { .. } | ArchiveError::Unreadable(..) => Code::ArchiveUnreachable,
@@ -115,8 +110,7 @@ pub struct StoreAccess {
 impl StoreAccess {
     /// `section` supplies the key, and the options of its own address. In a container, its cluster file does.
     pub fn open(address: &str, key: ArchiveKey<'_>, section: Option<&BackupConfig>) -> Result<StoreAccess, Failure> {
-        let mounted = Some(spec::Source::File(MOUNTED_CLUSTER_FILE.into())).filter(|_| section.is_none());
-        let mounted = mounted.and_then(|file| spec::read(&file, None, &[]).ok()).map(|spec| spec.backup());
+        let mounted = section.is_none().then(mounted_file).flatten().map(|spec| spec.backup());
         let section = section.or(mounted.as_ref());
         let (place, options) = split_options(address);
         let (above, last) = place.rsplit_once('/').unwrap_or((".", place));
@@ -141,8 +135,13 @@ impl StoreAccess {
     }
 }
 
+/// The cluster file of the container in which this command runs.
+pub fn mounted_file() -> Option<spec::Spec> {
+    spec::read(&spec::Source::File(MOUNTED_CLUSTER_FILE.into()), None, &[]).ok()
+}
+
 /// An address and its options, which begin with `?`.
-fn split_options(address: &str) -> (&str, &str) {
+pub(crate) fn split_options(address: &str) -> (&str, &str) {
     let (place, options) =
         address.split_at(address.find('?').filter(|_| is_in_cloud(address)).unwrap_or(address.len()));
     (place.trim_end_matches('/'), options)
@@ -175,19 +174,42 @@ impl Archive {
 
     fn open(address: &str, key: ArchiveKey<'_>, section: Option<&BackupConfig>) -> Result<Archive, Failure> {
         let StoreAccess { access, root, options, named } = StoreAccess::open(address, key, section)?;
-        let (root, options) = (root.as_str(), options.as_str());
+        let store_address = format!("{root}{options}");
+        let is_named = named.is_some();
         let (name, newest) = match named {
             Some(name) => (name.clone(), name.id),
             None => {
                 let found = access.folders().map_err(unusable)?;
-                let newest = choose_folder(&found, root, options, key)?;
+                let newest = choose_folder(&found, &store_address, key)?;
                 (name_of(key.at_ms.map_or(newest, |at_ms| lineage::at_time(&found, newest, at_ms))), newest.id)
             }
         };
-        let shown = format!("{root}/{name}");
+        Ok(Archive { history: key.history, newest, is_named, ..Archive::at(access, store_address, name)? })
+    }
+
+    /// This folder, read as a node would. `delivered`: as in `Access::of`.
+    pub(crate) fn in_section(
+        section: &BackupConfig,
+        delivered: Option<&Path>,
+        name: FolderName,
+    ) -> Result<Archive, Failure> {
+        Archive::at(Access::of(section, delivered).map_err(unusable)?, section.to.clone().unwrap_or_default(), name)
+    }
+
+    fn at(access: Access, store_address: String, name: FolderName) -> Result<Archive, Failure> {
+        let shown = format!("{}/{name}", split_options(&store_address).0);
+        let newest = name.id;
         let folder = access.open(name).map_err(unusable)?;
         folder.store.be_patient();
-        Ok(Archive { access, folder, shown, history: key.history, newest, folders: OnceCell::new() })
+        Ok(Archive { access, folder, shown, history: None, newest, is_named: true, store_address })
+    }
+
+    /// All folders of its store. The credentials may allow only this one, so that is read in any case.
+    pub(crate) fn folders(&self) -> (Option<Vec<FolderFacts>>, Option<Failure>) {
+        match self.access.folders() {
+            Ok(folders) => (Some(folders), None),
+            Err(error) => (self.folder.facts().ok().map(|own| vec![own]), Some(unusable(error))),
+        }
     }
 
     pub fn cluster(&self) -> &str {
@@ -199,65 +221,18 @@ impl Archive {
         let folders = self.access.folders().map_err(unusable)?;
         let (root, _) = self.shown.rsplit_once('/').unwrap_or_default();
         let key = ArchiveKey { cluster: Some(self.cluster()), is_own: true, ..ArchiveKey::default() };
-        let chosen = choose_folder(&folders, root, "", key)?;
+        let chosen = choose_folder(&folders, &self.store_address, key)?;
         if chosen.id == self.folder.name.id {
             return Ok(());
         }
         Err(Failure::new(Code::SeveralArchives, format!("a restore from {root} would choose another cluster"))
-            .cause(describe_folder(chosen, root, ""))
+            .cause(describe_folder(chosen, &self.store_address))
             .fix("if that is not the cluster in use, move its folder out of the store"))
     }
 
-    /// All folders at the address. The credentials may allow only this one.
-    fn folders(&self, frontend: &dyn Frontend) -> &[FolderFacts] {
-        self.folders.get_or_init(|| {
-            let (folders, mut problems) = match self.access.folders() {
-                Ok(folders) => (folders, Vec::new()),
-                Err(error) => (Vec::new(), vec![error.to_string()]),
-            };
-            // A recovery by hand may have given the successor any name.
-let others = folders.iter().filter(|one| one.id != self.folder.name.id);
-            problems.extend(others.filter_map(|one| Some(format!("{}: {}", name_of(one), one.problem.as_ref()?))));
-            for problem in problems {
-                frontend.alert(&format_args!(
-                    "a later cluster may have newer data, may have revoked clients, or may still run; that is unknown, because of {problem}"
-                ));
-            }
-            folders
-        })
-    }
-
-    /// The folder of the cluster that was in use last. It says who the clients are, also for an earlier state.
-    fn present<'a>(&self, folders: &'a [FolderFacts]) -> Option<&'a FolderFacts> {
-        folders.iter().find(|folder| folder.id == self.newest).map(|newest| lineage::last_successor(folders, newest))
-    }
-
-    /// This folder, and those of the later clusters. `is_wanted` filters those.
-    pub(crate) fn with_later_folders(
-        &self,
-        frontend: &dyn Frontend,
-        is_wanted: impl Fn(&FolderFacts) -> bool,
-    ) -> Result<Vec<Folder>, Failure> {
-        let folders = self.folders(frontend);
-        let mut later = lineage::later(folders, self.folder.name.id);
-        later.extend(self.present(folders).filter(|one| one.id != self.folder.name.id && !later.contains(one)));
-        let names =
-            [self.folder.name.clone()].into_iter().chain(later.into_iter().filter(|one| is_wanted(one)).map(name_of));
-        names.map(|name| self.access.open(name).map_err(unusable)).collect()
-    }
-
-    /// What a successor needs, with the revocations of all later clusters. None in an archive of version 0.3.0.
-    pub fn handover(&self, frontend: &dyn Frontend) -> Result<Option<Handover>, Failure> {
-        let present = self.present(self.folders(frontend)).map_or(self.folder.name.id, |folder| folder.id);
-        let mut all = Vec::new();
-        for folder in self.with_later_folders(frontend, |_| true)? {
-            all.extend(folder.handover().map_err(|error| self.failure(error, &[]))?);
-        }
-        let mut handover = all.iter().find(|handover| handover.cluster_id == present).cloned();
-        if let Some(handover) = &mut handover {
-            all.iter().for_each(|other| handover.add_revocations(other));
-        }
-        Ok(handover)
+    /// Fails if the object `access` is there, but cannot be read. A restore without it would forget revocations.
+    pub fn check_access(&self) -> Result<(), Failure> {
+        self.folder.handover().map(drop).map_err(|error| self.failure(error, &[]))
     }
 
     pub fn reader(&self) -> Result<Reader<'_, Folder>, Failure> {
@@ -392,15 +367,11 @@ pub fn name_of(folder: &FolderFacts) -> FolderName {
     FolderName { cluster: folder.cluster.clone(), id: folder.id }
 }
 
-fn choose_folder<'a>(
-    folders: &'a [FolderFacts],
-    root: &str,
-    options: &str,
-    key: ArchiveKey<'_>,
-) -> Result<&'a FolderFacts, Failure> {
+fn choose_folder<'a>(folders: &'a [FolderFacts], store: &str, key: ArchiveKey<'_>) -> Result<&'a FolderFacts, Failure> {
+    let (root, _) = split_options(store);
     let choice = match key.cluster {
-        Some(name) if key.is_own => lineage::newest_own(folders, name),
-        name => lineage::newest(folders, name),
+        Some(name) if key.is_own => lineage::choose(folders, name),
+        name => lineage::for_restore(folders, name),
     };
     let candidates = match (choice, folders) {
         (_, [only]) | (Choice::One(only), _) => return Ok(only),
@@ -411,23 +382,24 @@ fn choose_folder<'a>(
         (Choice::Several(candidates), _) => candidates,
         (Choice::None, _) => folders.iter().collect(),
     };
-    let describe = |folder: &&FolderFacts| {
-        let successor = folders.iter().find(|next| next.has_data && next.continues(folder));
-        let replaced = successor.map(|next| format!("; {} has replaced it, but it went on", next.id));
-        describe_folder(folder, root, options) + &replaced.unwrap_or_default()
-    };
-    let lines: Vec<String> = candidates.iter().map(describe).collect();
+
+    let lines: Vec<String> = candidates.iter().map(|folder| describe_folder(folder, store)).collect();
     Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", candidates.len()))
         .cause(lines.join("\n"))
         .fix((
             "use one of these addresses, which ",
             raftctl("snapshot list").with("FILE"),
-            " compares; to settle this for good, move the other folders out of the store",
+            " compares; a cluster that is restored from one replaces the others",
         )))
 }
 
-fn describe_folder(folder: &FolderFacts, root: &str, options: &str) -> String {
-    let address = quoted(&format!("{root}/{}{options}", name_of(folder)));
+pub(crate) fn folder_address(folder: &FolderFacts, store: &str) -> String {
+    let (root, options) = split_options(store);
+    format!("{root}/{}{options}", name_of(folder))
+}
+
+pub(crate) fn describe_folder(folder: &FolderFacts, store: &str) -> String {
+    let address = quoted(&folder_address(folder, store));
     if let Some(problem) = &folder.problem {
         return format!("{address}: {problem}");
     }
@@ -439,57 +411,12 @@ fn describe_folder(folder: &FolderFacts, root: &str, options: &str) -> String {
         Some(origin) => format!(", the successor of {} since {}", origin.source, time(origin.began_ms)),
         None => String::new(),
     };
-    format!("{address} reaches at least {}{origin}", time(folder.until_ms))
+    let deployment = folder.deployment().map(|name| format!(", in {name}")).unwrap_or_default();
+    let until = time(folder.until_ms);
+    format!("{address} reaches at least {until}, with changes up to entry {}{origin}{deployment}", folder.change.index)
 }
 
 /// All folders in the store of this section, read from this machine. `delivered`: as in `Access::of`.
 pub fn folders_in(section: &BackupConfig, delivered: Option<&Path>) -> Result<Vec<FolderFacts>, Failure> {
     Access::of(section, delivered).and_then(|access| access.folders()).map_err(unusable)
-}
-
-/// Refuses an empty cluster beside the archive of a lost one. The caller adds the advice.
-pub fn refuse_history(folders: &[FolderFacts], section: &BackupConfig, cluster: &str) -> Result<(), Failure> {
-    let (root, options) = split_options(section.to.as_deref().unwrap_or_default());
-    let history = lineage::history(folders, cluster);
-    if history.is_empty() {
-        return Ok(());
-    }
-    let lines: Vec<String> = history.iter().map(|folder| describe_folder(folder, root, options)).collect();
-    Err(Failure::new(Code::ArchiveExists, format!("{cluster} has an archive, so it does not start empty"))
-        .cause(lines.join("\n")))
-}
-
-/// How the continuous backup of an old cluster compares with the data of the new one.
-pub enum ArchiveEnd {
-    NotLater,
-    Later { address: String, last: u64 },
-    Unreadable(String),
-}
-
-impl ArchiveEnd {
-    /// `last`: the last entry that the new cluster gets.
-    pub fn read(section: &BackupConfig, cluster: &str, id: ClusterId, last: u64) -> ArchiveEnd {
-        match last_entry(section, cluster, id) {
-            Ok((_, archived)) if archived <= last => ArchiveEnd::NotLater,
-            Ok((address, archived)) => ArchiveEnd::Later { address, last: archived },
-            Err(failure) => ArchiveEnd::Unreadable(failure.to_string()),
-        }
-    }
-
-    /// The kind and the text of a warning, if one is due.
-    pub fn warning(&self) -> Option<(&'static str, String)> {
-        match self {
-            ArchiveEnd::NotLater => None,
-            ArchiveEnd::Later { address, last } => Some((
-                "writes-lost",
-                format!(
-                    "the continuous backup has later entries, up to {last}, which the new cluster will lack; to keep \
-                     them, stop the old cluster if it runs, and restore {address}"
-                ),
-            )),
-            ArchiveEnd::Unreadable(cause) => {
-                Some(("not-checked", format!("the continuous backup may have later writes: {cause}")))
-            }
-        }
-    }
 }

@@ -9,7 +9,7 @@ use raftctl_archive::rules::restore::Reader;
 use raftctl_cluster::file_failures::check_readable;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::quoting::{quoted, quoted_path};
-use raftctl_cluster::takeover::{combine, handover_in};
+use raftctl_cluster::replacing::evidence::Found;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::bundle;
@@ -21,7 +21,7 @@ use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
 use raftctl_kv::state_machine::KeyRange;
 use raftctl_node::wall_ms;
-use raftctl_raft::{ClusterId, Index};
+use raftctl_raft::Index;
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_storage::snapshot_file::label::BackupLabel;
 use raftctl_transport::identity::Handover;
@@ -29,6 +29,7 @@ use raftctl_transport::identity::Handover;
 use crate::Frontend;
 use crate::archives::Archive;
 use crate::log_failures::{archive_failure, logs_in_bundle, replay_failure, walk_failure};
+use crate::replacer::read_handover;
 
 /// Value of `--program` for a cluster without its program, as in cluster files.
 pub const PROGRAM_OFF: &str = "off";
@@ -286,20 +287,16 @@ pub fn replay_archive(
     })
 }
 
-/// What a successor needs, from those of these places that have a node of this cluster; none without such a node.
-pub fn handover_of(places: &[PathBuf], cluster_id: ClusterId) -> Result<Option<Handover>, Failure> {
+/// The identities of the nodes in these places.
+pub fn handovers_in(places: &[PathBuf]) -> Result<Vec<Handover>, Failure> {
     let sources = places.iter().filter(|place| place.is_dir()).flat_map(|place| logs_at(place));
     let directories = sources.filter_map(|source| Some(source.data_dir()?.parent()?.to_path_buf()));
-    let mut handovers = Vec::new();
-    for directory in directories {
-        let handover = handover_in(&directory).map_err(|error| {
-            Failure::new(Code::NodeIdentity, format!("cannot use the identity in {}", directory.display()))
-                .because(&error)
-                .fix("fix that, or move `identity` out of that directory for a copy, which locks out the clients")
-        })?;
-        handovers.extend(handover.filter(|handover| handover.cluster_id == cluster_id));
+    let found: Vec<_> = directories.map(|directory| read_handover(&directory)).collect();
+    if let Some(failure) = found.iter().find_map(Found::failure) {
+        let fix = "fix that, or move `identity` out of that directory for a copy, which locks out the clients";
+        return Err(failure.clone().fix(fix));
     }
-    Ok(combine(handovers))
+    Ok(found.iter().filter_map(Found::present).cloned().collect())
 }
 
 /// The logs in a directory or a bundle; there is at least one.

@@ -5,7 +5,7 @@
 //! state back, and `waiting_node` decides whether a container may begin a new cluster with it.
 //!
 //! `manual` recovers a cluster that has lost its majority, and is not managed over SSH. On hosts, the planner of
-//! `raftctl_cluster` does that, and `of_pod` on Kubernetes. All take their rules from its `Remains` and its `Replacement`.
+//! `raftctl_cluster` does that, and `of_pod` on Kubernetes. Each of them, and each restore, asks the `replacer`.
 
 #![forbid(unsafe_code)]
 
@@ -13,14 +13,12 @@ pub mod archives;
 pub mod earlier_state;
 pub mod keys;
 pub mod log_failures;
-pub mod lookout;
 pub mod manual;
 pub mod of_pod;
 mod recent_keys;
 pub mod remote_log;
+pub mod replacer;
 pub mod running_nodes;
-#[cfg(test)]
-mod successors_model;
 #[cfg(test)]
 mod testing;
 pub mod waiting_node;
@@ -50,6 +48,11 @@ pub trait Frontend {
 
     /// Reports that data is lost, or that the result may not be the one that the user wants.
     fn alert(&self, message: &dyn Display);
+
+    /// Says which state a new cluster begins with, and what that may lack.
+    fn announce(&self, found: &earlier_state::ChosenState) {
+        found.doubts.iter().for_each(|doubt| self.alert(doubt));
+    }
 
     /// The text of an advice, with commands that are safe to paste.
     fn worded(&self, advice: Advice) -> String {

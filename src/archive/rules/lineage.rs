@@ -1,20 +1,19 @@
-//! Chooses among the folders of a store. Each restore or recovery begins a new one, and so does each drill.
+//! Says which folder of a store is that of production. Each restore or recovery begins a new folder, and so does a drill.
 //!
-//! A restore follows the chain of clusters that continue each other, to its end. It asks whenever two folders may both
-//! have writes that the user wants.
+//! A cluster has a mark for each cluster that it has replaced. A folder with data is a *candidate*, unless it is purged,
+//! or another folder with data marks its last change. `docs/internals/successors.md` has the rules and their reasons.
 
-use super::HEARTBEAT_MS;
+mod inferred;
+
+use core::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use raftctl_raft::ClusterId;
-use raftctl_transport::identity::{Origin, as_text};
+use raftctl_transport::identity::{Handover, Mark, Origin, Position, Succession, as_text};
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-/// Time for which a copy may outlive a source that was in use beside it, and still count as a drill.
-const DRILL_OUTLIVES_MAX_MS: u64 = 3_600_000;
-
-/// Time after which a copy that was deleted no longer counts as a finished drill.
-const DRILL_LASTS_MAX_MS: u64 = 24 * 3_600_000;
-
+/// Agents send these fields, also to the commands of 0.4.0.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FolderFacts {
     pub cluster: String,
@@ -33,18 +32,35 @@ pub struct FolderFacts {
     pub origin: Option<Origin>,
     /// Why its head or its origin cannot be read. The folder may then have anything.
     pub problem: Option<String>,
+    pub last_term: Option<u64>,
+    pub last_check: Option<u32>,
+    /// No later entry has a write of a client, a change of access, or new marks.
+    pub change: Position,
+    /// Time within which a running leader raises `until_ms`.
+    pub interval_ms: u64,
+    /// Its object `access`, which 0.3.0 has not written.
+    pub access: Option<Handover>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Choice<'a> {
     None,
     One(&'a FolderFacts),
-    /// Only the user can choose. The newest comes first, and clusters that have been replaced come last.
+    /// Only the user can choose. The newest comes first.
     Several(Vec<&'a FolderFacts>),
 }
 
 impl<'a> Choice<'a> {
-    fn among(candidates: Vec<&'a FolderFacts>) -> Choice<'a> {
+    pub fn folders(&self) -> Vec<&'a FolderFacts> {
+        match self {
+            Choice::None => Vec::new(),
+            Choice::One(only) => vec![only],
+            Choice::Several(all) => all.clone(),
+        }
+    }
+
+    fn among(mut candidates: Vec<&'a FolderFacts>) -> Choice<'a> {
+        candidates.sort_by_key(|folder| Reverse(folder.until_ms));
         match candidates[..] {
             [] => Choice::None,
             [only] => Choice::One(only),
@@ -67,59 +83,30 @@ impl FolderFacts {
             is_split: false,
             origin: None,
             problem: None,
+            last_term: None,
+            last_check: None,
+            // No mark covers a folder whose end is unknown.
+            change: Position::new(u64::MAX, None, None),
+            interval_ms: 0,
+            access: None,
         }
     }
 
-    fn succeeds(&self, earlier: ClusterId) -> bool {
-        self.origin.iter().flat_map(|origin| &origin.predecessors).any(|one| one.cluster_id == earlier)
+    pub fn end(&self) -> Position {
+        Position::new(self.last, self.last_term, self.last_check)
     }
 
-    /// Whether this cluster has taken the place of `earlier`. Without a spare CA, only its name and its time show that.
-    pub fn continues(&self, earlier: &FolderFacts) -> bool {
-        let is_replacement = |origin: &Origin| {
-            let has_same_name = self.cluster == earlier.cluster && origin.source == earlier.id;
-            has_same_name && !origin.is_requested_copy && earlier.until_ms <= origin.began_ms
-        };
-        self.succeeds(earlier.id) || self.origin.as_ref().is_some_and(is_replacement)
+    pub fn deployment(&self) -> Option<&str> {
+        self.access.as_ref()?.deployment.as_deref()
     }
 
-    /// Whether this copy may have become the real cluster, as after a theft. It must have outlived its source, and all
-    /// clusters that continue that.
-    fn may_be_real(&self, all: &[&FolderFacts]) -> bool {
-        let Some(origin) = &self.origin else { return false };
-        let first = all.iter().copied().filter(|other| other.id == origin.source || other.succeeds(origin.source));
-        let rivals = with_continuations(all, first.collect());
-        let has_outlived = |rival: &&FolderFacts| {
-            let was_in_use_beside =
-                if rival.id == origin.source { self.has_forked_from(rival) } else { rival.until_ms > origin.began_ms };
-            // The archive of an idle cluster is a heartbeat behind.
-            let outlived_min_ms = if was_in_use_beside { DRILL_OUTLIVES_MAX_MS } else { HEARTBEAT_MS };
-            self.until_ms.saturating_sub(rival.until_ms) > outlived_min_ms
-        };
-        rivals.iter().any(|rival| rival.cluster == self.cluster) && rivals.iter().all(has_outlived)
+    /// The mark of a cluster that replaces all that this folder has now.
+    pub fn mark(&self, now_ms: u64) -> Mark {
+        Mark::new(&self.cluster, self.id, self.end(), now_ms)
     }
 
-    /// Whether this is a copy of a cluster in the store, which has not taken its place.
-    fn is_drill(&self, all: &[&FolderFacts]) -> bool {
-        let Some(origin) = self.origin.as_ref().filter(|origin| origin.predecessors.is_empty()) else { return false };
-        match all.iter().find(|source| source.id == origin.source) {
-            Some(source) => !self.continues(source),
-            // The successor of its source has deleted that archive.
-            None => all.iter().any(|other| other.succeeds(origin.source)),
-        }
-    }
-
-    /// Whether `earlier` may have accepted writes after this cluster began with its data.
-    fn has_forked_from(&self, earlier: &FolderFacts) -> bool {
-        let Some(origin) = self.origin.as_ref().filter(|origin| earlier.until_ms > origin.began_ms) else {
-            return false;
-        };
-        if origin.source != earlier.id {
-            // This cluster has gone back to the data of an older one, so only the time shows a fork.
-            return origin.predecessors.last().is_some_and(|replaced| replaced.cluster_id == earlier.id);
-        }
-        // Old nodes that return for a moment only add the entry of an election.
-        earlier.last > origin.last && (origin.digest.is_none() || earlier.digest != origin.digest)
+    fn recorded(&self) -> Option<&Succession> {
+        self.access.as_ref()?.succession.as_ref()
     }
 
     fn began_ms(&self) -> u64 {
@@ -127,35 +114,190 @@ impl FolderFacts {
     }
 }
 
-/// The folder with the newest data of the cluster with this name. If the store has no such cluster, as for a drill under
-/// another name, all folders count.
-pub fn newest<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> {
-    let all: Vec<&FolderFacts> = folders.iter().filter(|folder| folder.has_data).collect();
-    let named = name.map(|name| family(&all, name)).unwrap_or_default();
-    let is_only_drills = named.iter().all(|folder| folder.is_drill(&all));
-    let mut ends = ends_among(if is_only_drills { &all } else { &named });
-    ends.retain(|folder| {
-        let is_wanted = is_only_drills && Some(folder.cluster.as_str()) == name;
-        // A copy that was in use for long may have been deleted by mistake.
-        let is_discarded = folder.is_deleted && folder.until_ms.saturating_sub(folder.began_ms()) < DRILL_LASTS_MAX_MS;
-        !folder.is_drill(&all) || !is_discarded && (folder.may_be_real(&all) || is_wanted)
-    });
-    // A cluster may have been deleted by mistake, so only a later one takes its place.
-    let kept_until_ms = ends.iter().filter(|folder| !folder.is_deleted).map(|folder| folder.until_ms).max();
-    ends.retain(|folder| !folder.is_deleted || kept_until_ms.is_none_or(|until_ms| folder.until_ms > until_ms));
-    let is_replaced = |old: &FolderFacts| all.iter().any(|next| next.continues(old));
-    ends.sort_by_key(|folder| (is_replaced(folder), core::cmp::Reverse(folder.until_ms)));
+/// A folder, with what its cluster has replaced.
+#[derive(Clone, Debug)]
+struct Relative<'a> {
+    folder: &'a FolderFacts,
+    succession: Succession,
+}
+
+impl Relative<'_> {
+    /// A recovery by hand changes the name, so a cluster also has the names of those that it has replaced.
+    fn names(&self) -> impl Iterator<Item = &str> {
+        let own = self.folder.cluster.as_str();
+        // Only the default name shows that an unreadable folder is that of such a recovery.
+        let guessed = own.split_once("-recovered").filter(|_| self.folder.problem.is_some()).map(|(name, _)| name);
+        self.succession.marks.iter().map(|mark| mark.cluster.as_str()).chain([own]).chain(guessed)
+    }
+
+    /// Whether this is a copy that runs under the name of its original.
+    fn is_drill(&self) -> bool {
+        self.names().any(|name| Some(name) == self.succession.copy_of.as_deref())
+    }
+
+    fn marks(&self, old: &FolderFacts) -> bool {
+        // A purged trial must not take with it a cluster that has run since, or that of another deployment.
+        let is_withdrawn = self.folder.is_deleted
+            && !old.is_deleted
+            && (!self.succession.covers(old.id, old.end())
+                || old.deployment().is_some_and(|other| Some(other) != self.folder.deployment()));
+        self.folder.has_data && !is_withdrawn && self.succession.covers(old.id, old.change)
+    }
+
+    fn descends_from(&self, old: ClusterId) -> bool {
+        let has_its_data = self.folder.origin.as_ref().is_some_and(|origin| origin.source == old);
+        self.folder.succeeds(old) || has_its_data && self.succession.marks.iter().any(|mark| mark.cluster_id == old)
+    }
+}
+
+fn relatives(folders: &[FolderFacts]) -> Vec<Relative<'_>> {
+    let with_data: Vec<&FolderFacts> = folders.iter().filter(|folder| folder.has_data).collect();
+    let succession =
+        |folder: &FolderFacts| folder.recorded().cloned().unwrap_or_else(|| inferred::succession(folder, &with_data));
+    folders.iter().map(|folder| Relative { folder, succession: succession(folder) }).collect()
+}
+
+/// The folders with data that no other one of these replaces.
+fn ends<'a>(members: &[Relative<'a>]) -> Vec<&'a FolderFacts> {
+    // A store may show new marks before the entry that has made them, so two folders can mark each other.
+    let is_end = |old: &&Relative<'a>| !members.iter().any(|new| new.marks(old.folder) && !old.marks(new.folder));
+    let with_data = || members.iter().filter(|member| member.folder.has_data);
+    let has_end = with_data().any(|member| is_end(&member));
+    with_data().filter(|member| !has_end || is_end(member)).map(|member| member.folder).collect()
+}
+
+fn without_purged(mut folders: Vec<&FolderFacts>) -> Vec<&FolderFacts> {
+    folders.retain(|folder| !folder.is_deleted);
+    folders
+}
+
+/// The folders that compete for a name.
+#[derive(Clone, Debug)]
+pub struct Family<'a> {
+    members: Vec<Relative<'a>>,
+    /// Copies under that name which have replaced nothing.
+    drills: Vec<Relative<'a>>,
+}
+
+impl<'a> Family<'a> {
+    pub fn of(folders: &'a [FolderFacts], names: &[&str]) -> Family<'a> {
+        let mut names: BTreeSet<String> = names.iter().map(ToString::to_string).collect();
+        let mut others = relatives(folders);
+        let mut family = Family { members: Vec::new(), drills: Vec::new() };
+        while let Some(at) = others.iter().position(|other| other.names().any(|name| names.contains(name))) {
+            let found = others.remove(at);
+            if found.is_drill() {
+                family.drills.push(found);
+            } else {
+                names.extend(found.names().map(str::to_owned));
+                family.members.push(found);
+            }
+        }
+        // In a store of its own, a copy has no original to compete with.
+        if family.members.iter().all(|member| !member.folder.has_data) {
+            family.members.append(&mut family.drills);
+        }
+        family.members.sort_by_key(|member| member.folder.until_ms);
+        family
+    }
+
+    /// All but the drills, also those without data. The newest comes last.
+    pub fn folders(&self) -> impl Iterator<Item = &'a FolderFacts> {
+        self.members.iter().map(|member| member.folder)
+    }
+
+    pub fn candidates(&self) -> Vec<&'a FolderFacts> {
+        without_purged(ends(&self.members))
+    }
+
+    /// What a cluster of this name continues. Only with `Choice::None` may it start empty.
+    pub fn choice(&self) -> Choice<'a> {
+        let is_replaced = |drill: &FolderFacts| self.members.iter().any(|member| member.marks(drill));
+        let mut drills = without_purged(ends(&self.drills));
+        drills.retain(|drill| !is_replaced(drill));
+        match Choice::among(self.candidates()) {
+            // The original may have been purged because its copy is in use.
+            Choice::None if !drills.is_empty() => Choice::Several(drills),
+            choice => choice,
+        }
+    }
+
+    /// Adds marks for the folders that `is_replaced` selects, and inherits theirs.
+    pub fn mark(&self, succession: &mut Succession, now_ms: u64, is_replaced: impl Fn(&FolderFacts) -> bool) {
+        let replaced = || self.members.iter().filter(|member| member.folder.has_data && is_replaced(member.folder));
+        let is_gone = |mark: &&Mark| self.folders().all(|folder| folder.id != mark.cluster_id || is_replaced(folder));
+        let inherited = replaced().flat_map(|member| &member.succession.marks).filter(is_gone).cloned();
+        inherited.chain(replaced().map(|member| member.folder.mark(now_ms))).for_each(|mark| succession.add(mark));
+    }
+
+    /// The word with which an operator lets `deployment` continue the cluster `chosen`. It names the last change of each
+    /// candidate, so it expires with the next one. A cluster that `is_kept` may go on changing.
+    pub fn approval(&self, chosen: ClusterId, is_kept: bool, deployment: Option<&str>) -> String {
+        let shown = self.choice().folders().into_iter().filter(|folder| !(is_kept && folder.id == chosen));
+        let positions: BTreeSet<String> =
+            shown.map(|folder| format!(" {}:{}", folder.id, folder.change.index)).collect();
+        let text = format!("{chosen} {is_kept} {}{}", deployment.unwrap_or_default(), String::from_iter(positions));
+        let hash = digest(&SHA256, text.as_bytes());
+        let short = u32::from_be_bytes(*hash.as_ref().first_chunk().expect("a hash has 32 bytes"));
+        format!("{}-{:.8}-{short:08x}", if is_kept { "keep" } else { "restore" }, chosen.to_string())
+    }
+}
+
+/// `Family::choice` for this name.
+pub fn choose<'a>(folders: &'a [FolderFacts], name: &str) -> Choice<'a> {
+    Family::of(folders, &[name]).choice()
+}
+
+/// The folder that a user means by the address of the store. That may be a purged one, or the original of a drill.
+pub fn for_restore<'a>(folders: &'a [FolderFacts], name: Option<&str>) -> Choice<'a> {
+    let family = Family::of(folders, name.as_slice());
+    let is_original = |member: &Relative<'_>| member.folder.has_data && member.succession.copy_of.is_none();
+    let mut members = family.members.clone();
+    if !members.iter().any(is_original) {
+        let all = relatives(folders);
+        let has_original = all.iter().any(is_original);
+        if has_original || members.is_empty() {
+            let own = family.candidates();
+            members = all;
+            members.retain(|member| !has_original || is_original(member) || own.contains(&member.folder));
+        }
+    }
+    let mut ends = ends(&members);
+    let candidates = without_purged(ends.clone());
+    if candidates.is_empty() {
+        ends.extend(family.choice().folders());
+    } else {
+        ends.retain(|folder| !folder.is_deleted || inferred::has_outlived(folder, &candidates));
+    }
     Choice::among(ends)
 }
 
-/// As `newest`, for a cluster that continues its own archive. The cluster from which it was copied is no candidate.
-pub fn newest_own<'a>(folders: &'a [FolderFacts], name: &str) -> Choice<'a> {
-    let all: Vec<&FolderFacts> = folders.iter().collect();
-    let own = family(&all, name);
-    match newest(folders, Some(name)) {
-        Choice::Several(ends) => Choice::among(ends.into_iter().filter(|folder| own.contains(folder)).collect()),
-        choice => choice,
-    }
+/// What the cluster with this id has replaced, according to its folder.
+pub fn succession_of(folders: &[FolderFacts], id: ClusterId) -> Option<Succession> {
+    relatives(folders).into_iter().find(|member| member.folder.id == id).map(|member| member.succession)
+}
+
+/// The folders because of which a restore would not choose that of this cluster; none until that has data.
+pub fn rivals(folders: &[FolderFacts], id: ClusterId) -> Vec<&FolderFacts> {
+    let Some(own) = folders.iter().find(|folder| folder.id == id && folder.has_data) else { return Vec::new() };
+    let family = Family::of(folders, &[&own.cluster]);
+    let candidates = family.candidates();
+    let mut rivals = if candidates.is_empty() && !own.is_deleted { ends(&family.members) } else { candidates };
+    rivals.retain(|folder| folder.id != id);
+    rivals
+}
+
+/// The marks and the revocations with which the running cluster of `own` becomes the only candidate for its `name`.
+pub fn keep(folders: &[FolderFacts], name: &str, own: &Handover, now_ms: u64) -> Handover {
+    let family = Family::of(folders, &[name]);
+    let mut kept = own.clone();
+    let mut succession = kept.succession.or_else(|| succession_of(folders, own.cluster_id)).unwrap_or_default();
+    family.mark(&mut succession, now_ms, |folder| folder.id != own.cluster_id);
+    let marks = &succession.marks;
+    succession.copy_of.take_if(|original| marks.iter().any(|mark| mark.cluster == *original));
+    kept.succession = Some(succession);
+    family.folders().flat_map(|folder| &folder.access).for_each(|other| kept.add_revocations(other));
+    kept
 }
 
 /// The folder in the chain up to `newest` that has the state at this time.
@@ -170,175 +312,49 @@ pub fn at_time<'a>(folders: &'a [FolderFacts], newest: &'a FolderFacts, wall_ms:
     core::iter::successors(Some(newest), earlier).take(folders.len()).last().unwrap_or(newest)
 }
 
-/// The folders of the clusters that continue the one with this id, directly or not.
-pub fn later(folders: &[FolderFacts], id: ClusterId) -> Vec<&FolderFacts> {
-    let all: Vec<&FolderFacts> = folders.iter().collect();
-    let mut found = with_continuations(&all, all.iter().copied().filter(|folder| folder.id == id).collect());
-    found.retain(|folder| folder.id != id);
-    found
-}
-
-/// The last successor of this cluster, or the cluster itself. It says who may use a restore of any earlier state.
-pub fn last_successor<'a>(folders: &'a [FolderFacts], first: &'a FolderFacts) -> &'a FolderFacts {
-    let next = |earlier: &&'a FolderFacts| {
-        let successors = folders.iter().filter(|folder| folder.has_data && folder.succeeds(earlier.id));
-        successors.max_by_key(|folder| folder.began_ms())
+/// The newest cluster in the line of this one. Its CAs and its clients count, also for a restore of an earlier state.
+pub fn newest_of_line(folders: &[FolderFacts], id: ClusterId) -> ClusterId {
+    let (mut line, mut others): (Vec<_>, Vec<_>) = relatives(folders).into_iter().partition(|one| one.folder.id == id);
+    let is_next = |next: &Relative<'_>, line: &[Relative<'_>]| {
+        next.descends_from(id) || line.iter().any(|member| next.descends_from(member.folder.id))
     };
-    core::iter::successors(Some(first), next).take(folders.len()).last().unwrap_or(first)
+    while let Some(at) = others.iter().position(|next| is_next(next, &line)) {
+        line.push(others.remove(at));
+    }
+    let newest = ends(&line).into_iter().max_by_key(|end| (end.id == id, !end.is_deleted, end.began_ms()));
+    newest.map_or(id, |folder| folder.id)
 }
 
-/// The folders of the clusters that the one with this id continues, directly or not. The oldest comes first.
+/// The folders of the clusters whose data or clients this one has, directly or not. The oldest comes first.
 pub fn earlier(folders: &[FolderFacts], id: ClusterId) -> Vec<&FolderFacts> {
-    let is_continued = |old: &&FolderFacts| later(folders, old.id).iter().any(|one| one.id == id && one.has_data);
-    let mut earlier: Vec<&FolderFacts> = folders.iter().filter(is_continued).collect();
+    let (mut line, mut others): (Vec<_>, Vec<_>) = relatives(folders).into_iter().partition(|one| one.folder.id == id);
+    while let Some(at) = others.iter().position(|old| line.iter().any(|member| member.descends_from(old.folder.id))) {
+        line.push(others.remove(at));
+    }
+    let mut earlier: Vec<&FolderFacts> = line.iter().skip(1).map(|member| member.folder).collect();
     earlier.sort_by_key(|folder| folder.began_ms());
     earlier
 }
 
-/// Those of `earlier` that have been replaced since before `expiry_ms`. One that may have writes which its successor lacks
-/// stays, and so do all later ones, which lead to it.
+/// Those of `earlier` that were replaced before `expiry_ms`. Nothing expires unless this cluster is, and then stays, the
+/// only candidate.
 pub fn expired(folders: &[FolderFacts], id: ClusterId, expiry_ms: u64) -> Vec<&FolderFacts> {
-    let has_expired = |old: &&FolderFacts| {
-        let continuing = || folders.iter().filter(|folder| folder.continues(old));
-        let is_replaced = continuing().any(|next| next.has_data && next.began_ms() < expiry_ms);
-        let may_have_more = old.is_split || continuing().any(|next| next.has_forked_from(old));
-        is_replaced && old.until_ms < expiry_ms && !may_have_more
-    };
+    let Some(own) = folders.iter().find(|folder| folder.id == id) else { return Vec::new() };
+    let is_only = |folders: &[FolderFacts]| choose(folders, &own.cluster) == Choice::One(own);
     let earlier = earlier(folders, id);
-    // Only the origin of a folder shows whether the one before it has forked.
-    if earlier.iter().any(|old| old.problem.is_some()) {
+    if !is_only(folders) || earlier.iter().any(|old| old.problem.is_some()) {
         return Vec::new();
     }
+    // Marks that are inferred are not inherited, so those of the whole line count.
+    let line = relatives(folders).into_iter().filter(|one| one.folder.id == id || earlier.contains(&one.folder));
+    let marks: Vec<Mark> = line.flat_map(|member| member.succession.marks).collect();
+    let all: Vec<&FolderFacts> = folders.iter().collect();
+    let mut remaining = folders.to_vec();
+    let has_expired = |old: &&FolderFacts| {
+        let is_marked = marks.iter().any(|mark| mark.made_ms < expiry_ms && mark.covers(old.id, old.change));
+        let may_have_more = old.is_split || own.recorded().is_none() && inferred::has_forked(old, &all);
+        remaining.retain(|folder| folder.id != old.id);
+        is_marked && old.until_ms < expiry_ms && !may_have_more && is_only(&remaining)
+    };
     earlier.into_iter().take_while(has_expired).collect()
-}
-
-/// The folders beside which a cluster with this name must not start empty, the newest first.
-pub fn history<'a>(folders: &'a [FolderFacts], name: &str) -> Vec<&'a FolderFacts> {
-    let all: Vec<&FolderFacts> = folders.iter().filter(|folder| folder.has_data).collect();
-    let mut ends = ends_among(&family(&all, name));
-    ends.retain(|folder| !folder.is_deleted);
-    ends.sort_by_key(|folder| core::cmp::Reverse(folder.until_ms));
-    ends
-}
-
-/// The folders with this name, and those that continue them. A recovery by hand changes the name.
-fn family<'a>(all: &[&'a FolderFacts], name: &str) -> Vec<&'a FolderFacts> {
-    // Without its origin, only the default name shows that a folder is that of such a recovery.
-    let recovered = format!("{name}-recovered");
-    let is_named = |folder: &&FolderFacts| {
-        folder.cluster == name || folder.problem.is_some() && folder.cluster.starts_with(&recovered)
-    };
-    with_continuations(all, all.iter().copied().filter(is_named).collect())
-}
-
-fn with_continuations<'a>(all: &[&'a FolderFacts], mut found: Vec<&'a FolderFacts>) -> Vec<&'a FolderFacts> {
-    while let Some(next) = all.iter().find(|next| !found.contains(next) && found.iter().any(|one| next.continues(one)))
-    {
-        found.push(next);
-    }
-    found
-}
-
-/// The folders that no other one continues, or that have forked from the one that does.
-fn ends_among<'a>(folders: &[&'a FolderFacts]) -> Vec<&'a FolderFacts> {
-    let is_end = |earlier: &&FolderFacts| {
-        let mut later = folders.iter().filter(|later| later.continues(earlier)).peekable();
-        // Somebody has chosen between the two if a later restore began after the old cluster had ended.
-        let is_settled = || {
-            let mut chain = with_continuations(folders, vec![*earlier]).into_iter();
-            chain.any(|one| one.id != earlier.id && one.began_ms() >= earlier.until_ms)
-        };
-        later.peek().is_none() || later.any(|later| later.has_forked_from(earlier)) && !is_settled()
-    };
-    folders.iter().copied().filter(is_end).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use raftctl_transport::identity::Predecessor;
-
-    use super::*;
-
-    const DAY_MS: u64 = 86_400_000;
-
-    /// A cluster that began empty, and had no write after its tenth entry.
-    fn original(id: u128, until_day: u64) -> FolderFacts {
-        let folder = FolderFacts::new("prod", ClusterId(id));
-        FolderFacts { has_data: true, until_ms: until_day * DAY_MS, last: 10, digest: Some(7), ..folder }
-    }
-
-    fn restored(id: u128, source: u128, predecessors: &[u128], days: core::ops::Range<u64>) -> FolderFacts {
-        let mut origin = Origin::new(ClusterId(source), 10, Some(7), days.start * DAY_MS);
-        origin.predecessors = predecessors.iter().map(|id| Predecessor::new(ClusterId(*id), Vec::new(), 0)).collect();
-        FolderFacts { origin: Some(origin), ..original(id, days.end) }
-    }
-
-    fn deleted(folder: FolderFacts) -> FolderFacts {
-        FolderFacts { is_deleted: true, ..folder }
-    }
-
-    fn candidates(folders: &[FolderFacts]) -> Vec<u128> {
-        match newest(folders, Some("prod")) {
-            Choice::None => Vec::new(),
-            Choice::One(folder) => vec![folder.id.0],
-            Choice::Several(folders) => folders.iter().map(|folder| folder.id.0).collect(),
-        }
-    }
-
-    #[test]
-    fn a_copy_that_has_outlived_the_successor_of_its_source_is_no_drill() {
-        let successor = restored(2, 1, &[1], 1..2);
-        assert_eq!(candidates(&[deleted(successor.clone()), restored(3, 1, &[], 2..30)]), [3]);
-        let mut copy = restored(3, 1, &[], 2..30);
-        copy.origin.as_mut().unwrap().is_requested_copy = true;
-        assert_eq!(candidates(&[original(1, 1), successor, copy.clone()]), [3, 2]);
-        assert_eq!(candidates(&[original(1, 1), restored(2, 1, &[1], 1..30), copy]), [2]);
-    }
-
-    #[test]
-    fn an_older_cluster_does_not_win_because_a_later_one_was_deleted() {
-        assert_eq!(candidates(&[original(1, 1), deleted(original(2, 90))]), [2, 1]);
-        assert_eq!(candidates(&[deleted(original(1, 1)), original(2, 90)]), [2]);
-    }
-
-    #[test]
-    fn a_deleted_copy_that_was_in_use_and_an_unreadable_recovery_are_candidates() {
-        let mut copy = deleted(restored(2, 1, &[], 2..90));
-        copy.origin.as_mut().unwrap().is_requested_copy = true;
-        assert_eq!(candidates(&[original(1, 1), copy.clone()]), [2, 1]);
-        assert_eq!(candidates(&[original(1, 1), FolderFacts { until_ms: 2 * DAY_MS + 9, ..copy }]), [1]);
-        let problem = Some("no answer".to_owned());
-        let unreadable = FolderFacts { cluster: "prod-recovered".to_owned(), problem, ..original(2, 0) };
-        assert_eq!(candidates(&[original(1, 1), unreadable]), [1, 2]);
-    }
-
-    #[test]
-    fn a_copy_with_another_name_continues_its_own_archive() {
-        let folders = [original(1, 9), FolderFacts { cluster: "staging".to_owned(), ..restored(2, 1, &[], 2..8) }];
-        assert!(matches!(newest(&folders, Some("staging")), Choice::Several(_)));
-        assert_eq!(newest_own(&folders, "staging"), Choice::One(&folders[1]));
-    }
-
-    #[test]
-    fn any_later_entry_of_a_cluster_with_a_program_is_a_fork() {
-        let mut folders = [FolderFacts { last: 11, ..original(1, 2) }, restored(2, 1, &[1], 1..30)];
-        assert_eq!(expired(&folders, ClusterId(2), 20 * DAY_MS), [&folders[0]]);
-        folders[1].origin.as_mut().unwrap().digest = None;
-        assert!(expired(&folders, ClusterId(2), 20 * DAY_MS).is_empty());
-        assert_eq!(candidates(&folders), [2, 1]);
-    }
-
-    #[test]
-    fn nothing_expires_while_a_folder_of_the_chain_is_unreadable() {
-        let unreadable = FolderFacts { problem: Some("no answer".to_owned()), ..original(2, 0) };
-        let folders = [original(1, 2), unreadable, restored(3, 2, &[1, 2], 5..30)];
-        assert!(expired(&folders, ClusterId(3), 20 * DAY_MS).is_empty());
-    }
-
-    #[test]
-    fn a_time_leads_to_the_cluster_that_ran_then_also_after_a_restore_of_older_data() {
-        let folders = [original(1, 2), restored(2, 1, &[1], 2..4), restored(3, 1, &[1, 2], 4..6)];
-        let found = [1, 3, 5].map(|day| at_time(&folders, &folders[2], day * DAY_MS).id.0);
-        assert_eq!(found, [1, 2, 3]);
-    }
 }

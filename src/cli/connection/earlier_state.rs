@@ -3,14 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::make::Backup;
+use raftctl_cluster::replacing::evidence::Medium;
 use raftctl_cluster::spec::Spec;
-use raftctl_cluster::takeover::{Takeover, Wishes};
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::moment::{Numbering, Target};
+use raftctl_recovery::Frontend as _;
 use raftctl_recovery::archives::{Archive, ArchiveKey};
-use raftctl_recovery::earlier_state::{ChosenState, Origin, ProgramUse, handover_of, in_directories, replay_archive};
-use raftctl_recovery::lookout::Lookout;
+use raftctl_recovery::earlier_state::{ChosenState, Origin, ProgramUse, handovers_in, in_archive, in_directories};
+use raftctl_recovery::replacer::Replacer;
 use raftctl_recovery::running_nodes;
 
 use crate::Context;
@@ -74,77 +75,52 @@ impl LogsArgs {
     }
 }
 
-/// The cluster that a restore creates.
-#[derive(Clone, Copy)]
-pub struct Wanted<'a> {
-    pub name: &'a str,
-    pub file: Option<&'a Spec>,
-    pub program: Option<&'a str>,
-    pub is_copy: bool,
-    pub has_external_ca: bool,
-    /// Whether `backup.restore: auto` has caused the restore.
-    pub is_automatic: bool,
-}
-
 /// Reads what a new cluster begins with: an archive, a backup, perhaps with the logs after it, or the directory of a
-/// node. The lookout is for the old cluster.
+/// node. `replacer` learns what was read.
 pub fn backup_for_new(
     context: &Context,
     place: &Path,
     earlier: &LogsArgs,
-    wanted: Wanted<'_>,
-) -> Result<(Backup, Lookout), Failure> {
-    let Wanted { name, file, program, is_automatic, .. } = wanted;
+    file: Option<&Spec>,
+    program: Option<&str>,
+    replacer: &mut Replacer,
+) -> Result<Backup, Failure> {
     let settings = &file.map(|file| file.settings.clone()).unwrap_or_default();
     let places: Vec<PathBuf> = [place.to_path_buf()].into_iter().chain(earlier.logs.iter().cloned()).collect();
     let moment = earlier.moment.moment();
-    let decide = |handover, old_name: Option<&str>| {
-        let other_name = old_name.is_some_and(|old_name| old_name != name);
-        Takeover::decide(handover, Wishes { copy: wanted.is_copy, other_name, external_ca: wanted.has_external_ca })
+    let key = ArchiveKey { cluster: Some(&replacer.intent.name), ..earlier.key.archive_key(moment) };
+    if let Some(archive) = Archive::among(&places, key, file.map(Spec::backup_for_reading).as_ref())? {
+        replacer.watch(&archive);
+        let program = ProgramUse::RunsCalls(program.or_else(|| Some(&file?.common.program.as_ref()?.command)));
+        let backup = announced(context, in_archive(context, &archive, moment, program)?);
+        archive.check_access()?;
+        let medium = if archive.is_named { Medium::Log } else { Medium::Store };
+        replacer.restore(&backup, medium, Some(archive.cluster().to_owned()), archive.newest);
+        return Ok(backup);
+    }
+    let (backup, cluster) = match Origin::of_new_cluster(&places, moment)? {
+        Origin::Backup => {
+            let backup = read_for_cluster(context, place, settings)?;
+            let label = if backup.is_of_etcd() { None } else { read_label(place)? };
+            note_completeness(context, label.as_ref().and_then(|label| label.complete_until_ms));
+            (backup, label.and_then(|label| label.cluster))
+        }
+        Origin::EtcdMembers => (read_as_backup(context, &places, moment.unwrap_or(Target::End), settings)?, None),
+        Origin::Logs => {
+            let found = in_directories(context, &places, moment, ProgramUse::RunsCalls(program))?;
+            let cluster = found.cluster_name.clone();
+            (announced(context, found), cluster)
+        }
     };
-    let key = ArchiveKey { cluster: Some(name), is_own: is_automatic, ..earlier.key.archive_key(moment) };
-    let mut lookout = Lookout::default();
-    let (backup, takeover) =
-        if let Some(archive) = Archive::among(&places, key, file.map(Spec::backup_for_reading).as_ref())? {
-            // A wrong key is reported for the archive as a whole.
-            let mut reader = archive.reader()?;
-            let takeover = match archive.handover(context)? {
-                Some(handover) => decide(Some(handover), Some(archive.cluster())),
-                None => decide(None, Some(archive.cluster())).lacking_spare(),
-            };
-            if takeover.is_successor() || is_automatic {
-                lookout = Lookout::at_archive(context, &archive)?;
-                lookout.is_automatic = is_automatic && !wanted.is_copy;
-            }
-            let program = ProgramUse::RunsCalls(program.or_else(|| Some(&file?.common.program.as_ref()?.command)));
-            let found = replay_archive(context, &archive, &mut reader, moment.unwrap_or(Target::End), program)?;
-            (announced(context, found), takeover)
-        } else {
-            match Origin::of_new_cluster(&places, moment)? {
-                Origin::Backup => {
-                    let backup = read_for_cluster(context, place, settings)?;
-                    let label = if backup.is_of_etcd() { None } else { read_label(place)? };
-                    note_completeness(context, label.and_then(|label| label.complete_until_ms));
-                    (backup, decide(None, None))
-                }
-                Origin::EtcdMembers => {
-                    (read_as_backup(context, &places, moment.unwrap_or(Target::End), settings)?, decide(None, None))
-                }
-                Origin::Logs => {
-                    let found = in_directories(context, &places, moment, ProgramUse::RunsCalls(program))?;
-                    let takeover = decide(handover_of(&places, found.state.cluster_id)?, found.cluster_name.as_deref());
-                    (announced(context, found), takeover)
-                }
-            }
-        };
-    let backup = Backup { takeover, ..backup };
-    let lookout = lookout.with_voters_of(&backup);
-    Ok((backup, lookout))
+    replacer.restore(&backup, Medium::File, cluster, backup.cluster_id);
+    if !backup.is_of_etcd() {
+        replacer.add_handovers(handovers_in(&places)?);
+    }
+    Ok(backup)
 }
 
 fn announced(context: &Context, found: ChosenState) -> Backup {
-    context.printer.note(format_args!("the state after {}, from {}", found.position(), found.from));
-    print_doubts(context, &found);
+    context.announce(&found);
     found.into_backup()
 }
 

@@ -14,6 +14,7 @@ use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_kv::codec::Settings;
 use raftctl_raft::Index;
 use raftctl_recovery::Frontend;
+use raftctl_recovery::earlier_state::ChosenState;
 use raftctl_storage::snapshot_file::Loaded;
 use raftctl_storage::snapshot_file::label::BackupLabel;
 
@@ -33,6 +34,11 @@ impl Frontend for Context {
 
     fn alert(&self, message: &dyn Display) {
         self.printer.alert(message);
+    }
+
+    fn announce(&self, found: &ChosenState) {
+        self.printer.note(format_args!("the state after {}, from {}", found.position(), found.from));
+        super::earlier_state::print_doubts(self, found);
     }
 
     fn worded(&self, advice: Advice) -> String {

@@ -13,16 +13,15 @@ use raftctl_cluster::drive::{Backend, Driver, Event, Halt, Round, quorum};
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::inventory::Placement;
 use raftctl_cluster::local::LocalCluster;
-use raftctl_cluster::make::Backup;
 use raftctl_cluster::operator::Operator;
-use raftctl_cluster::plan::action::{Action, Check, NewNode, Origin, SiteAction, TakeoverCheck, WorkstationAction};
+use raftctl_cluster::plan::action::{Action, Check, NewNode, Origin, ReplacementCheck, SiteAction, WorkstationAction};
 use raftctl_cluster::plan::finding::Question;
+use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::plan::{Goal, Needs, Observed};
-use raftctl_cluster::quoting::quoted;
+use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::spec::{MemberRole, Spec};
-use raftctl_cluster::takeover::{CopyReason, Takeover, Wishes, combine};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -33,11 +32,10 @@ use raftctl_hosts::protocol::Request;
 use raftctl_hosts::session::Agent;
 use raftctl_hosts::{readiness, scratch_directory};
 use raftctl_kv::api::problems::Severity;
-use raftctl_raft::ClusterId;
-use raftctl_recovery::archives::{ArchiveEnd, folders_in};
-use raftctl_recovery::lookout::Lookout;
+use raftctl_recovery::archives::folders_in;
+use raftctl_recovery::replacer::Replacer;
 use raftctl_storage::layout::BackupConfig;
-use raftctl_transport::identity::Handover;
+use raftctl_storage::snapshot_file::write_backup;
 
 use super::access::{Access, saved_context};
 use super::visit::{self, LEADER_TIMEOUT};
@@ -46,7 +44,6 @@ use crate::Context;
 use crate::base::files::check_output_file;
 use crate::connection::invitations::invite;
 use crate::connection::{backup, leadership, remote};
-use crate::local::clusters::archive::refuse_empty;
 use crate::local::clusters::findings::{Findings, difference};
 use crate::local::clusters::{ClusterOperator, TOKEN_TTL, refuse_source_inside};
 use crate::processes::interrupt::Interrupt;
@@ -68,10 +65,8 @@ pub struct Options<'a> {
     pub backup: Option<&'a Path>,
     /// What the backup to restore contains, in words.
     pub backup_contents: Option<String>,
-    /// That backup, and the lookout for its cluster.
-    pub restored: Option<(&'a Backup, &'a Lookout)>,
-    /// Whether a recovery is to create a copy.
-    pub wants_copy: bool,
+    /// For a goal that may create a cluster.
+    pub replacer: Option<&'a Replacer>,
 }
 
 pub struct HostMachines<'a> {
@@ -93,8 +88,7 @@ pub struct HostMachines<'a> {
     leader_failure: RefCell<Option<Failure>>,
     start_failure: RefCell<Option<Failure>>,
     pub backup: RefCell<Option<PathBuf>>,
-    /// What the check of the plan has decided.
-    takeover: RefCell<Takeover>,
+
     /// The leader at the last wait for health.
     pub leader: RefCell<Option<String>>,
     pub findings: Findings,
@@ -107,7 +101,7 @@ impl<'a> HostMachines<'a> {
             matches!(goal, Goal::Recovered(_)) || matches!(&goal, Goal::File(goal) if goal.description.is_fresh);
         let agent = match goal {
             Goal::Upgraded => Agent::New,
-            _ if is_succeeded || options.restored.is_some() => Agent::ForReplacement,
+            _ if is_succeeded || options.backup_contents.is_some() => Agent::ForReplacement,
             _ => Agent::Installed,
         };
         let locking = Locking { timeout: context.timeout_or(LOCK_TIMEOUT), holder: wording::lock_holder(&goal) };
@@ -132,7 +126,6 @@ impl<'a> HostMachines<'a> {
             leader_failure: RefCell::default(),
             start_failure: RefCell::default(),
             backup: RefCell::new(options.backup.map(Path::to_path_buf)),
-            takeover: RefCell::default(),
             leader: RefCell::default(),
             findings: Findings::default(),
             options,
@@ -249,7 +242,11 @@ impl<'a> HostMachines<'a> {
 
     fn create(&self, action: &SiteAction, new: &NewNode) -> Result<(), Failure> {
         let Origin::Join { node, replaces } = &new.origin else {
-            let (backup, takeover) = (self.backup.borrow(), self.takeover.borrow());
+            let verdict = self.replacer().decide_again(self.context, Some(&|| self.folders()))?;
+            self.findings.add_verdict(self.context, &verdict);
+            let declares = self.options.file.is_some_and(|file| file.declarations.is_some());
+            let takeover = if declares { verdict.takeover.without_undeclared() } else { verdict.takeover };
+            let backup = self.backup.borrow();
             self.on_hosts(
                 action,
                 Supplies { backup: backup.as_deref(), takeover: Some(&takeover), ..Supplies::default() },
@@ -310,24 +307,13 @@ impl<'a> HostMachines<'a> {
         self.findings.add(self.context, Finding::warning("writes-lost", message));
     }
 
-    fn compare_archive(&self, id: ClusterId, last: u64, refuses: bool) -> Result<(), Failure> {
-        match ArchiveEnd::read(&self.backup_section(), &self.cluster.name, id, last) {
-            ArchiveEnd::Later { address, last: archived } if refuses => {
-                Err(Failure::new(Code::NotRecovered, "the continuous backup is newer than all survivors")
-                    .cause(format!("it ends at entry {archived}, and the newest survivor at entry {last}"))
-                    .fix((
-                        "restore it instead: ",
-                        raftctl("cluster up").with_cluster_file().with("--fresh --restore").with(quoted(&address)),
-                        "\nto give up its later writes, recover with a file that has no `backup:` section",
-                    )))
-            }
-            end => {
-                if let Some((kind, message)) = end.warning() {
-                    self.findings.add(self.context, Finding::warning(kind, message));
-                }
-                Ok(())
-            }
-        }
+    /// Saves the data of a recovery, which is that of the archive if the decision has preferred it.
+    fn save_source(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
+        let program = self.options.file.and_then(|file| Some(file.common.program.as_ref()?.command.as_str()));
+        let Some(archived) = self.replacer().download(self.context, program)? else {
+            return self.save_from_host(action, path);
+        };
+        write_backup(path, archived.cluster_id, &archived.loaded).map(drop).map_err(|error| unwritable(path, &error))
     }
 
     /// The folders in the store of the file.
@@ -338,44 +324,20 @@ impl<'a> HostMachines<'a> {
             .or_else(|failure| folders_in(&section, None).map_err(|_| failure))
     }
 
-    fn check_takeover(&self, wanted: &TakeoverCheck) -> Result<(), Failure> {
-        let mut takeover = match self.options.restored {
-            Some((backup, _)) => backup.takeover.clone(),
-            None => {
-                let wishes = Wishes { copy: self.options.wants_copy, ..Wishes::default() };
-                match combine(self.read_handovers(&wanted.survivors)) {
-                    Some(handover) => Takeover::decide(Some(handover), wishes),
-                    None => Takeover::decide(None, wishes).lacking_spare(),
-                }
-            }
-        };
-        if wanted.has_old_binary {
-            takeover = takeover.into_copy(CopyReason::OldBinary);
-        }
-        if let Some((_, lookout)) = self.options.restored.filter(|(_, lookout)| lookout.applies_to(&takeover)) {
-            lookout.refuse_living(self.context, &wanted.ended)?;
-        }
-        let backup = self.options.restored.map(|(backup, _)| backup);
-        self.findings.add_takeover(self.context, &self.cluster.name, &takeover, backup);
-        let declares = self.options.file.is_some_and(|file| file.declarations.is_some());
-        self.takeover.replace(if declares { takeover.without_undeclared() } else { takeover });
-        Ok(())
+    fn replacer(&self) -> &Replacer {
+        self.options.replacer.expect("only a file creates a cluster")
     }
 
-    /// A damaged identity must not prevent a recovery, and another survivor may have an intact one.
-    fn read_handovers(&self, survivors: &[(Route, PathBuf)]) -> Vec<Handover> {
-        let mut handovers = Vec::new();
-        for (route, directory) in survivors {
-            let request = Request::ReadHandover { data_dir: directory.clone() };
-            match self.fleet().at(route).and_then(|machine| machine.session.ask::<Option<Handover>>(&request)) {
-                Ok(handover) => handovers.extend(handover),
-                Err(failure) => {
-                    let message = format!("{route}: cannot read its CA and its clients: {failure}");
-                    self.findings.add(self.context, Finding::warning("not-checked", message));
-                }
-            }
-        }
-        handovers
+    fn check_replacement(&self, wanted: ReplacementCheck, round: &Round) -> Result<(), Failure> {
+        let read = |log: &Log| {
+            let request = Request::ReadHandover { data_dir: log.directory.clone() };
+            self.fleet().at(&log.route).and_then(|machine| machine.session.ask(&request)).into()
+        };
+        let remains = &round.observed.remains;
+        let nodes = OldNodes::of_plan(wanted, remains, self.replacer().read_handovers(&remains.logs, read));
+        let verdict = self.replacer().decide(self.context, nodes, Some(&|| self.folders()))?;
+        self.findings.add_verdict(self.context, &verdict);
+        Ok(())
     }
 
     fn warn_of_credentials(&self) {
@@ -432,7 +394,7 @@ impl Backend for HostMachines<'_> {
         Ok(Observed { missing_backup_secret, ..fleet.hosts.clone() })
     }
 
-    fn check(&self, check: &Check, _: &Round) -> Result<(), Failure> {
+    fn check(&self, check: &Check, round: &Round) -> Result<(), Failure> {
         match check {
             Check::Sites(wanted) => Ok(readiness::check(&self.fleet(), wanted)?),
             Check::BackupFile { .. } if self.options.only_looks => Ok(()),
@@ -441,11 +403,7 @@ impl Backend for HostMachines<'_> {
                 self.warn_of_credentials();
                 Ok(raftctl_hosts::backup::check(&self.fleet(), &self.backup_section(), routes, *continues)?)
             }
-            Check::ArchiveNotNewer { cluster_id, last, refuses } => self.compare_archive(*cluster_id, *last, *refuses),
-            Check::NoArchive => {
-                refuse_empty(&self.folders()?, self.options.file.expect("only a file creates a cluster"))
-            }
-            Check::Takeover(wanted) => self.check_takeover(wanted),
+            Check::Replacement(wanted) => self.check_replacement(*wanted, round),
             Check::BackupSurvives => {
                 // This command may run on one of the hosts.
                 let (fleet, context) = (self.fleet(), self.context_directory()?);
@@ -466,7 +424,7 @@ impl Backend for HostMachines<'_> {
         match action {
             SiteAction::Start(_) | SiteAction::TryStart(_) | SiteAction::Restart(_) => self.start(action)?,
             SiteAction::Create(new) => self.create(action, new)?,
-            SiteAction::SaveSurvivor { .. } => self.save_backup(|path| self.save_from_host(action, path))?,
+            SiteAction::SaveSurvivor { .. } => self.save_backup(|path| self.save_source(action, path))?,
             SiteAction::SaveOldData { route, .. } => self.save_old_data(action, route),
             _ => {
                 if matches!(action, SiteAction::DeliverSecrets(_)) {

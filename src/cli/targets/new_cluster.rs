@@ -10,6 +10,7 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::local::{LocalCluster, free_name};
 use raftctl_cluster::make::{self, Backup, MakeError, NewCluster};
 use raftctl_cluster::spec::{self, NodeConfig, Source};
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source as LogSource;
@@ -42,6 +43,7 @@ pub struct SingleNode<'a> {
     pub external_ca: bool,
     /// The backup with which the cluster begins.
     pub backup: Option<&'a Backup>,
+    pub takeover: &'a Takeover,
     /// The version of log entries with which it begins.
     pub entry_version: u16,
 }
@@ -110,7 +112,7 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
     let new_cluster =
         NewCluster { backup, node_dir, external_ca, entry_version, ..NewCluster::new(&directory, &spec, wall_ms()) };
     let what = if backup.is_some() { "restoring" } else { "creating the cluster" };
-    with_spinner(context, what, || make::make(&new_cluster)).map_err(|error| {
+    with_spinner(context, what, || make::make_with(&new_cluster, wanted.takeover)).map_err(|error| {
         let failure = creation_failure(wanted.cluster, &error);
         match error {
             MakeError::PortTaken { .. } => failure.fix("choose another port with --listen; port 0 picks a free one"),
@@ -118,6 +120,12 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
         }
     })?;
     Ok(CreatedDirectories { cluster: directory, node })
+}
+
+/// What the command that has started this one on a host has decided.
+pub(crate) fn takeover_on_stdin() -> Result<Takeover, Failure> {
+    let takeover = serde_json::from_reader(std::io::stdin().lock());
+    takeover.map_err(|error| Failure::new(Code::Usage, "cannot read stdin").because(&error))
 }
 
 /// The error for restoring a backup over an existing cluster, with the last entry of both.

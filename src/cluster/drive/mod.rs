@@ -159,8 +159,8 @@ impl Driver {
             // Probes take time, and nothing that a plan does makes them fail.
             let is_lasting = match check {
                 Check::Sites(readiness) => !readiness.demands.is_empty(),
-                Check::Store { .. } | Check::ArchiveNotNewer { .. } | Check::NoArchive | Check::Takeover(_) => true,
-                Check::BackupSurvives | Check::BackupFile { .. } => false,
+                Check::Store { .. } => true,
+                Check::BackupSurvives | Check::BackupFile { .. } | Check::Replacement(_) => false,
             };
             if !(is_lasting && self.passed.contains(check)) {
                 backend.check(check, round).map_err(hindered)?;
@@ -184,6 +184,11 @@ impl Driver {
                 // The lost machines may have finished booting.
                 round = self.look(backend)?;
                 continue;
+            }
+            // The store may have changed while the user was thinking.
+            let mut decisions = round.plan.checks.iter().filter(|check| matches!(check, Check::Replacement(_)));
+            if !asked.is_empty() {
+                decisions.try_for_each(|check| backend.check(check, &round)).map_err(hindered)?;
             }
             match self.act(backend, &round.plan.actions) {
                 Ok(Some(next)) => round = next,

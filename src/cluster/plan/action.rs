@@ -201,25 +201,19 @@ pub enum Check {
     /// This machine has the key and the credentials of the continuous backup, and these machines reach one store with
     /// them. `continues`: the cluster stays, so the key must fit its archive.
     Store { routes: Vec<Route>, continues: bool },
-    /// The archive of this cluster has no entry after `last`. Unless the check `refuses`, later entries are only
-    /// reported, like an archive that cannot be read.
-    ArchiveNotNewer { cluster_id: ClusterId, last: u64, refuses: bool },
-    /// The store has no archive of this name whose cluster was lost.
-    NoArchive,
-    /// Says whether the new cluster is a successor or a copy. A successor needs the old cluster to be gone.
-    Takeover(TakeoverCheck),
+    /// `replacing::decide` allows the new cluster. The loop makes this check again after a question, and the backend
+    /// does before it creates the cluster.
+    Replacement(ReplacementCheck),
     /// The backup is not among the files that are deleted.
     BackupSurvives,
     /// A backup can be written. `is_repeated`: an interrupted run may have left one, which stays.
     BackupFile { is_repeated: bool },
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TakeoverCheck {
-    /// For a recovery: the directories with the data of the old cluster.
-    pub survivors: Vec<(Route, PathBuf)>,
-    /// The nodes that the plan stops or deletes, each with its cluster.
-    pub ended: Vec<(ClusterId, NodeId)>,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReplacementCheck {
+    /// The cluster whose nodes the plan stops for good, or deletes.
+    pub ended: Option<ClusterId>,
     /// Whether the new nodes run a binary that knows no successors.
     pub has_old_binary: bool,
 }

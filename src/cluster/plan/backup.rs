@@ -1,6 +1,6 @@
 //! Adds to a plan what a `backup:` section needs: a check of the store, and the delivery of its secrets to hosts.
 
-use super::action::{Action, Check, Origin, SiteAction};
+use super::action::{Action, Check, SiteAction};
 use super::finding::{Refusal, Warning};
 use super::observed::Observed;
 use super::site::{Route, routes};
@@ -18,12 +18,14 @@ pub(super) fn for_file(mut plan: Plan, description: &Description, hosts: &Observ
     }
     let is_edited = plan.steps.differences.iter().any(|found| found.edited && is_of_backup(&found.key));
     let new_nodes = || plan.actions.iter().filter_map(Action::new_node);
-    let begins_empty = new_nodes().any(|new| new.origin == Origin::Empty);
-    let no_archive = (begins_empty && !description.is_fresh && spec.looks_for_archive()).then_some(Check::NoArchive);
+
+    // The decision reads the store, and the check of the store explains better why it cannot be used.
+    let place = plan.checks.iter().take_while(|check| !matches!(check, Check::Replacement(_))).count();
     if hosts.policy().shares_machine {
         let continues = !has_created(&plan.actions);
-        plan.checks.extend((is_edited || !continues).then_some(Check::Store { routes: Vec::new(), continues }));
-        plan.checks.extend(no_archive);
+        if is_edited || !continues {
+            plan.checks.insert(place, Check::Store { routes: Vec::new(), continues });
+        }
         return plan;
     }
     let needs_secrets = is_edited || new_nodes().next().is_some() || hosts.files().is_creating;
@@ -31,8 +33,7 @@ pub(super) fn for_file(mut plan: Plan, description: &Description, hosts: &Observ
         plan.warnings.push(Warning::BackupNotChecked(cause.clone()));
         return plan;
     }
-    plan.checks.push(Check::Store { routes: routes(hosts.listed()), continues: continues(&plan, done) });
-    plan.checks.extend(no_archive);
+    plan.checks.insert(place, Check::Store { routes: routes(hosts.listed()), continues: continues(&plan, done) });
     deliver(plan, hosts, done)
 }
 

@@ -8,7 +8,7 @@ use raftctl_kv::codec::settings::Settings;
 use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Member, NodeId};
 
 use super::action::{
-    Action, Change, Check, Condition, NewNode, Origin, SiteAction, Start, TakeoverCheck, WorkstationAction,
+    Action, Change, Check, Condition, NewNode, Origin, ReplacementCheck, SiteAction, Start, WorkstationAction,
 };
 use super::finding::{Question, Refusal, Warning};
 use super::observed::{Leader, Observed};
@@ -59,7 +59,10 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Observed, done: &[Actio
         cofounders: routes(others),
     };
     plan.unknowns.extend(old_nodes::warn_if_unvisited(hosts));
-    plan.checks.extend(goal.backup.as_ref().map(|_| check_of_takeover(hosts, is_fresh, &new.release)));
+    plan.checks.push(Check::Replacement(ReplacementCheck {
+        ended: hosts.replaced_id().filter(|_| is_fresh),
+        has_old_binary: !shares_machine && new.release.predates_successors(),
+    }));
     let replacement = Replacement {
         old_id: hosts.replaced_id(),
         remains: is_fresh.then_some(&hosts.remains),
@@ -81,15 +84,6 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Observed, done: &[Actio
         goal.backup.as_ref().map_or_else(|| shared_facts(&Settings::default()), |backup| backup.settings.clone());
     create(&mut plan, emptied, spec, new, settings, done)?;
     Ok(plan)
-}
-
-fn check_of_takeover(hosts: &Observed, is_fresh: bool, release: &Release) -> Check {
-    let deleted = hosts.remains.logs.iter().filter(|_| is_fresh);
-    Check::Takeover(TakeoverCheck {
-        survivors: Vec::new(),
-        ended: deleted.map(|log| (log.cluster_id, log.node)).collect(),
-        has_old_binary: !hosts.policy().shares_machine && release.predates_successors(),
-    })
 }
 
 /// An empty cluster must not take the place of one whose nodes are only missing.

@@ -95,7 +95,7 @@ impl Observed {
             has_majority: None,
             keeping_up: Vec::new(),
             silent_newcomers: Vec::new(),
-            remains: Remains::default(),
+            remains: Remains::NONE,
         }
     }
 

@@ -6,7 +6,7 @@
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, NodeId};
 
-use super::action::{Action, Check, NewNode, Origin, SiteAction, TakeoverCheck};
+use super::action::{Action, Check, NewNode, Origin, ReplacementCheck, SiteAction};
 use super::comparison::with_program_directories;
 use super::finding::{MissingWrites, Question, Refusal, Warning};
 use super::observed::Observed;
@@ -17,7 +17,7 @@ use super::steps::Description;
 use super::witness::NamedWitness;
 use super::{Plan, addresses, backup, changes, creation, file, old_nodes, releases, replacement};
 use crate::declared;
-use crate::host_record::{AppliedFiles, Release};
+use crate::host_record::AppliedFiles;
 use crate::inventory::{LifeEvent, Placement};
 use crate::record::FlatSettings;
 use crate::spec::{MemberRole, Spec, WITNESS};
@@ -127,7 +127,6 @@ fn recover(
     done: &[Action],
 ) -> Result<Plan, Refusal> {
     let mut plan = Plan { checks: vec![Check::BackupFile { is_repeated: false }], ..Plan::default() };
-    plan.checks.append(&mut consequences.checks);
     ask(&mut plan, hosts, source);
     let may_work = done.is_empty() && (hosts.is_any_running() || hosts.silent().next().is_some());
     plan.warnings.extend((may_work && hosts.has_majority.is_none()).then_some(Warning::MajorityUnknown));
@@ -143,7 +142,8 @@ fn recover(
         Some(record) if record.files.serial > 0 => record.release.clone(),
         _ => releases::for_new_node(&mut plan, hosts, site, done)?,
     };
-    plan.checks.push(check_of_takeover(hosts, source, &release));
+    let has_old_binary = release.predates_successors();
+    plan.checks.push(Check::Replacement(ReplacementCheck { ended: Some(source.cluster_id), has_old_binary }));
 
     let mut stopped = hosts.clone();
     let is_stopped_first = |other: &Site| other.is_running() || other.route == site.route && other.has_process();
@@ -188,19 +188,13 @@ fn recover(
     Ok(plan)
 }
 
-fn check_of_takeover(hosts: &Observed, source: &Log, release: &Release) -> Check {
-    let survivors = hosts.remains.logs_of(source.cluster_id).map(|log| (log.route.clone(), log.directory.clone()));
-    let has_old_binary = release.predates_successors();
-    Check::Takeover(TakeoverCheck { survivors: survivors.collect(), ended: Vec::new(), has_old_binary })
-}
-
 /// Stops the old node on the host of the first new one for good.
 fn make_room(plan: &mut Plan, hosts: &Observed, site: &Site, source: &Log) {
     if matches!(site.state, SiteState::Replaced(_)) {
         old_nodes::give_up(plan, hosts, &[site]);
     }
     // `old_nodes` saves the other forked logs later, but the new node takes the place of this one.
-    let on_this_host = forked(hosts, source).filter(|log| log.route.destination == site.route.destination);
+    let on_this_host = hosts.remains.forked_from(source).filter(|log| log.route.destination == site.route.destination);
     let kept = [(source.cluster_id.to_string(), source.outline.clone())].into();
     old_nodes::save_missing_writes(plan, on_this_host, &kept);
     plan.warnings.push(Warning::UnitRemoved(site.route.clone()));
@@ -213,7 +207,7 @@ fn ask(plan: &mut Plan, hosts: &Observed, source: &Log) {
     if source.is_retired {
         plan.ask(Question::RetiredSource(source.route.clone()));
     }
-    for log in forked(hosts, source) {
+    for log in hosts.remains.forked_from(source) {
         let writes = MissingWrites::OtherHistory;
         plan.ask(Question::GiveUp { route: log.route.clone(), directory: log.directory.clone(), writes });
     }
@@ -224,11 +218,6 @@ fn ask(plan: &mut Plan, hosts: &Observed, source: &Log) {
         hosts.remains.logs_of(source.cluster_id).filter_map(|log| Some((log.route.clone(), log.damage.clone()?)));
     let unreadable = hosts.remains.unreadable.iter().cloned().chain(damaged);
     plan.warnings.extend(unreadable.map(|(route, cause)| Warning::LogUnreadable(route, cause)));
-}
-
-/// The logs of the same cluster that have another history than the source.
-fn forked<'a>(hosts: &'a Observed, source: &'a Log) -> impl Iterator<Item = &'a Log> {
-    hosts.remains.logs_of(source.cluster_id).filter(|log| log.outline.is_forked_from(&source.outline))
 }
 
 /// The newest note about the files that were applied to the old cluster.

@@ -10,7 +10,7 @@ use super::site::Route;
 use super::witness::{NamedWitness, ReadWitness, Source};
 use crate::host_record::HostRecord;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Remains {
     pub logs: Vec<Log>,
     /// The nodes whose logs cannot be read, each with the reason.
@@ -48,6 +48,14 @@ pub struct Log {
 }
 
 impl Remains {
+    /// For a command that has no node of an old cluster.
+    pub const NONE: Remains = Remains { logs: Vec::new(), unreadable: Vec::new(), witnesses: Vec::new() };
+
+    /// The logs of the same cluster that have another history than `source`.
+    pub fn forked_from<'a>(&'a self, source: &'a Log) -> impl Iterator<Item = &'a Log> {
+        self.logs_of(source.cluster_id).filter(|log| log.outline.is_forked_from(&source.outline))
+    }
+
     pub fn logs_of(&self, cluster_id: ClusterId) -> impl DoubleEndedIterator<Item = &Log> + Clone {
         self.logs.iter().filter(move |log| log.cluster_id == cluster_id)
     }
@@ -137,7 +145,7 @@ mod tests {
 
     #[test]
     fn a_recovery_prefers_the_later_term_then_the_longer_log_then_a_node_that_can_vote() {
-        let chosen = |logs| Remains { logs, ..Remains::default() }.newest_of(CLUSTER).map(|log| log.node.0);
+        let chosen = |logs| Remains { logs, ..Remains::NONE }.newest_of(CLUSTER).map(|log| log.node.0);
         let last = LogId::new(9, 2);
         assert_eq!(chosen(vec![]), None);
         assert_eq!(chosen(vec![log(1, last), log(2, LogId::new(8, 3))]), Some(2));

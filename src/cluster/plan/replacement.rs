@@ -6,7 +6,7 @@
 use raftctl_inspect::outline::Outline;
 use raftctl_raft::{ClusterId, WitnessId};
 
-use super::action::{Action, Check};
+use super::action::Action;
 use super::finding::{MissingWrites, Question, RestoreLoss, Warning};
 use super::remains::{Log, Remains};
 use super::witness::{NamedWitness, Source};
@@ -81,7 +81,6 @@ pub enum NewData<'a> {
 /// What the fates of the parts add to a plan. Each plan decides where, because the order of its actions matters.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Consequences {
-    pub checks: Vec<Check>,
     pub actions: Vec<Action>,
     pub questions: Vec<Question>,
     pub warnings: Vec<Warning>,
@@ -133,12 +132,14 @@ impl<'a> Replacement<'a> {
                     }
                     found.warnings.extend(self.warn_of_open_witness(closes));
                 }
-                Part::Archive if fate == Fate::Replaced => found.checks.extend(self.check_of_archive()),
+
                 Part::ArchiveKey | Part::ArchiveCredentials => {
                     found.delivers_secrets |= self.has_archive && fate == Fate::Delivered;
                 }
                 // Their other fates need nothing.
-                Part::Data | Part::Settings | Part::Declarations | Part::Clients | Part::Archive => {}
+                Part::Data | Part::Settings | Part::Declarations | Part::Clients => {}
+                // `replacing::decide` compares it with the new data.
+                Part::Archive => {}
                 // These are in the directories of the nodes, and are created and deleted with them.
                 Part::Authority | Part::Revocations | Part::EtcdUsers | Part::JoinTokens | Part::Program => {}
                 // The actions for each site deal with these.
@@ -216,23 +217,11 @@ impl<'a> Replacement<'a> {
         let open = backup.witness.as_ref().filter(|witness| witness.is_in_use && !is_closed)?;
         Some(Warning::WitnessOfBackup(open.address.clone()))
     }
-
-    /// The old cluster may have archived writes that the new one lacks.
-    fn check_of_archive(&self) -> Option<Check> {
-        let (cluster_id, last, refuses) = match self.data {
-            NewData::Nothing => return None,
-            NewData::Backup { backup, .. } => (backup.cluster_id, backup.outline.last(), false),
-            NewData::Survivor(source) => (self.old_id?, source.last, self.placement == Placement::Hosts),
-        };
-        let is_given_up = self.remains.is_some() && self.old_id.is_none_or(|id| id == cluster_id);
-        (self.has_archive && is_given_up).then_some(Check::ArchiveNotNewer { cluster_id, last: last.index.0, refuses })
-    }
 }
 
 impl Consequences {
-    /// Moves the checks, actions, questions and warnings to the end of a plan.
+    /// Moves the actions, questions and warnings to the end of a plan.
     pub(super) fn move_to(&mut self, plan: &mut Plan) {
-        plan.checks.append(&mut self.checks);
         plan.actions.append(&mut self.actions);
         self.questions.drain(..).for_each(|question| plan.ask(question));
         plan.warnings.append(&mut self.warnings);
@@ -335,7 +324,7 @@ mod tests {
     fn a_restore_names_all_that_its_backup_may_lack() {
         let losses = |mut logs: Vec<Log>, id: Option<ClusterId>, are_running: bool| {
             logs.iter_mut().for_each(|log| log.is_running = are_running);
-            restore_losses(&backup(5), id, &Remains { logs, ..Remains::default() })
+            restore_losses(&backup(5), id, &Remains { logs, ..Remains::NONE })
         };
         let until = |node: u64, last: u64| log(node, outline(&[(last, 1)]));
         let unseen = |names: &[&str]| RestoreLoss::Unseen(names.iter().map(ToString::to_string).collect());
@@ -357,7 +346,7 @@ mod tests {
         let witness = NamedWitness { is_in_use: true, ..NamedWitness::at(CLUSTER, "/witness", WitnessId::NONE) };
         let route = Route::new("n1", "h1", true);
         let read = ReadWitness { named: witness.clone(), found: Ok((route.clone(), WitnessContents::default())) };
-        let remains = Remains { witnesses: vec![read], ..Remains::default() };
+        let remains = Remains { witnesses: vec![read], ..Remains::NONE };
         let spec = crate::spec::parse("file", "cluster: prod\nnodes: 1", None, &[]).unwrap();
         let settings = shared_facts(&spec.settings).into_keys().map(|key| (key, "other".to_owned())).collect();
         let backup = BackupFacts { witness: Some(witness.clone()), settings, ..backup(5) };
@@ -373,7 +362,7 @@ mod tests {
         };
         let usual = restore.consequences();
         assert_eq!(usual, keeping(&[]));
-        for part in [Part::Data, Part::Settings, Part::Witness, Part::Archive] {
+        for part in [Part::Data, Part::Settings, Part::Witness] {
             assert_ne!(usual, keeping(&[part]), "{part:?}");
         }
         assert!(usual.delivers_secrets && !keeping(&[Part::ArchiveKey, Part::ArchiveCredentials]).delivers_secrets);
@@ -394,7 +383,7 @@ mod tests {
         let backup = BackupFacts { witness: Some(named("/of-backup")), ..backup(5) };
         let addresses = |last: u64, in_log: Option<Vec<NamedWitness>>| {
             let logs = vec![Log { witnesses: in_log, ..log(1, outline(&[(last, 1)])) }];
-            let found = witnesses(CLUSTER, &Remains { logs, ..Remains::default() }, Some(&backup), &files);
+            let found = witnesses(CLUSTER, &Remains { logs, ..Remains::NONE }, Some(&backup), &files);
             found.into_iter().map(|witness| witness.address).collect::<Vec<_>>()
         };
         assert_eq!(addresses(6, Some(vec![named("/of-log")])), ["/of-log"]);

@@ -11,6 +11,7 @@ use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
 use raftctl_cluster::place;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_raft::ENTRY_VERSION_OF_SUCCESSION;
 use raftctl_storage::layout;
 
 use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
@@ -40,13 +41,20 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
     // During an upgrade, both binaries must be able to open it.
     let mut command =
         user.command(&store::path(&record.release.former.as_ref().unwrap_or(&record.release.binary).hash)?);
+    // It may have a private key, which other users could see in an argument.
+    let described = serde_json::to_string(&takeover).map_err(failed("cannot describe the new cluster"))?;
     match origin {
         Origin::Bootstrap => {
-            command.args(["node", "--bootstrap", "--prepare"]).arg(format!("--cluster={}", record.cluster))
+            let binary = record.release.former.as_ref().unwrap_or(&record.release.binary);
+            let has_marks = takeover.succession().is_some() && binary.understands() >= ENTRY_VERSION_OF_SUCCESSION;
+            if has_marks {
+                input = described;
+            }
+            command.args(["node", "--bootstrap", "--prepare"]).arg(format!("--cluster={}", record.cluster));
+            command.args(has_marks.then_some("--takeover-on-stdin"))
         }
         Origin::Backup => {
-            // It may have a private key, which other users could see in an argument.
-            input = serde_json::to_string(&takeover).map_err(failed("cannot describe the new cluster"))?;
+            input = described;
             command.args(["snapshot", "restore"]).arg(backup.path()).arg(format!("--new-cluster={}", record.cluster));
             command.args(record.release.knows_successors().then_some("--takeover-on-stdin"))
         }

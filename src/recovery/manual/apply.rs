@@ -13,14 +13,13 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::inventory::{LifeEvent, Placement};
 use raftctl_cluster::make::{self, Backup, MakeError, NewCluster};
-use raftctl_cluster::plan::action::Check;
 use raftctl_cluster::plan::finding::{Question, Refusal};
 use raftctl_cluster::plan::remains::{Log, Remains};
 use raftctl_cluster::plan::replacement::{Consequences, NewData, Replacement};
-use raftctl_cluster::plan::witness::{NamedWitness, ReadWitness};
+use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::replacing::evidence::{OldNodes, Preference, Start};
 use raftctl_cluster::spec::{self, NodeConfig, Spec};
-use raftctl_cluster::takeover::{Takeover, Wishes};
 use raftctl_cluster::{local, node_log, place};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -29,14 +28,14 @@ use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_inspect::survivor::Survivor;
 use raftctl_node::wall_ms;
+use raftctl_raft::NodeId;
 use raftctl_storage::layout::{self, BackupConfig, ProgramCommand};
 
 use super::plan::{warn_of_dropped, warn_of_forks};
-use super::{close_witnesses, complete_calls, read_survivor};
+use super::{close_witnesses, complete_calls, read_survivor, read_witnesses};
 use crate::Frontend;
-use crate::archives::{Archive, ArchiveEnd};
-use crate::earlier_state::{PROGRAM_OFF, handover_of};
-use crate::lookout::Lookout;
+use crate::earlier_state::PROGRAM_OFF;
+use crate::replacer::{Replacer, Verdict, read_handover};
 
 /// What the user asks for.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +51,7 @@ pub struct Request<'a> {
     /// Replaces the command of the survivor's program.
     pub program: Option<&'a str>,
     pub wants_copy: bool,
+    pub prefers: Option<Preference>,
 }
 
 /// A recovery that has read all that is left of the old cluster.
@@ -62,10 +62,10 @@ pub struct Recovery<'a> {
     /// The survivor's directory, and after it those of the other old nodes on this machine.
     pub old_directories: Vec<PathBuf>,
     log: Log,
-    archive: BackupConfig,
+    remains: Remains,
     consequences: Consequences,
     lost_calls: Option<Doubt>,
-    takeover: Takeover,
+    replacer: Replacer,
 }
 
 /// A cluster that already has the wanted name.
@@ -76,10 +76,12 @@ pub enum ExistingCluster {
 }
 
 /// The only node of the new cluster.
-#[derive(Debug)]
 pub struct NewNode {
     spec: Spec,
     pub directory: PathBuf,
+    /// The data of the survivor, or that of the archive.
+    pub backup: Backup,
+    pub verdict: Verdict,
 }
 
 /// Reads the survivor that the plan has chosen, which must not have changed since its scan.
@@ -106,8 +108,14 @@ impl<'a> Recovery<'a> {
         let old_directories = old_directories(request.home, request.data_dir, &survivor)?;
         let log = node_log::of_survivor(&old_directories[0], &survivor);
         let archive = BackupConfig::read(&log.directory).unwrap_or_default();
-        let read = |named: &NamedWitness| ReadWitness { named: named.clone(), found: frontend.read_witness(named) };
-        let remains = Remains { witnesses: log.witnesses.iter().flatten().map(read).collect(), ..Remains::default() };
+        let mut logs = vec![log.clone()];
+        // The plan has ranked the other survivors, so they matter only if they have another history.
+        for scan in request.plan.forked() {
+            let route = Route::here(&scan.node);
+            let other = Log { route, node: NodeId(scan.node_id), outline: scan.into(), can_vote: false, ..log.clone() };
+            logs.extend(Some(other).filter(|other| other.last() <= log.last()));
+        }
+        let remains = Remains { logs, unreadable: Vec::new(), witnesses: read_witnesses(frontend, &log) };
         let replacement = Replacement {
             old_id: Some(log.cluster_id),
             remains: Some(&remains),
@@ -116,16 +124,15 @@ impl<'a> Recovery<'a> {
             ..Replacement::new(LifeEvent::Recover, Placement::Local)
         };
         let consequences = replacement.consequences();
-        let handover = handover_of(&old_directories, survivor.cluster_id)?;
-        let takeover = Takeover::decide(handover, Wishes { copy: request.wants_copy, ..Wishes::default() });
-        Ok(Recovery { frontend, request, survivor, old_directories, log, archive, consequences, lost_calls, takeover })
+        let start = Start::Recovery { cluster: survivor.scan.cluster.clone(), prefers: request.prefers };
+        let mut replacer = Replacer::new(request.cluster, start, archive);
+        replacer.intent.wants_copy = request.wants_copy;
+        replacer.delivered = Some(layout::identity_dir(&log.directory));
+        Ok(Recovery { frontend, request, survivor, old_directories, log, remains, consequences, lost_calls, replacer })
     }
 
     pub fn backup(&self) -> Backup {
-        Backup {
-            takeover: self.takeover.clone(),
-            ..Backup::new(self.survivor.cluster_id, self.survivor.loaded.clone())
-        }
+        Backup::new(self.survivor.cluster_id, self.survivor.loaded.clone())
     }
 
     /// One question about each witness.
@@ -151,29 +158,32 @@ impl<'a> Recovery<'a> {
             self.refuse_second_recovery()?;
         }
         self.refuse_running(is_preview)?;
-        if self.takeover.is_successor() {
-            self.refuse_living()?;
-        }
+        let nodes = OldNodes {
+            remains: self.remains.clone(),
+            handovers: self.old_directories.iter().map(|directory| read_handover(directory)).collect(),
+            ended: Some(self.log.cluster_id),
+            may_be_copies: true,
+            are_all_seen: false,
+            has_old_binary: false,
+        };
+        let verdict = self.replacer.decide(self.frontend, nodes, None)?;
         let Request { cluster, home, new_data_dir, program, .. } = self.request;
-        let spec = description(cluster, &self.survivor, &self.log.directory, program)?;
+        let mut spec = description(cluster, &self.survivor, &self.log.directory, program)?;
         self.refuse_unusable_address(&spec, is_preview)?;
         let directory = match new_data_dir {
             Some(directory) => empty_place(directory)?,
             None => home.join(cluster).join("nodes").join(&self.survivor.scan.node),
         };
-        Ok(NewNode { spec, directory })
+        let program = program.or(spec.nodes[0].own.program.as_ref().map(|program| program.command.as_str()));
+        let backup = self.replacer.download(self.frontend, program)?.unwrap_or_else(|| self.backup());
+        spec.settings = backup.loaded.settings.clone();
+        Ok(NewNode { spec, directory, backup, verdict })
     }
 
     /// Warns of the writes that the new cluster lacks. Returns the entries that are left out because of damage, in words.
     pub fn warn_of_losses(&self) -> Option<String> {
         let scan = &self.survivor.scan;
-        for check in &self.consequences.checks {
-            if let Check::ArchiveNotNewer { cluster_id, last, .. } = check
-                && let Some((_, message)) = ArchiveEnd::read(&self.archive, &scan.cluster, *cluster_id, *last).warning()
-            {
-                self.frontend.alert(&message);
-            }
-        }
+
         self.lost_calls.iter().for_each(|doubt| self.frontend.alert(doubt));
         let dropped = warn_of_dropped(self.frontend, self.request.plan, Some(scan), &self.old_directories);
         warn_of_forks(self.frontend, self.request.plan);
@@ -199,6 +209,7 @@ impl<'a> Recovery<'a> {
 
     /// Marks the old nodes as superseded, and creates the new cluster.
     fn create(&self, node: &NewNode, explain: impl FnOnce(MakeError) -> Failure) -> Result<(), Failure> {
+        let takeover = self.replacer.decide_again(self.frontend, None)?.takeover;
         // The notes are written first: no user may run both clusters. A node must be able to read one of root.
         for directory in &self.old_directories {
             let file = layout::superseded_file(directory);
@@ -210,10 +221,9 @@ impl<'a> Recovery<'a> {
             fs::create_dir_all(place).map_err(|error| unusable(place, &error))?;
         }
         let directory = home.join(cluster);
-        let backup = self.backup();
         let new_cluster =
-            NewCluster { backup: Some(&backup), node_dir, ..NewCluster::new(&directory, &node.spec, wall_ms()) };
-        self.frontend.during("creating the new cluster", || make::make(&new_cluster)).map_err(explain)
+            NewCluster { backup: Some(&node.backup), node_dir, ..NewCluster::new(&directory, &node.spec, wall_ms()) };
+        self.frontend.during("creating the new cluster", || make::make_with(&new_cluster, &takeover)).map_err(explain)
     }
 
     /// The note for a node that must not run any more.
@@ -228,7 +238,7 @@ impl<'a> Recovery<'a> {
         let successor = layout::superseded(&self.log.directory).map_err(|error| {
             Failure::new(Code::Unreadable, format!("cannot read {}", file.display())).because(&error)
         })?;
-        let remains = Remains { logs: vec![Log { successor, ..self.log.clone() }], ..Remains::default() };
+        let remains = Remains { logs: vec![Log { successor, ..self.log.clone() }], ..self.remains.clone() };
         let checked = remains.refuse_second_recovery(self.log.cluster_id, Some(self.note().trim()));
         let Err(Refusal::AlreadyRecovered { note, .. }) = checked else { return Ok(()) };
         Err(Failure::new(Code::NotRecovered, "an earlier recovery has already replaced this cluster").cause(note).fix(format!(
@@ -236,17 +246,6 @@ impl<'a> Recovery<'a> {
              the same command again",
             quoted_path(&file)
         )))
-    }
-
-    fn refuse_living(&self) -> Result<(), Failure> {
-        let Survivor { cluster_id, scan, .. } = &self.survivor;
-        let at_archive = |_: &String| {
-            Archive::of_cluster(&self.archive, &scan.cluster, *cluster_id)
-                .and_then(|archive| Lookout::at_archive(self.frontend, &archive))
-        };
-        // The store may be lost with the machines. `warn_of_losses` reports that.
-        let lookout = self.archive.to.as_ref().and_then(|address| at_archive(address).ok()).unwrap_or_default();
-        lookout.with_voters_of(&self.backup()).refuse_living(self.frontend, &[])
     }
 
     /// A running node does not read its note, and would go on accepting writes that the new cluster lacks.
@@ -296,7 +295,6 @@ fn empty_place(directory: &Path) -> Result<PathBuf, Failure> {
 fn description(cluster: &str, survivor: &Survivor, old: &Path, program: Option<&str>) -> Result<Spec, Failure> {
     let mut spec = spec::read(&spec::Source::Size { cluster: cluster.to_owned(), nodes: 1 }, None, &[])
         .map_err(|error| Failure::from(&error))?;
-    spec.settings = survivor.loaded.settings.clone();
     let mut config = NodeConfig::in_directory(old, &survivor.file);
     config.advertise = Some(survivor.file.advertise.clone());
     if let Some(command) = program {
@@ -361,6 +359,7 @@ mod tests {
                 new_data_dir: None,
                 program: None,
                 wants_copy: false,
+                prefers: None,
             };
             Recovery::new(&frontend, request, read_chosen(&frontend, &plan, &nodes[0]).unwrap()).unwrap()
         };
@@ -372,7 +371,7 @@ mod tests {
         assert_eq!(recovery("new").existing_cluster(), Some(ExistingCluster::OfSamePlan));
         assert_eq!(recovery("new").refuse_second_recovery(), Ok(()), "an interrupted run is continued");
         assert_eq!(recovery("demo").existing_cluster(), Some(ExistingCluster::Other));
-        assert_eq!(recovery("second").check(false).unwrap_err().code, Code::NotRecovered);
+        assert_eq!(recovery("second").check(false).err().unwrap().code, Code::NotRecovered);
         assert!(recovery("second").check(true).is_ok());
         assert!(frontend.messages.borrow().iter().any(|message| message.starts_with("an earlier recovery")));
     }

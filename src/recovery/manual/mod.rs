@@ -6,7 +6,9 @@ pub mod plan;
 
 use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::finding::Question;
+use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::replacement::Consequences;
+use raftctl_cluster::plan::witness::{NamedWitness, ReadWitness};
 use raftctl_cluster::spec::NAME_LENGTH_MAX;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -62,6 +64,11 @@ pub(crate) fn complete_calls(
     let entries = source.entries().map_err(|error| walk_failure(source, &error))?;
     let has_calls = entries.flatten().any(|entry| call_in(entry.header.kind, &entry.payload).is_some());
     if has_calls { frontend.complete_program(source, program, &mut survivor.loaded, None) } else { Ok(None) }
+}
+
+pub(crate) fn read_witnesses(frontend: &dyn Frontend, log: &Log) -> Vec<ReadWitness> {
+    let read = |named: &NamedWitness| ReadWitness { named: named.clone(), found: frontend.read_witness(named) };
+    log.witnesses.iter().flatten().map(read).collect()
 }
 
 /// Closes the witnesses that were read, and returns whether none is open now. `on_failure` gets an address and a cause.

@@ -16,6 +16,7 @@ use super::facts::{authority_hash, authority_text};
 use super::names::ClientRole;
 use super::origin::Origin;
 use super::spare::SpareCa;
+use super::succession::Succession;
 use super::{AUTHORITY_KEY_FILE, IdentityError, KNOWN_CLIENTS_FILE, as_text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +38,14 @@ pub struct Handover {
     pub declarations: String,
     /// The certificates that the cluster accepts.
     pub known: Vec<KnownClient>,
+    /// The short names of the CAs in the configuration, which has none before its first rotation or restore.
+    #[serde(default)]
+    pub trusted: Vec<String>,
+    #[serde(default)]
+    pub succession: Option<Succession>,
+    /// On Kubernetes: `NAMESPACE/STATEFULSET`.
+    #[serde(default)]
+    pub deployment: Option<String>,
 }
 
 impl Handover {
@@ -51,6 +60,9 @@ impl Handover {
             revoked: ClientRules::of(config).revocations.0.into_iter().collect(),
             declarations: config.extension(Extension::Declarations).unwrap_or_default().to_owned(),
             known: Vec::new(),
+            trusted: short_names(&config.trust.authorities),
+            succession: Succession::of(config),
+            deployment: None,
         }
     }
 
@@ -102,6 +114,11 @@ impl Handover {
         self.known.iter().filter(|client| client.role != ClientRole::Admin.to_string())
     }
 
+    /// Whether its spare CA would bring back a CA that a `later` state of the cluster no longer trusts.
+    pub fn has_retired_authority(&self, later: &Handover) -> bool {
+        !later.trusted.is_empty() && short_names(&self.authorities).iter().any(|name| !later.trusted.contains(name))
+    }
+
     pub fn add_revocations(&mut self, other: &Handover) {
         for (name, until_s) in &other.revoked {
             let own = self.revoked.entry(name.clone()).or_insert(*until_s);
@@ -119,8 +136,12 @@ impl Handover {
     }
 }
 
+fn short_names(authorities: &[Vec<u8>]) -> Vec<String> {
+    authorities.iter().filter_map(|der| Some(authority_text(&authority_hash(der).ok()?))).collect()
+}
+
 fn is_issuer(authorities: &[Vec<u8>], client: &KnownClient) -> bool {
-    authorities.iter().any(|der| authority_hash(der).is_ok_and(|hash| authority_text(&hash) == client.issuer))
+    short_names(authorities).contains(&client.issuer)
 }
 
 fn read_known_clients(directory: &Path) -> Result<KnownClients, IdentityError> {

@@ -28,6 +28,7 @@ mod rights;
 mod signature;
 mod spare;
 mod statement;
+mod succession;
 
 use core::time::Duration;
 use std::fmt;
@@ -71,6 +72,7 @@ pub use rights::Rights;
 pub use signature::Signature;
 pub use spare::{PREDECESSORS_MAX, SpareCa};
 pub use statement::{Replaced, Statement};
+pub use succession::{Mark, Position, Succession};
 
 /// Validity of a node's or client's certificate, in days.
 pub const LEAF_VALID_DAYS: i64 = 90;

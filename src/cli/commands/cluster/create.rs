@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use raftctl_cluster::make::{self, Backup, NewCluster};
 use raftctl_cluster::spec::Spec;
 use raftctl_cluster::steps::Description;
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_node::wall_ms;
@@ -28,7 +29,7 @@ pub(super) fn describe_backup(backup: &Backup) -> String {
     }
 }
 
-pub(super) fn create(context: &Context, request: &Request) -> Result<(), Failure> {
+pub(super) fn create(context: &Context, request: &Request, takeover: &Takeover) -> Result<(), Failure> {
     let Request { cluster, backup, arguments, description, .. } = request;
     let Description { spec, file, .. } = description.as_ref().expect("only a description leads to a new cluster");
     let new_cluster = NewCluster {
@@ -43,8 +44,8 @@ pub(super) fn create(context: &Context, request: &Request) -> Result<(), Failure
         entry_version: raftctl_raft::ENTRY_VERSION_NEWEST,
     };
     let made = match backup {
-        None => make::make(&new_cluster),
-        Some(_) => with_spinner(context, "restoring", || make::make(&new_cluster)),
+        None => make::make_with(&new_cluster, takeover),
+        Some(_) => with_spinner(context, "restoring", || make::make_with(&new_cluster, takeover)),
     };
     made.map_err(|error| creation_failure(&cluster.name, &error))?;
     let (name, printer) = (&cluster.name, &context.printer);

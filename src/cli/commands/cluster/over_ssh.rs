@@ -1,6 +1,6 @@
 //! Runs the commands below `cluster` for nodes on hosts, and prints their results.
 
-use raftctl_archive::rules::lineage::history;
+use raftctl_archive::rules::lineage::{Choice, choose};
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Route, Site, SiteState};
@@ -9,6 +9,7 @@ use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::Machine;
+use raftctl_recovery::replacer::Replacer;
 
 use super::create::describe_backup;
 use super::request::Request;
@@ -31,7 +32,8 @@ pub(super) fn up(context: &Context, request: Request) -> Result<Exit, Failure> {
     let machines = connect(context, &request)?;
     let is_empty =
         machines.fleet().hosts.sites.iter().all(|site| !site.answers() || matches!(site.state, SiteState::Empty));
-    if !request.restores_by_itself() || !is_empty || history(&machines.folders()?, &request.cluster.name).is_empty() {
+    if !request.restores_by_itself() || !is_empty || choose(&machines.folders()?, &request.cluster.name) == Choice::None
+    {
         return apply(context, &request, &machines);
     }
     // The context names the lost hosts, and only a confirmation gives them up.
@@ -52,8 +54,7 @@ fn connect<'a>(context: &'a Context, request: &'a Request) -> Result<HostMachine
         yes: arguments.yes,
         backup: request.unpacked.as_ref().map(|(path, _)| path.as_path()).or(arguments.restore.as_deref()),
         backup_contents: request.backup.as_ref().map(describe_backup),
-        restored: request.backup.as_ref().map(|backup| (backup, &request.lookout)),
-        wants_copy: arguments.copy,
+        replacer: Some(&request.replacer),
     };
     HostMachines::connect(context, &spec.cluster, request.goal(), options)
 }
@@ -82,7 +83,9 @@ fn apply(context: &Context, request: &Request, machines: &HostMachines<'_>) -> R
 pub(super) fn diff(context: &Context, description: &Description) -> Result<Exit, Failure> {
     let goal =
         Goal::File(Box::new(FileGoal { description: description.clone(), purge: false, adopts: false, backup: None }));
-    let options = Options { file: Some(&description.spec), only_looks: true, ..Options::default() };
+    let replacer = Replacer::of_file(&description.spec.cluster, Some(&description.spec), false);
+    let options =
+        Options { file: Some(&description.spec), replacer: Some(&replacer), only_looks: true, ..Options::default() };
     let machines = HostMachines::connect(context, &description.spec.cluster, goal, options)?;
     let (round, shown, _) = machines.preview()?;
     round

@@ -9,6 +9,7 @@ use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::witness::{NamedWitness, voter_sets};
 use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
 use raftctl_cluster::record::ClusterRecord;
+use raftctl_cluster::replacing::evidence::{OldNodes, Start};
 use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_cluster::spec::{self, RestorePolicy, Source, Spec};
 use raftctl_cluster::steps::Description;
@@ -17,7 +18,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_kv::codec::Settings;
 use raftctl_recovery::archives::is_archive;
-use raftctl_recovery::lookout::Lookout;
+use raftctl_recovery::replacer::Replacer;
 use raftctl_storage::snapshot_file::write_backup;
 use raftctl_transport::identity::Declarations;
 
@@ -25,7 +26,7 @@ use super::remembered::{description_for_new, original_description};
 use super::up_args::Args;
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::connection::earlier_state::{Wanted, backup_for_new};
+use crate::connection::earlier_state::backup_for_new;
 use crate::hosts::access::saved_context;
 use crate::local::clusters::file_of;
 use crate::targets::saved_contexts;
@@ -48,8 +49,7 @@ pub(super) struct Request {
     pub(super) backup: Option<Backup>,
     /// That backup as a file for hosts, with its temporary directory, if it comes from an archive.
     pub(super) unpacked: Option<(PathBuf, TemporaryDirectory)>,
-    /// For the cluster of that backup.
-    pub(super) lookout: Lookout,
+    pub(super) replacer: Replacer,
     pub(super) arguments: Args,
 }
 
@@ -62,8 +62,15 @@ impl Request {
                 .cause("they select the point in time that a new cluster is restored to")
                 .fix(("to restore keys in a running cluster, use ", raftctl("restore").with("--help"))));
         }
-        Request { cluster, description, backup: None, unpacked: None, lookout: Lookout::default(), arguments }
-            .with_backup(context, false)
+        let spec = description.as_ref().map(|description| &description.spec);
+        let mut replacer = Replacer::of_file(&cluster.name, spec, arguments.fresh);
+        replacer.intent.wants_copy = arguments.copy;
+        replacer.intent.has_external_ca = arguments.external_ca;
+        let read = |place| {
+            backup_for_new(context, place, &arguments.earlier, spec, arguments.program.as_deref(), &mut replacer)
+        };
+        let backup = arguments.restore.as_deref().map(read).transpose()?;
+        Request { cluster, description, backup: None, unpacked: None, replacer, arguments }.with_backup(backup)
     }
 
     /// Whether an empty cluster would begin with the archive of its name, if there is one.
@@ -81,31 +88,25 @@ impl Request {
         self.arguments.fresh = is_fresh;
         self.arguments.restore = description.spec.backup().to.map(PathBuf::from);
         context.printer.note(format_args!("{} has an archive, and `backup.restore` is `auto`", self.cluster.name));
-        self.with_backup(context, true)
+        self.replacer.intent.start = Start::Automatic;
+        self.replacer.decide(context, OldNodes::untouched(Vec::new()), None)?;
+        let of_file = description.spec.common.program.as_ref().map(|program| program.command.as_str());
+        let backup = self.replacer.download(context, self.arguments.program.as_deref().or(of_file))?;
+        self.with_backup(backup)
     }
 
-    fn with_backup(mut self, context: &Context, is_automatic: bool) -> Result<Request, Failure> {
-        let Some(place) = self.arguments.restore.as_deref() else { return Ok(self) };
-        let spec = self.description.as_ref().map(|description| &description.spec);
-        let wanted = Wanted {
-            name: &self.cluster.name,
-            file: spec,
-            program: self.arguments.program.as_deref(),
-            is_copy: self.arguments.copy,
-            has_external_ca: self.arguments.external_ca,
-            is_automatic,
-        };
-        let (mut backup, lookout) = backup_for_new(context, place, &self.arguments.earlier, wanted)?;
+    fn with_backup(mut self, backup: Option<Backup>) -> Result<Request, Failure> {
+        let Some((place, mut backup)) = self.arguments.restore.as_deref().zip(backup) else { return Ok(self) };
         if let Some(description) = self.description.as_mut().filter(|_| is_archive(place)) {
             self.unpacked = description.spec.has_hosts().then(|| save_for_hosts(&mut backup)).transpose()?;
             description.spec.inherited = Some(inherited_settings(&description.spec, &backup)?);
         }
-        Ok(Request { backup: Some(backup), lookout, ..self })
+        Ok(Request { backup: Some(backup), ..self })
     }
 
     pub(super) fn goal(&self) -> Goal {
         let Some(description) = self.description.clone() else { return Goal::Running(Vec::new()) };
-        let backup = self.backup.as_ref().map(|Backup { cluster_id, loaded, takeover }| {
+        let backup = self.backup.as_ref().map(|Backup { cluster_id, loaded, .. }| {
             // The new cluster needs a witness at another address anyway.
             let witness =
                 loaded.meta.config.witness().filter(|_| description.spec.witness.is_none()).map(str::to_owned);
@@ -120,7 +121,7 @@ impl Request {
                 witness: NamedWitness::in_config(*cluster_id, &loaded.meta.config),
                 digest: format!("{:016x}", loaded.meta.digest),
                 settings: Shared { settings: loaded.settings.clone(), witness, declarations }.facts(),
-                predecessors: takeover.predecessors(),
+                predecessors: self.replacer.predecessors(),
             }
         });
         Goal::File(Box::new(FileGoal {

@@ -12,20 +12,21 @@ use raftctl_cluster::local_sites::{self, record_failure};
 use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::order::NodeUpdate;
-use raftctl_cluster::plan::action::TakeoverCheck;
+use raftctl_cluster::plan::action::ReplacementCheck;
 use raftctl_cluster::plan::action::{Action, Check, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
 use raftctl_cluster::plan::comparison::needs_stored_config;
 use raftctl_cluster::plan::finding::{Question, Refusal};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::plan::{Goal, Needs, Observed};
+use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::steps::{Risk, Step};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{applied, keep_running, make, newcomers, process};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_recovery::archives::folders_in;
-use raftctl_recovery::archives::{ArchiveEnd, check_store};
+use raftctl_recovery::archives::check_store;
+use raftctl_recovery::replacer::{Replacer, read_handover};
 
 use super::check::{check, check_backup_survives, not_for_this_cluster};
 use super::create::{create, describe_backup};
@@ -34,14 +35,14 @@ use super::request::Request;
 use super::supervision::Supervision;
 use crate::Context;
 use crate::connection::{leadership, old_witness};
-use crate::local::clusters::archive::{mark_archive, refuse_empty};
+use crate::local::clusters::archive::mark_archive;
 use crate::local::clusters::findings::{Findings, difference, general_refusal, general_warning};
 use crate::local::clusters::{self, ClusterOperator, context_of, deletion, losses, read_record, work_failure};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::new_cluster::creation_failure;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::confirm::confirm_all;
-use crate::terminal::plan::{Finding, Line};
+use crate::terminal::plan::Line;
 use crate::terminal::progress::Progress;
 
 pub(super) struct ThisMachine<'a> {
@@ -240,7 +241,10 @@ impl<'a> ThisMachine<'a> {
 
     fn create(&self, new: &NewNode) -> Result<(), WorkError> {
         let Origin::Join { node, .. } = &new.origin else {
-            return Ok(create(self.context, self.request.expect("only `cluster up` creates a cluster"))?);
+            let request = self.request.expect("only `cluster up` creates a cluster");
+            let verdict = request.replacer.decide_again(self.context, None)?;
+            self.findings.add_verdict(self.context, &verdict);
+            return Ok(create(self.context, request, &verdict.takeover)?);
         };
         let operator = self.local_operator();
         newcomers::create(&operator, node, self.goal.purges(), &|applicant| operator.admit(applicant))
@@ -253,14 +257,11 @@ impl<'a> ThisMachine<'a> {
         nodes.iter().try_for_each(|node| clusters::retire(self.context, node, purge))
     }
 
-    fn check_takeover(&self, wanted: &TakeoverCheck) -> Result<(), Failure> {
-        let Some(Request { backup: Some(backup), lookout, .. }) = self.request else {
-            return Err(self.refusal(&Refusal::WrongPlacement));
-        };
-        if lookout.applies_to(&backup.takeover) {
-            lookout.refuse_living(self.context, &wanted.ended)?;
-        }
-        self.findings.add_takeover(self.context, &self.cluster.name, &backup.takeover, Some(backup));
+    fn check_replacement(&self, replacer: &Replacer, wanted: ReplacementCheck, round: &Round) -> Result<(), Failure> {
+        let remains = &round.observed.remains;
+        let handovers = replacer.read_handovers(&remains.logs, |log| read_handover(&log.directory));
+        let verdict = replacer.decide(self.context, OldNodes::of_plan(wanted, remains, handovers), None)?;
+        self.findings.add_verdict(self.context, &verdict);
         Ok(())
     }
 
@@ -306,7 +307,8 @@ impl Backend for ThisMachine<'_> {
     fn observe(&self, needs: Needs) -> Result<Observed, Failure> {
         let (mut observed, lost) = local_sites::observe(self.cluster, &self.goal, needs)?;
         if needs.logs {
-            if self.request.is_some_and(|request| request.backup.is_some()) {
+            let has_archive = self.goal.description().is_some_and(|one| one.spec.common.backup.to.is_some());
+            if has_archive || self.request.is_some_and(|request| request.backup.is_some()) {
                 add_remains(self.context, self.cluster, &mut observed);
             }
         } else if let Some(patience) = needs.leader.filter(|_| observed.has_cluster()) {
@@ -329,15 +331,10 @@ impl Backend for ThisMachine<'_> {
                 let folder = record.map(|record| format!("{}-{}", record.cluster, record.cluster_id));
                 check_store(&description.spec.backup(), folder)
             }
-            Check::ArchiveNotNewer { cluster_id, last, .. } => {
-                let end = ArchiveEnd::read(&description.spec.backup(), &self.cluster.name, *cluster_id, *last);
-                if let Some((kind, message)) = end.warning() {
-                    self.findings.add(self.context, Finding::warning(kind, message));
-                }
-                Ok(())
+            Check::Replacement(wanted) => {
+                let of_diff = Replacer::of_file(&self.cluster.name, Some(&description.spec), false);
+                self.check_replacement(self.request.map_or(&of_diff, |request| &request.replacer), *wanted, round)
             }
-            Check::NoArchive => refuse_empty(&folders_in(&description.spec.backup(), None)?, &description.spec),
-            Check::Takeover(wanted) => self.check_takeover(wanted),
             Check::BackupFile { .. } => Err(self.refusal(&Refusal::WrongPlacement)),
         }
     }

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use raftctl_archive::rules::lineage::history;
+use raftctl_archive::rules::lineage::{Choice, choose};
 use raftctl_cluster::waiting::Waiting;
 use raftctl_recovery::archives::folders_in;
 
@@ -82,7 +82,7 @@ fn has_archive_to_restore(home: &Path, request: &Request) -> Result<bool, Failur
     let Some(description) = request.description.as_ref().filter(|_| is_new && request.restores_by_itself()) else {
         return Ok(false);
     };
-    Ok(!history(&folders_in(&description.spec.backup(), None)?, &request.cluster.name).is_empty())
+    Ok(choose(&folders_in(&description.spec.backup(), None)?, &request.cluster.name) != Choice::None)
 }
 
 fn lock_cluster(home: &Path, cluster: &LocalCluster) -> Result<Lock, Failure> {

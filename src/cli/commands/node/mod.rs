@@ -4,19 +4,22 @@ use std::path::PathBuf;
 
 use raftctl_cluster::make::AUTHORITY_DIRECTORY;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::spec::{MemberRole, NodeSpec, Spec};
+use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::Supervision;
 use raftctl_raft::ENTRY_VERSION_NEWEST;
-use raftctl_recovery::archives::{folders_in, refuse_history};
+use raftctl_recovery::replacer::Replacer;
 use raftctl_storage::layout::NodeFile;
 
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
+use crate::local::clusters::findings::print_verdict;
 use crate::local::node_process::{Said, run as run_node, save, save_other_hosts, start};
-use crate::targets::new_cluster::{SingleNode, make_single_node};
+use crate::targets::new_cluster::{SingleNode, make_single_node, takeover_on_stdin};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
 use crate::terminal::output::object;
@@ -118,6 +121,10 @@ pub struct Args {
     #[arg(long, value_name = "PID", hide = true)]
     pub die_with_parent: Option<u32>,
 
+    /// Read from stdin which clusters the new one replaces; for the agent on a host
+    #[arg(long, hide = true, requires = "bootstrap")]
+    pub takeover_on_stdin: bool,
+
     /// Detach from the caller's session
     #[arg(long, hide = true)]
     pub detached: bool,
@@ -169,13 +176,23 @@ fn cluster_of<'a>(context: &'a Context, file: Option<&'a Spec>) -> &'a str {
     context.global.cluster.as_deref().or(file.map(|file| file.cluster.as_str())).unwrap_or(CLUSTER_DEFAULT)
 }
 
-fn refuse_empty(file: &Spec, cluster: &str) -> Result<(), Failure> {
-    let section = file.backup();
-    refuse_history(&folders_in(&section, None)?, &section, cluster).map_err(|failure| {
+fn decide_empty(context: &Context, arguments: &Args, file: Option<&Spec>) -> Result<Takeover, Failure> {
+    if arguments.takeover_on_stdin {
+        return takeover_on_stdin();
+    }
+    let cluster = cluster_of(context, file);
+    let decided = Replacer::of_file(cluster, file, false).decide(context, OldNodes::untouched(Vec::new()), None);
+    let verdict = decided.map_err(|failure| {
+        // The usual advice has options of `cluster up`.
+        if failure.code != Code::ArchiveExists || failure.cause.is_none() {
+            return failure;
+        }
         let restore =
             raftctl("snapshot restore").with(format_args!("ADDRESS --key-file FILE --new-cluster {cluster} …"));
         failure.fix(("restore it: ", restore, "\nto start empty, set `backup.restore: never`"))
-    })
+    })?;
+    print_verdict(context, &verdict);
+    Ok(verdict.takeover)
 }
 
 /// Creates a cluster whose first node is this one, and prints the next steps.
@@ -188,7 +205,7 @@ fn bootstrap(context: &Context, arguments: &Args) -> Result<(), Failure> {
     }
     let name_in_file = file.as_ref().map(|file| file.cluster.as_str());
     let cluster = cluster_of(context, file.as_ref());
-    file.iter().filter(|file| file.looks_for_archive()).try_for_each(|file| refuse_empty(file, cluster))?;
+    let takeover = &decide_empty(context, arguments, file.as_ref())?;
     let (directory, external_ca) = (arguments.data_dir.as_path(), arguments.external_ca);
     let shared = file.as_ref().map(|file| file.settings.clone()).unwrap_or_default();
     let declarations = file.as_ref().and_then(|file| file.declarations.clone());
@@ -202,6 +219,7 @@ fn bootstrap(context: &Context, arguments: &Args) -> Result<(), Failure> {
         directory,
         external_ca,
         backup: None,
+        takeover,
         entry_version,
     };
     let made = make_single_node(context, &first)?;

@@ -10,7 +10,10 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::place;
+use raftctl_cluster::replacing::Source;
+use raftctl_cluster::replacing::evidence::{Caller, OldNodes, Start};
 use raftctl_cluster::spec::{RestorePolicy, Spec};
+use raftctl_cluster::takeover::Takeover;
 use raftctl_cluster::waiting::DAMAGE_FIX;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -21,8 +24,8 @@ use raftctl_pods::duties::Duties;
 use raftctl_pods::forming::{self, DataSource, Plan, REMINDER_INTERVAL, WaitingNote};
 use raftctl_pods::group::Group;
 use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop, release_test};
-use raftctl_recovery::archives::{folders_in, refuse_history};
 use raftctl_recovery::of_pod;
+use raftctl_recovery::replacer::Replacer;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::Handover;
 use rustix::process::Signal;
@@ -31,10 +34,9 @@ use super::{Args, group};
 use crate::Context;
 use crate::base::arguments::{Environment, GlobalArguments};
 use crate::base::files::refuse_used;
-use crate::connection::earlier_state::{LogsArgs, Wanted, backup_for_new};
 use crate::connection::new_member::{self, Place};
 use crate::connection::{admin, admin_events, remote};
-use crate::local::clusters::findings::Findings;
+use crate::local::clusters::findings::print_verdict;
 use crate::local::clusters::losses::{warn_of_open_witness, warn_of_witnesses};
 use crate::local::file_access::access_advice;
 use crate::local::node_process::{self, remember_in, save_other_hosts};
@@ -144,12 +146,23 @@ struct NewNode<'a> {
     speaks: u16,
     /// The path and the content of the cluster file.
     file_at_start: Option<(&'a Path, Vec<u8>)>,
-    /// The state of the archive, if the cluster is to begin with it.
-    restored: RefCell<Option<Backup>>,
+    /// The state of the archive if the cluster is to begin with it, and what the cluster replaces.
+    restored: RefCell<(Option<Backup>, Takeover)>,
 }
 
 impl NewNode<'_> {
-    fn create_with(&self, backup: Option<&Backup>) -> Result<(), Failure> {
+    fn caller(&self) -> Caller {
+        Caller::Pod {
+            deployment: self.group.set.as_ref().map(|set| format!("{}/{}", set.namespace, set.name)),
+            approvals: Vec::new(),
+        }
+    }
+
+    fn program(&self) -> Option<&str> {
+        Some(&self.group.file.as_ref()?.common.program.as_ref()?.command)
+    }
+
+    fn create_with(&self, backup: Option<&Backup>, takeover: &Takeover) -> Result<(), Failure> {
         let Group { cluster, name, directory, file, .. } = self.group;
         let settings = &node_settings::of_node_in(self.context, self.flags, file.as_ref(), Some(name), None)?;
         // The values that the file sets are applied once the node runs.
@@ -166,6 +179,7 @@ impl NewNode<'_> {
             directory,
             external_ca: false,
             backup,
+            takeover,
             entry_version,
         };
         make_single_node(self.context, &first).map(drop)
@@ -175,35 +189,24 @@ impl NewNode<'_> {
 impl DataSource for NewNode<'_> {
     fn prepare(&self) -> Result<(), Failure> {
         let Group { cluster, directory, file, .. } = self.group;
-        let Some(file) = file.as_ref().filter(|file| file.looks_for_archive()) else { return Ok(()) };
-        let section = file.backup();
-        let folders = folders_in(&section, Some(&layout::identity_dir(directory)))?;
-        let Err(refusal) = refuse_history(&folders, &section, cluster) else { return Ok(()) };
-        if file.restore != RestorePolicy::Auto {
-            return Err(refusal
-                .fix("to restore it, set `backup.restore: auto` in the cluster file; to start empty, set `never`"));
+        let mut replacer = Replacer::of_file(cluster, file.as_ref(), false);
+        if file.as_ref().is_some_and(|file| file.restore == RestorePolicy::Auto) {
+            replacer.intent.start = Start::Automatic;
         }
-        let wanted = Wanted {
-            name: cluster,
-            file: Some(file),
-            program: None,
-            is_copy: false,
-            has_external_ca: false,
-            is_automatic: true,
-        };
-        let place = section.to.as_deref().unwrap_or_default();
-        let (backup, lookout) = backup_for_new(self.context, Path::new(place), &LogsArgs::default(), wanted)?;
-        let fix = "stop the nodes of that cluster, or give this one another name or another `backup.to`";
-        lookout.refuse_living(self.context, &[]).map_err(|failure| failure.fix(fix))?;
-        Findings::default().add_takeover(self.context, cluster, &backup.takeover, Some(&backup));
-        self.restored.replace(Some(backup));
+        replacer.intent.caller = self.caller();
+        replacer.delivered = Some(layout::identity_dir(directory));
+        replacer.decide(self.context, OldNodes::untouched(Vec::new()), None)?;
+        let backup = replacer.download(self.context, self.program())?;
+        let verdict = replacer.decide_again(self.context, None)?;
+        print_verdict(self.context, &verdict);
+        self.restored.replace((backup, verdict.takeover));
         Ok(())
     }
 
     fn create(&self) -> Result<(), Failure> {
         let Group { cluster, name, .. } = self.group;
-        let backup = self.restored.take();
-        self.create_with(backup.as_ref())?;
+        let (backup, takeover) = self.restored.take();
+        self.create_with(backup.as_ref(), &takeover)?;
         let verb = if backup.is_some() { "restored" } else { "created" };
         self.context.printer.note(format_args!("no peer has a cluster, so {name} has {verb} {cluster}"));
         Ok(())
@@ -214,22 +217,21 @@ impl DataSource for NewNode<'_> {
         let context = self.context;
         let request = of_pod::Request {
             directory,
-            node: &NodeFile::read(directory).map_err(|error| unusable(directory, &error))?,
-            last: plan.survivor.last,
-            is_damaged: plan.survivor.is_damaged,
+            caller: &self.caller(),
             archive: &file.as_ref().map(Spec::backup).unwrap_or_default(),
-            program: file.as_ref().and_then(|file| Some(file.common.program.as_ref()?.command.as_str())),
+            program: self.program(),
             has_silent_pods: plan.has_silent_pods,
             handovers,
         };
-        let of_pod::Beginning { backup, is_from_archive, consequences } = request.read(context)?;
-        Findings::default().add_takeover(context, cluster, &backup.takeover, Some(&backup));
+        let of_pod::Beginning { backup, verdict, consequences } = request.read(context)?;
+        print_verdict(context, &verdict);
         warn_of_witnesses(context, &consequences.questions).iter().for_each(|step| context.printer.note(step));
         // Once the new node exists, a restart would not come back here.
         request
             .close_witnesses(context, &consequences, |address, cause| warn_of_open_witness(context, address, cause))?;
-        self.create_with(Some(&backup))?;
-        let source = if is_from_archive { "the continuous backup" } else { "its own data" };
+        self.create_with(Some(&backup), &verdict.takeover)?;
+        let source =
+            if matches!(verdict.source, Source::Archive(_)) { "the continuous backup" } else { "its own data" };
         let keys = counted(backup.loaded.image.map().len(), "key");
         let last = backup.loaded.meta.last.index;
         context

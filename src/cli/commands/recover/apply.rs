@@ -3,18 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::replacing::Source;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::survivor::Survivor;
-use raftctl_recovery::manual::apply::{ExistingCluster, Recovery, Request, read_chosen};
+use raftctl_recovery::manual::apply::{ExistingCluster, NewNode, Recovery, Request, read_chosen};
 use raftctl_recovery::manual::name_after;
 
 use super::read_plan;
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::local::clusters::findings::Findings;
+use crate::local::clusters::findings::print_verdict;
 use crate::local::clusters::losses::{warn_of_open_witness, warn_of_witnesses};
 use crate::targets::new_cluster::{creation_failure, exists};
 use crate::targets::{saved_contexts, selection};
@@ -63,6 +64,10 @@ pub struct Args {
     #[arg(long)]
     pub copy: bool,
 
+    /// What to continue from if the continuous backup has writes that the survivors lack [default: refuse]
+    #[arg(long, value_name = "SOURCE")]
+    pub prefer: Option<super::Preferred>,
+
     /// Show the plan without changing anything
     #[arg(long)]
     pub dry_run: bool,
@@ -87,6 +92,7 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         new_data_dir: arguments.new_data_dir.as_deref(),
         program: arguments.program.as_deref(),
         wants_copy: arguments.copy,
+        prefers: arguments.prefer.map(Into::into),
     };
     let recovery = Recovery::new(context, request, survivor)?;
     let on_open_witness = |address: &str, cause: &str| warn_of_open_witness(context, address, cause);
@@ -105,28 +111,28 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         None => {}
     }
     let new_node = recovery.check(arguments.dry_run)?;
-    let backup = recovery.backup();
-    Findings::default().add_takeover(context, &cluster, &backup.takeover, Some(&backup));
+    print_verdict(context, &new_node.verdict);
     let closing = warn_of_witnesses(context, recovery.questions());
     let dropped = recovery.warn_of_losses();
-    let mut steps = steps((&directory, &new_node.directory), &recovery.survivor, &recovery.old_directories);
+    let mut steps = steps((&directory, &new_node), &recovery.survivor, &recovery.old_directories);
     steps.extend(closing.iter().cloned());
     let mut are_closed = false;
     if !arguments.dry_run {
-        confirm(context, arguments.yes, &question(&plan, !closing.is_empty(), dropped))?;
+        confirm(context, arguments.yes, &question(&plan, new_node.verdict.source, !closing.is_empty(), dropped))?;
         are_closed = recovery.carry_out(&new_node, |error| creation_failure(&cluster, &error), on_open_witness)?;
     }
     let witness_closed = recovery.questions().first().map(|_| are_closed);
-    report(context, arguments, &cluster, &new_node.directory, &recovery.survivor, (&steps, witness_closed))
+    report(context, arguments, &cluster, &new_node, &recovery.survivor, (&steps, witness_closed))
 }
 
 /// `dropped`: the entries that are left out because of damage, in words.
-fn question(plan: &Plan, closes_witness: bool, dropped: Option<String>) -> String {
+fn question(plan: &Plan, source: Source, closes_witness: bool, dropped: Option<String>) -> String {
     let others = plan.survivors.iter().map(|scan| scan.node.as_str()).filter(|node| *node != plan.chosen);
     let given_up = plan.lost.iter().map(String::as_str).chain(others).collect::<Vec<_>>().join(" ");
     let closes = if closes_witness { "close the witness, " } else { "" };
     let drops = dropped.map_or_else(String::new, |entries| format!("drop {entries}, "));
-    format!("{closes}{drops}continue from {} and give up {given_up}, with all data that exists only there", plan.chosen)
+    let source = if matches!(source, Source::Archive(_)) { "the archive" } else { &plan.chosen };
+    format!("{closes}{drops}continue from {source} and give up {given_up}, with all data that exists only there")
 }
 
 /// The failure for a plan whose new cluster is complete. Its user may not have seen that, because the connection to the
@@ -137,16 +143,16 @@ fn applied_before(cluster: &str, plan: &Plan) -> Failure {
         .fix(("start it: ", raftctl("cluster start").with(format_args!("{} --cluster {cluster}", plan.chosen))))
 }
 
-fn steps((directory, new_node): (&Path, &Path), survivor: &Survivor, old_directories: &[PathBuf]) -> Vec<String> {
+fn steps((directory, new_node): (&Path, &NewNode), survivor: &Survivor, old_directories: &[PathBuf]) -> Vec<String> {
     let mut steps: Vec<String> =
         old_directories.iter().map(|dir| format!("mark the node in {} as superseded", dir.display())).collect();
     steps.push(format!("create {} with a new identity and CA", directory.display()));
     steps.push(format!(
         "create {} in {} as the only voter, with {} as of entry {}",
         survivor.scan.node,
-        new_node.display(),
-        counted(survivor.loaded.image.map().len(), "key"),
-        survivor.loaded.meta.last
+        new_node.directory.display(),
+        counted(new_node.backup.loaded.image.map().len(), "key"),
+        new_node.backup.loaded.meta.last
     ));
     steps
 }
@@ -155,20 +161,20 @@ fn report(
     context: &Context,
     arguments: &Args,
     cluster: &str,
-    new_node: &Path,
+    new_node: &NewNode,
     survivor: &Survivor,
     (steps, witness_closed): (&[String], Option<bool>),
 ) -> Result<Exit, Failure> {
-    let (printer, node, last) = (&context.printer, survivor.scan.node.as_str(), survivor.loaded.meta.last);
+    let (printer, node, last) = (&context.printer, survivor.scan.node.as_str(), new_node.backup.loaded.meta.last);
     if !printer.is_table() {
         let applied = object! {
             cluster,
             node,
-            directory: new_node.display().to_string(),
-            recovered_from: &survivor.scan.cluster_id,
+            directory: new_node.directory.display().to_string(),
+            recovered_from: new_node.backup.origin(),
             last: last.index.0,
             last_term: last.term.0,
-            keys: survivor.loaded.image.map().len() as u64,
+            keys: new_node.backup.loaded.image.map().len() as u64,
             steps,
             witness_closed,
             done: !arguments.dry_run,
@@ -179,7 +185,10 @@ fn report(
     steps.iter().try_for_each(|step| printer.line(step))?;
     if !arguments.dry_run {
         printer.note(format_args!("start it: raftctl cluster start {node} --cluster {cluster}"));
-        printer.note(format_args!("or as a service: raftctl generate systemd --data-dir {}", quoted_path(new_node)));
+        printer.note(format_args!(
+            "or as a service: raftctl generate systemd --data-dir {}",
+            quoted_path(&new_node.directory)
+        ));
     }
     Ok(Exit::Done)
 }

@@ -5,10 +5,13 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Node, Site};
+use raftctl_cluster::replacing;
+use raftctl_cluster::replacing::evidence::Start;
 use raftctl_cluster::spec::{self, Source};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_recovery::replacer::Replacer;
 
 use crate::Context;
 use crate::hosts::machines::{HostMachines, Options};
@@ -34,6 +37,10 @@ pub struct Args {
     #[arg(long, requires = "file")]
     pub copy: bool,
 
+    /// What to continue from if the continuous backup has writes that the survivors lack [default: refuse]
+    #[arg(long, value_name = "SOURCE", requires = "file")]
+    pub prefer: Option<super::Preferred>,
+
     /// Show the plan without changing anything
     #[arg(long, requires = "file")]
     pub dry_run: bool,
@@ -55,13 +62,16 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
     }
     let goal =
         Goal::Recovered(Box::new(Description { spec: spec.clone(), file: source.stored_path(), is_fresh: false }));
+    let start = Start::Recovery { cluster: spec.cluster.clone(), prefers: arguments.prefer.map(Into::into) };
+    let mut replacer = Replacer::new(&spec.cluster, start, spec.backup());
+    replacer.intent.wants_copy = arguments.copy;
     let options = Options {
         file: Some(&spec),
         binaries: &arguments.binary,
         only_looks: arguments.dry_run,
         yes: arguments.yes,
         backup: arguments.backup.as_deref(),
-        wants_copy: arguments.copy,
+        replacer: Some(&replacer),
         ..Options::default()
     };
     let machines = HostMachines::connect(context, &spec.cluster, goal, options)?;
@@ -85,13 +95,14 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
         if let Action::Site(SiteAction::SaveSurvivor { route, .. }) = action { Some(&route.node) } else { None }
     });
     let result = object! {
-        cluster: &hosts.cluster,
-        cluster_id: hosts.cluster_id().map(|id| id.to_string()),
-        source,
-        backup: source.and(machines.backup.take()).map(|path| path.display().to_string()),
-        leader: machines.leader.take(),
-        nodes: hosts.nodes().map(node).collect::<Vec<_>>(),
-        warnings: machines.findings.all(),
-    };
+            cluster: &hosts.cluster,
+            cluster_id: hosts.cluster_id().map(|id| id.to_string()),
+            source,
+    from_archive: matches!(replacer.source(), Some(replacing::Source::Archive(_))),
+            backup: source.and(machines.backup.take()).map(|path| path.display().to_string()),
+            leader: machines.leader.take(),
+            nodes: hosts.nodes().map(node).collect::<Vec<_>>(),
+            warnings: machines.findings.all(),
+        };
     context.printer.document("raftctl.recover/v1", &result).map(|()| Exit::Done)
 }

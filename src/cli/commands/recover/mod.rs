@@ -9,6 +9,7 @@ mod plan;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::replacing::evidence::Preference;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::recovery_plan::Plan;
@@ -53,6 +54,22 @@ impl From<Survivor> for ScanWithIds {
     }
 }
 
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+#[non_exhaustive]
+pub enum Preferred {
+    Archive,
+    Survivor,
+}
+
+impl From<Preferred> for Preference {
+    fn from(preferred: Preferred) -> Preference {
+        match preferred {
+            Preferred::Archive => Preference::Archive,
+            Preferred::Survivor => Preference::Survivor,
+        }
+    }
+}
+
 /// Recover a cluster after the permanent loss of a majority
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Back up and recover"), add = facts::chooses_no_cluster())]
@@ -63,6 +80,7 @@ Examples:
   # on a server, with your own hosts and paths:
   raftctl recover prod.yaml --dry-run
   raftctl recover prod.yaml
+  raftctl recover prod.yaml --prefer archive
   raftctl recover scan /srv/raft/n1 --out n1.json
   raftctl recover plan n1.json n2.json --lost n3,n4,n5 --out plan.json
   raftctl recover report plan.json

@@ -8,7 +8,7 @@ use raftctl_cluster::takeover::list_of_clients;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
-use raftctl_recovery::earlier_state::{ProgramUse, handover_of, in_archive, in_directories};
+use raftctl_recovery::earlier_state::{ProgramUse, handovers_in, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::BackupLabel;
 use raftctl_storage::snapshot_file::write_backup;
 
@@ -42,9 +42,8 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let from = found.from.clone();
     let warnings = print_doubts(context, &found);
     // An identity that cannot be read must not keep the data from being saved.
-    if let Ok(Some(handover)) = handover_of(&arguments.from, found.state.cluster_id)
-        && !handover.known.is_empty()
-    {
+    let handovers = handovers_in(&arguments.from).unwrap_or_default().into_iter();
+    if let Some(handover) = handovers.filter(|one| !one.known.is_empty()).max_by_key(|one| one.config_index) {
         context.printer.note(format_args!("the cluster has these clients:{}", list_of_clients(&handover)));
     }
     let label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);

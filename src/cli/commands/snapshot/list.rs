@@ -96,7 +96,7 @@ pub(super) fn run(context: &Context, arguments: &ListArgs) -> Result<Exit, Failu
 /// The oldest comes first.
 fn read_all(store: &StoreAccess, cluster: Option<&str>) -> Result<Vec<Listed>, Failure> {
     let folders = store.access.folders().map_err(unusable)?;
-    let choice = lineage::newest(&folders, cluster);
+    let choice = lineage::for_restore(&folders, cluster);
     let wanted = folders.iter().filter(|folder| store.named.as_ref().is_none_or(|named| named.id == folder.id));
     let listed = |folder| Listed { newest: choice == Choice::One(folder), ..Listed::read(store, folder) };
     let mut archives: Vec<Listed> = wanted.map(listed).collect();

@@ -11,20 +11,21 @@ use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::joined::make_room;
 use raftctl_cluster::make::Backup;
-use raftctl_cluster::takeover::{Wishes, combine};
+use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::waiting::Waiting;
 use raftctl_cluster::{private_file, process};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::ClusterId;
+use raftctl_recovery::replacer::Replacer;
 use raftctl_recovery::waiting_node::FirstNode;
 
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
-use crate::connection::earlier_state::{LogsArgs, Wanted, backup_for_new};
+use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
-use crate::local::clusters::findings::Findings;
-use crate::targets::new_cluster::{SingleNode, make_single_node};
+use crate::local::clusters::findings::print_verdict;
+use crate::targets::new_cluster::{SingleNode, make_single_node, takeover_on_stdin};
 use crate::targets::node_settings::{self, NodeFlags};
 use crate::targets::selection;
 use crate::terminal::output::object;
@@ -118,6 +119,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         directory,
         external_ca,
         backup: backup_ref,
+        takeover: &backup.takeover,
         entry_version: raftctl_raft::ENTRY_VERSION_NEWEST,
     };
     if waiting.is_some() {
@@ -160,27 +162,19 @@ fn read_backup(
     place: &Path,
     waiting: Option<&Waiting>,
 ) -> Result<Backup, Failure> {
-    let (name, program) = (arguments.new_cluster.as_str(), arguments.program.as_deref());
-    let wanted =
-        Wanted { name, file: None, program, is_copy: arguments.copy, has_external_ca: false, is_automatic: false };
-    let (mut backup, lookout) = backup_for_new(context, place, &arguments.earlier, wanted)?;
+    let file = waiting.and_then(|_| raftctl_recovery::archives::mounted_file());
+    let mut replacer = Replacer::of_file(&arguments.new_cluster, file.as_ref(), false);
+    replacer.intent.wants_copy = arguments.copy;
+    replacer.delivered = Some(raftctl_storage::layout::identity_dir(&arguments.data_dir));
+    let backup = backup_for_new(context, place, &arguments.earlier, None, arguments.program.as_deref(), &mut replacer)?;
     if arguments.takeover_on_stdin {
-        let takeover = serde_json::from_reader(std::io::stdin().lock());
-        let takeover = takeover.map_err(|error| Failure::new(Code::Usage, "cannot read stdin").because(&error))?;
-        return Ok(Backup { takeover, ..backup });
+        return Ok(Backup { takeover: takeover_on_stdin()?, ..backup });
     }
     // In a container, the survivors have given the waiting node what a backup file lacks.
-    let handovers = waiting.iter().flat_map(|waiting| &waiting.handovers);
-    let handover = combine(handovers.filter(|handover| handover.cluster_id == backup.cluster_id).cloned().collect());
-    if let Some(handover) = handover {
-        backup.takeover =
-            backup.takeover.with_survivors(handover, Wishes { copy: arguments.copy, ..Wishes::default() });
-    }
-    if backup.takeover.is_successor() {
-        lookout.refuse_living(context, &[])?;
-    }
-    Findings::default().add_takeover(context, name, &backup.takeover, Some(&backup));
-    Ok(backup)
+    replacer.add_handovers(waiting.iter().flat_map(|waiting| waiting.handovers.clone()));
+    let verdict = replacer.decide(context, OldNodes::untouched(Vec::new()), None)?;
+    print_verdict(context, &verdict);
+    Ok(Backup { takeover: verdict.takeover, ..backup })
 }
 
 /// Copies stdin to a file, because a backup is read more than once.

@@ -1,29 +1,12 @@
-//! Keeps an empty cluster from starting beside the archive of a lost one.
+//! Notes a purge in the archive of a local cluster, so that the next cluster of its name may start empty.
 
 use raftctl_archive::notes::{NOT_MARKED, mark_deleted};
-use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
-use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::Failure;
-use raftctl_diagnostic::advice::same_command;
 use raftctl_inspect::stored_state;
-use raftctl_recovery::archives::refuse_history;
 use raftctl_storage::layout::BackupConfig;
 
 use crate::Context;
-
-/// The refusal of `cluster up`, for a store with these folders.
-pub fn refuse_empty(folders: &[FolderFacts], spec: &Spec) -> Result<(), Failure> {
-    let section = spec.backup();
-    refuse_history(folders, &section, &spec.cluster).map_err(|failure| {
-        let address = section.to.as_deref().unwrap_or_default();
-        failure.fix((
-            "restore it: ",
-            same_command().with("--restore", address),
-            "\nto restore it automatically, set `backup.restore: auto`; to start empty, add --fresh",
-        ))
-    })
-}
 
 /// Stops a cluster that has an archive, and notes there that it is deleted on purpose. Warns if the store fails.
 pub fn mark_archive(context: &Context, cluster: &LocalCluster) -> Result<(), Failure> {

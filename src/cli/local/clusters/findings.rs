@@ -5,11 +5,10 @@ use std::cell::RefCell;
 use raftctl_admin::settings::clients_need_upgrade;
 use raftctl_cluster::declared;
 use raftctl_cluster::differences::{Cost, Difference};
-use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
-use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_recovery::replacer::Verdict;
 
 use crate::Context;
 use crate::terminal::plan::Finding;
@@ -58,13 +57,13 @@ impl Findings {
         }
     }
 
-    /// Says whether the new cluster is a successor or a copy. `backup` is none in a recovery on hosts.
-    pub fn add_takeover(&self, context: &Context, cluster: &str, takeover: &Takeover, backup: Option<&Backup>) {
-        if backup.is_some_and(Backup::is_of_etcd) {
-            return;
+    /// Says what a new cluster lacks, and whether it is a successor or a copy.
+    pub fn add_verdict(&self, context: &Context, verdict: &Verdict) {
+        for (kind, message) in &verdict.warnings {
+            self.add(context, Finding::warning(kind, message.clone()));
         }
-        let text = takeover.describe(cluster, backup.map(Backup::handover).as_ref());
-        if takeover.is_successor() {
+        let Some(text) = verdict.clients.clone() else { return };
+        if verdict.takeover.is_successor() {
             self.note_once(context, text);
         } else {
             self.add(context, Finding::warning("clients-locked-out", text));
@@ -74,6 +73,14 @@ impl Findings {
     pub fn all(&self) -> Vec<Finding> {
         self.warnings.borrow().clone()
     }
+}
+
+/// As `Findings::add_verdict`, for a command whose result has no warnings.
+pub fn print_verdict(context: &Context, verdict: &Verdict) {
+    if !context.printer.is_table() && !context.global.verbose {
+        verdict.warnings.iter().for_each(|(_, message)| context.printer.alert(message));
+    }
+    Findings::default().add_verdict(context, verdict);
 }
 
 /// None for the warnings that only plans for hosts have.

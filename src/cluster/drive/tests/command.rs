@@ -37,7 +37,6 @@ pub(super) enum Error {
     Lost,
     Refused,
     NotStarted,
-    ArchiveNewer,
 }
 
 impl From<Error> for Failure {
@@ -47,7 +46,6 @@ impl From<Error> for Failure {
             Error::Lost => Code::OutcomeUnknown,
             Error::Refused => Code::InvalidChange,
             Error::NotStarted => Code::ServiceFailed,
-            Error::ArchiveNewer => Code::NotRecovered,
         };
         Failure::new(code, "")
     }
@@ -674,19 +672,7 @@ impl Backend for Command<'_> {
         {
             return Err(Error::Lost.into());
         }
-        // An archive has every entry of its cluster.
-        if let Check::ArchiveNotNewer { cluster_id: id, last, refuses: true } = check
-            && self
-                .run
-                .world
-                .borrow()
-                .clusters
-                .iter()
-                .zip(0..)
-                .any(|(cluster, at)| cluster_id(at) == *id && cluster.index > *last)
-        {
-            return Err(Error::ArchiveNewer.into());
-        }
+
         Ok(self.alive()?)
     }
 

@@ -129,6 +129,7 @@ fn config_to_message(config: &Config) -> ConfigMessage {
         witness_id: config.witness_id().0,
         declarations: config.extension(Extension::Declarations).unwrap_or_default().to_owned(),
         origin: config.extension(Extension::Origin).unwrap_or_default().to_owned(),
+        succession: config.extension(Extension::Succession).unwrap_or_default().to_owned(),
         label: None,
     }
 }
@@ -168,6 +169,7 @@ fn config_from_message(message: ConfigMessage) -> Result<Config, EntryError> {
     config.set_witness(&message.witness, WitnessId(message.witness_id));
     config.set_extension(Extension::Declarations, &message.declarations);
     config.set_extension(Extension::Origin, &message.origin);
+    config.set_extension(Extension::Succession, &message.succession);
     Ok(config)
 }
 
@@ -310,6 +312,8 @@ message! { ConfigMessage {
     declarations: string = 17,
     /// The origin of a restored or recovered cluster, as JSON; empty for any other.
     origin: string = 18,
+    /// The clusters that this one has replaced, as JSON; empty without any.
+    succession: string = 19,
     /// Only in the header of a backup.
     label: message optional<LabelMessage> = 32,
 } }

@@ -1,0 +1,79 @@
+//! Whom a new cluster admits: the CAs and the clients of the newest state of its line, without anybody who was revoked.
+
+use raftctl_archive::rules::lineage::{Family, newest_of_line};
+use raftctl_raft::ClusterId;
+use raftctl_transport::identity::Handover;
+
+use super::evidence::{Found, Medium, Start};
+use super::{Situation, Source};
+use crate::takeover::CopyReason;
+
+impl Situation<'_> {
+    fn of_nodes(&self) -> impl Iterator<Item = &Handover> {
+        self.evidence.nodes.handovers.iter().filter_map(Found::present)
+    }
+
+    /// All that is known about the clients of a cluster.
+    pub(super) fn handovers_of(&self, id: ClusterId) -> impl Iterator<Item = &Handover> {
+        let of_data = self.restored().map(|restored| &restored.handover);
+        let archived = self.folder(id).and_then(|folder| folder.access.as_ref());
+        of_data.into_iter().chain(archived).chain(self.of_nodes()).filter(move |handover| handover.cluster_id == id)
+    }
+
+    /// None for an empty cluster, and if the data is all that is known.
+    pub(super) fn inherit(&self, source: Source, family: &Family<'_>) -> Option<Handover> {
+        let line = self.restored().map_or(source.cluster_id(), |restored| Some(self.newest_after(restored.line)))?;
+        let mut states: Vec<Handover> = self.handovers_of(line).cloned().collect();
+        // A survivor that is behind the archive may have a later configuration that was never committed.
+        if let Some(archived) = self.folder(line).and_then(|folder| folder.access.as_ref())
+            && matches!(source, Source::Archive(_))
+        {
+            states.iter_mut().filter(|state| *state != archived).for_each(|state| state.config_index = 0);
+        }
+        let newest = states.iter().max_by_key(|state| state.config_index)?;
+        let can_succeed = |state: &Handover| has_spare(state) && !state.has_retired_authority(newest);
+        let mut handover = states.iter().max_by_key(|state| (can_succeed(state), state.config_index))?.clone();
+        if !can_succeed(&handover) {
+            handover.spare = None;
+        }
+        states.iter().for_each(|state| handover.merge(state));
+        let is_related = |other: &&Handover| {
+            source.cluster_id() == Some(other.cluster_id)
+                || family.folders().any(|folder| folder.id == other.cluster_id)
+                || matches!(self.evidence.intent.start, Start::Recovery { .. })
+        };
+        let related = family.folders().flat_map(|folder| &folder.access).chain(self.of_nodes().filter(is_related));
+        related.for_each(|other| handover.add_revocations(other));
+        Some(handover)
+    }
+
+    /// The newest cluster in the line of this one. Without an archive, only the nodes of a later cluster know of it.
+    fn newest_after(&self, id: ClusterId) -> ClusterId {
+        let archived = newest_of_line(self.folders, id);
+        let has_replaced_it = |handover: &&Handover| {
+            let mut marks = handover.succession.iter().flat_map(|succession| &succession.marks);
+            self.folder(archived).is_none() && handover.origin.is_some() && marks.any(|mark| mark.cluster_id == id)
+        };
+        let later = self.of_nodes().filter(has_replaced_it).max_by_key(|handover| handover.config_index);
+        later.map_or(archived, |handover| handover.cluster_id)
+    }
+
+    /// None for a successor.
+    pub(super) fn copy_reason(&self, handover: Option<&Handover>) -> Option<CopyReason> {
+        let intent = self.evidence.intent;
+        let reasons = [
+            (intent.wants_copy, CopyReason::Requested),
+            (self.has_other_name(), CopyReason::OtherName),
+            (self.restored().is_some_and(|restored| restored.medium == Medium::File), CopyReason::BackupFile),
+            (intent.has_external_ca, CopyReason::ExternalCa),
+            (!handover.is_some_and(has_spare), CopyReason::NoSpareCa),
+        ];
+        // An old binary changes what the operator can do next, so it is named in any case.
+        let old_binary = (self.evidence.nodes.has_old_binary, CopyReason::OldBinary);
+        [old_binary].into_iter().chain(reasons).find(|(applies, _)| *applies).map(|(_, reason)| reason)
+    }
+}
+
+fn has_spare(handover: &Handover) -> bool {
+    handover.spare.as_ref().is_some_and(|spare| spare.top_among(&handover.authorities).is_some())
+}

@@ -1,0 +1,81 @@
+//! What can go wrong when a cluster is replaced, and the one table that says how each path reacts.
+
+use raftctl_diagnostic::Failure;
+use raftctl_raft::ClusterId;
+
+use super::evidence::{Caller, Intent, Life, Start};
+use crate::plan::site::Route;
+
+/// A `ClusterId` names a cluster and its folder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Danger {
+    /// Nobody has looked for signs of life of this cluster yet.
+    NotWatched(ClusterId),
+    /// Two clusters would serve the same clients.
+    StillRuns(Life),
+    /// The old cluster goes on beside a new one that refuses its clients.
+    RunsBeside(Life),
+    /// An empty cluster would start beside these candidates.
+    BesideData(Vec<ClusterId>),
+    SeveralCandidates(Vec<ClusterId>),
+    /// An automatic restore would continue the cluster of another deployment.
+    OtherDeployment(ClusterId),
+    /// These folders have changes that the survivors lack, and the operator has not said which to prefer.
+    ArchiveNewer(Vec<ClusterId>),
+    /// The operator's choice leaves out changes in this folder.
+    GivesUpArchive(ClusterId),
+    /// The preferred archive may lack writes of this survivor.
+    GivesUpSurvivor(Route),
+    /// This survivor has another history than the chosen one.
+    Fork(Route),
+    /// The witness has let an unseen node continue alone, or cannot be read.
+    MayContinueAlone,
+    NoSurvivor,
+    StoreUnreadable(Failure),
+    /// This related folder may have later writes.
+    FolderUnreadable(ClusterId),
+    /// This folder has another name. It cannot be read, so it is not known to be unrelated.
+    StrangerUnreadable(ClusterId),
+    IdentityUnreadable(Failure),
+    /// The old cluster was replacing its CA, and the successor accepts the clients of both CAs.
+    RotationOpen,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reaction {
+    Warn,
+    /// It is shown before the confirmation of a recovery. In pods, the approval of the plan is that confirmation.
+    Ask,
+    Refuse,
+}
+
+impl Danger {
+    #[deny(clippy::wildcard_enum_match_arm)]
+    pub fn reaction(&self, intent: &Intent) -> Reaction {
+        use Reaction::{Ask, Refuse, Warn};
+        let [unprompted, chosen, recovery, recovery_in_pod] = match self {
+            Danger::NotWatched(_)
+            | Danger::StillRuns(_)
+            | Danger::BesideData(_)
+            | Danger::SeveralCandidates(_)
+            | Danger::OtherDeployment(_)
+            | Danger::ArchiveNewer(_)
+            | Danger::NoSurvivor => [Refuse; 4],
+            // A store or a witness may be lost with the machines, and only a person can accept that.
+            Danger::StoreUnreadable(_) | Danger::FolderUnreadable(_) | Danger::MayContinueAlone => {
+                [Refuse, Warn, Ask, Refuse]
+            }
+            Danger::GivesUpArchive(_) | Danger::GivesUpSurvivor(_) | Danger::Fork(_) => [Warn, Warn, Ask, Ask],
+            Danger::RunsBeside(_)
+            | Danger::StrangerUnreadable(_)
+            | Danger::IdentityUnreadable(_)
+            | Danger::RotationOpen => [Warn; 4],
+        };
+        match (&intent.start, &intent.caller) {
+            (Start::New | Start::Automatic, _) => unprompted,
+            (Start::Fresh | Start::Restore(_), _) => chosen,
+            (Start::Recovery { .. }, Caller::Command) => recovery,
+            (Start::Recovery { .. }, Caller::Pod { .. }) => recovery_in_pod,
+        }
+    }
+}

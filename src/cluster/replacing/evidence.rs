@@ -1,0 +1,187 @@
+//! All that the decision depends on. No type here has a default, so no caller can omit a piece.
+
+use std::collections::BTreeMap;
+
+use raftctl_archive::rules::lineage::FolderFacts;
+use raftctl_diagnostic::Failure;
+use raftctl_raft::ClusterId;
+use raftctl_transport::identity::{Handover, Position};
+
+use crate::plan::action::ReplacementCheck;
+use crate::plan::remains::Remains;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Found<T> {
+    Present(T),
+    Absent,
+    Unreadable(Failure),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Evidence<'a> {
+    pub intent: &'a Intent,
+    pub nodes: &'a OldNodes,
+    /// The folders at the address that is restored, and at that of the new cluster.
+    pub stores: &'a [Found<Vec<FolderFacts>>],
+    /// The clusters that were watched, each with its sign of life if it has shown one.
+    pub life: &'a BTreeMap<ClusterId, Option<Life>>,
+    pub now_ms: u64,
+}
+
+/// What the operator wants.
+#[derive(Clone, Debug)]
+pub struct Intent {
+    /// The name of the new cluster.
+    pub name: String,
+    pub start: Start,
+    pub wants_copy: bool,
+    pub has_external_ca: bool,
+    pub caller: Caller,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Caller {
+    Command,
+    /// Nobody reads its warnings in time. The `approvals` are those of `Family::approval`.
+    Pod {
+        deployment: Option<String>,
+        approvals: Vec<String>,
+    },
+}
+
+/// How the new cluster is to get its data.
+#[derive(Clone, Debug)]
+pub enum Start {
+    /// Empty, unless there is an archive to continue.
+    New,
+    /// Empty in any case.
+    Fresh,
+    /// From the archive if there is one, and otherwise empty.
+    Automatic,
+    Restore(Box<Restored>),
+    /// From the survivors of the cluster `OldNodes::ended`, which has the name `cluster`.
+    Recovery {
+        cluster: String,
+        prefers: Option<Preference>,
+    },
+}
+
+/// What a recovery continues from if the store has writes that the survivors lack.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Preference {
+    Archive,
+    Survivor,
+}
+
+/// The state that the operator has named.
+#[derive(Clone, Debug)]
+pub struct Restored {
+    pub medium: Medium,
+    /// The name of its cluster, if its source records that.
+    pub cluster: Option<String>,
+    pub last: Position,
+    /// The id of its cluster, and what its configuration says.
+    pub handover: Handover,
+    /// The cluster that the operator has named. The state at an earlier time may be that of a predecessor.
+    pub line: ClusterId,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Medium {
+    /// A state in a store, of which the operator has named no folder.
+    Store,
+    /// A state in an archive or in the directories of nodes.
+    Log,
+    /// A backup file, which makes only copies.
+    File,
+}
+
+/// What the machines of the command have left.
+#[derive(Clone, Debug)]
+pub struct OldNodes {
+    pub remains: Remains,
+    pub handovers: Vec<Found<Handover>>,
+    /// The cluster whose nodes the command stops for good, or deletes.
+    pub ended: Option<ClusterId>,
+    /// Whether the directories may be copies of those of a cluster that works.
+    pub may_be_copies: bool,
+    /// Whether each machine of that cluster has answered.
+    pub are_all_seen: bool,
+    /// Whether the new nodes inherit a binary that knows no successors.
+    pub has_old_binary: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Life {
+    /// These voters answer, and are a majority.
+    Majority(Vec<String>),
+    /// The folder with this name has grown.
+    Archive(String),
+}
+
+impl<T> Found<T> {
+    pub fn present(&self) -> Option<&T> {
+        if let Found::Present(value) = self { Some(value) } else { None }
+    }
+
+    pub fn failure(&self) -> Option<&Failure> {
+        if let Found::Unreadable(failure) = self { Some(failure) } else { None }
+    }
+}
+
+impl<T> From<Result<Option<T>, Failure>> for Found<T> {
+    fn from(result: Result<Option<T>, Failure>) -> Found<T> {
+        result.map_or_else(Found::Unreadable, |value| value.map_or(Found::Absent, Found::Present))
+    }
+}
+
+impl OldNodes {
+    /// For a plan of the loop. Its cluster may have members that no file lists.
+    pub fn of_plan(check: ReplacementCheck, remains: &Remains, handovers: Vec<Found<Handover>>) -> OldNodes {
+        let ReplacementCheck { ended, has_old_binary } = check;
+        OldNodes {
+            remains: remains.clone(),
+            handovers,
+            ended,
+            may_be_copies: false,
+            are_all_seen: false,
+            has_old_binary,
+        }
+    }
+
+    /// For a command that changes no old node. It may have read the identities of some.
+    pub fn untouched(handovers: Vec<Found<Handover>>) -> OldNodes {
+        OldNodes {
+            remains: Remains::NONE,
+            handovers,
+            ended: None,
+            may_be_copies: false,
+            are_all_seen: false,
+            has_old_binary: false,
+        }
+    }
+}
+
+impl Caller {
+    pub fn deployment(&self) -> Option<&str> {
+        if let Caller::Pod { deployment, .. } = self { deployment.as_deref() } else { None }
+    }
+}
+
+/// The folders of all stores that were read. If two have the same cluster, the newer folder counts.
+pub fn folders_of(stores: &[Found<Vec<FolderFacts>>]) -> Vec<FolderFacts> {
+    let mut folders: Vec<&FolderFacts> = stores.iter().filter_map(Found::present).flatten().collect();
+    folders.sort_by_key(|folder| (folder.has_data, folder.last, folder.problem.is_none(), folder.until_ms));
+    let by_id: BTreeMap<ClusterId, &FolderFacts> = folders.into_iter().map(|folder| (folder.id, folder)).collect();
+    by_id.into_values().cloned().collect()
+}
+
+/// The folders that a leader has written to between two reads. A folder that only became readable is not among them.
+pub fn grown<'a>(before: &[FolderFacts], now: &'a [FolderFacts]) -> Vec<&'a FolderFacts> {
+    let has_grown = |folder: &&FolderFacts| match before.iter().find(|old| old.id == folder.id) {
+        Some(old) if old.problem.is_some() != folder.problem.is_some() => false,
+        Some(old) => folder.last > old.last || folder.until_ms > old.until_ms || folder.has_data && !old.has_data,
+        None => true,
+    };
+    now.iter().filter(has_grown).collect()
+}

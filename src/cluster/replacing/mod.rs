@@ -1,0 +1,297 @@
+//! The one decision before each new cluster: an empty one, a restore or a recovery, on any placement.
+//!
+//! A placement gathers the `evidence`, calls `decide`, and acts. `source` chooses the data, `access` the clients, and
+//! `danger` says what warns, asks or refuses. `docs/internals/successors.md` has the rules and their reasons.
+
+mod access;
+pub mod danger;
+pub mod evidence;
+mod source;
+
+use raftctl_archive::rules::lineage::{self, Family, FolderFacts};
+use raftctl_raft::quorum::majority;
+use raftctl_raft::{ClusterId, NodeId};
+use raftctl_storage::restore::ETCD_CLUSTER;
+use raftctl_transport::identity::{Mark, Position, Succession};
+
+use self::danger::{Danger, Reaction};
+use self::evidence::{Caller, Evidence, Found, Intent, Life, Restored, Start, folders_of};
+use crate::plan::remains::Log;
+use crate::takeover::Takeover;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decision {
+    pub source: Source,
+    /// Successor or copy, the clients, and the marks.
+    pub takeover: Takeover,
+    pub dangers: Vec<Danger>,
+    /// On Kubernetes: the sources that the operator can choose, each with the word that approves it.
+    pub options: Vec<(Source, String)>,
+}
+
+/// The data of the new cluster, with the id of the cluster that it comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    Empty,
+    /// The newest state in that folder.
+    Archive(ClusterId),
+    /// The log that `Remains::newest_of` returns.
+    Survivor(ClusterId),
+    /// The state in `Start::Restore`.
+    Restored(ClusterId),
+}
+
+/// Whether the new cluster takes the place of the old ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Claim {
+    /// It must not run beside them: it serves their clients, or nobody has asked for a second cluster.
+    Exclusive,
+    /// A copy in place of their nodes. After a theft, the thief may keep the old cluster running.
+    Always,
+    /// It is a drill if one of them still runs.
+    IfEnded,
+    Never,
+}
+
+struct Situation<'a> {
+    evidence: Evidence<'a>,
+    folders: &'a [FolderFacts],
+}
+
+pub fn decide(evidence: Evidence<'_>) -> Decision {
+    let folders = folders_of(evidence.stores);
+    let situation = Situation { evidence, folders: &folders };
+    let originals = Family::of(&folders, &[situation.old_name()]);
+    let (mut source, mut objection) = situation.choose(&originals);
+    let is_copy = situation.copy_reason(situation.inherit(source, &originals).as_ref()).is_some();
+    let claim = situation.claim(source, is_copy, &originals);
+    // A copy with another name competes only with the earlier clusters of its own name.
+    let rivals_name = if situation.has_other_name() { &evidence.intent.name } else { situation.old_name() };
+    let rivals = Family::of(&folders, &[&evidence.intent.name, rivals_name]);
+    let mut dangers = situation.dangers_of_life(claim, source, &rivals);
+    let runs_beside = dangers.iter().any(|danger| matches!(danger, Danger::RunsBeside(_)));
+    let replaces = claim != Claim::Never && !(claim == Claim::IfEnded && runs_beside);
+    if let Some(survivor) = situation.survivor().filter(|_| !replaces && objection.is_some()) {
+        // A drill takes nothing from the archive of its original.
+        source = Source::Survivor(survivor.cluster_id);
+        objection = None;
+    }
+    dangers.extend(objection);
+    dangers.extend(situation.unknowns(source, &originals));
+    dangers.extend(situation.dangers_of_survivors(source));
+    let is_approved = situation.approved(&originals).is_some();
+    if replaces {
+        dangers.extend(situation.losses(source, &rivals, is_approved));
+    }
+    let handover = situation.inherit(source, &originals);
+    let copy = situation.copy_reason(handover.as_ref());
+    let is_rotating = handover.as_ref().is_some_and(|handover| handover.authorities.len() > 1);
+    dangers.extend((copy.is_none() && is_rotating).then_some(Danger::RotationOpen));
+    let succession = situation.succession(source, replaces.then_some(&rivals), is_approved);
+    let options = situation.options(&originals);
+    Decision { source, takeover: Takeover::new(handover, copy, succession), dangers, options }
+}
+
+impl Decision {
+    /// The first reason why the cluster must not be created.
+    pub fn refusal(&self, intent: &Intent) -> Option<&Danger> {
+        let refusals = self.dangers.iter().filter(|danger| danger.reaction(intent) == Reaction::Refuse);
+        refusals.min_by_key(|danger| matches!(danger, Danger::NotWatched(_)))
+    }
+
+    /// The clusters to watch before the next call of `decide`.
+    pub fn to_watch(&self) -> Vec<ClusterId> {
+        let id = |danger: &Danger| if let Danger::NotWatched(id) = danger { Some(*id) } else { None };
+        self.dangers.iter().filter_map(id).collect()
+    }
+}
+
+impl Source {
+    pub fn cluster_id(self) -> Option<ClusterId> {
+        match self {
+            Source::Empty => None,
+            Source::Archive(id) | Source::Survivor(id) | Source::Restored(id) => Some(id),
+        }
+    }
+}
+
+impl<'a> Situation<'a> {
+    fn folder(&self, id: ClusterId) -> Option<&'a FolderFacts> {
+        self.folders.iter().find(|folder| folder.id == id)
+    }
+
+    fn restored(&self) -> Option<&'a Restored> {
+        if let Start::Restore(restored) = &self.evidence.intent.start { Some(restored) } else { None }
+    }
+
+    /// The best log of a recovery.
+    fn survivor(&self) -> Option<&'a Log> {
+        let Evidence { intent, nodes, .. } = self.evidence;
+        nodes.remains.newest_of(nodes.ended?).filter(|_| matches!(intent.start, Start::Recovery { .. }))
+    }
+
+    /// The name of the cluster that the data comes from.
+    fn old_name(&self) -> &'a str {
+        let intent = self.evidence.intent;
+        match &intent.start {
+            Start::Recovery { cluster, .. } => cluster,
+            Start::Restore(restored) => {
+                let archived = self.folder(restored.line).map(|folder| &folder.cluster);
+                archived.or(restored.cluster.as_ref()).unwrap_or(&intent.name)
+            }
+            Start::New | Start::Fresh | Start::Automatic => &intent.name,
+        }
+    }
+
+    /// Whether a restore has a name that no cluster in the line of its data has had.
+    fn has_other_name(&self) -> bool {
+        let name = &self.evidence.intent.name;
+        self.restored().is_some_and(|restored| {
+            let is_related = Family::of(self.folders, &[name]).folders().any(|folder| folder.id == restored.line);
+            self.old_name() != name && !is_related
+        })
+    }
+
+    fn claim(&self, source: Source, is_copy: bool, originals: &Family<'_>) -> Claim {
+        let Evidence { intent, nodes, .. } = self.evidence;
+        let is_drill = |id| self.succession_of(id).copy_of.as_deref() == Some(self.old_name());
+        let is_original = |id: ClusterId| {
+            !is_drill(id) && (source.cluster_id() == Some(id) || originals.folders().any(|folder| folder.id == id))
+        };
+        let is_unprompted = matches!(intent.start, Start::New | Start::Automatic) && !intent.wants_copy;
+        let is_recovery = self.survivor().is_some();
+        if is_recovery
+            && nodes.ended.is_some_and(is_drill)
+            && originals.folders().all(|one| Some(one.id) != nodes.ended)
+        {
+            Claim::Never
+        } else if !is_copy || is_unprompted || is_recovery && !intent.wants_copy && !nodes.may_be_copies {
+            Claim::Exclusive
+        } else if nodes.ended.is_some_and(is_original) && !nodes.may_be_copies && source != Source::Empty {
+            Claim::Always
+        } else if intent.wants_copy && !is_recovery && !self.has_other_name() && !self.are_purged(originals) {
+            Claim::Never
+        } else {
+            Claim::IfEnded
+        }
+    }
+
+    fn are_purged(&self, family: &Family<'_>) -> bool {
+        let is_read = self.evidence.stores.iter().all(|store| store.failure().is_none());
+        is_read && family.candidates().is_empty() && family.folders().any(|folder| folder.is_deleted)
+    }
+
+    fn dangers_of_life(&self, claim: Claim, source: Source, rivals: &Family<'_>) -> Vec<Danger> {
+        let is_refused_anyway = source == Source::Empty && claim == Claim::Exclusive && !rivals.candidates().is_empty();
+        if claim == Claim::Never || is_refused_anyway {
+            return Vec::new();
+        }
+        let mut watched: Vec<ClusterId> = rivals.folders().map(|folder| folder.id).collect();
+        let own = source.cluster_id().filter(|id| *id != ETCD_CLUSTER && !self.has_other_name());
+        watched.extend(own.filter(|id| !watched.contains(id)));
+        watched.retain(|id| !self.is_ended_by_command(*id));
+        let danger = |life: &Life| match claim {
+            Claim::Exclusive => Danger::StillRuns(life.clone()),
+            _ => Danger::RunsBeside(life.clone()),
+        };
+        let judge =
+            |id| self.evidence.life.get(&id).map_or(Some(Danger::NotWatched(id)), |life| life.as_ref().map(danger));
+        watched.into_iter().filter_map(judge).collect()
+    }
+
+    /// Whether the command deletes so many voters that the others cannot go on. Their leader may write until then.
+    fn is_ended_by_command(&self, id: ClusterId) -> bool {
+        let nodes = self.evidence.nodes;
+        if nodes.ended != Some(id) || self.survivor().is_some() {
+            return false;
+        }
+        let Some(newest) = nodes.remains.newest_of(id) else { return nodes.are_all_seen };
+        let is_left = |(voter, _): &&(NodeId, String)| nodes.remains.logs_of(id).all(|log| log.node != *voter);
+        let lacks_majority =
+            |voters: &Vec<(NodeId, String)>| voters.iter().filter(is_left).count() < majority(voters.len());
+        // An outdated log may not know the present voters, and a witness lets one of two go on.
+        let config_index = self.folder(id).and_then(|folder| folder.access.as_ref()).map_or(0, |one| one.config_index);
+        let may_continue_alone = newest.witnesses.iter().flatten().any(|witness| witness.is_in_use)
+            && newest.voter_sets.iter().flatten().any(|voter| is_left(&voter));
+        newest.last().index.0 >= config_index && !may_continue_alone && newest.voter_sets.iter().any(lacks_majority)
+    }
+
+    fn unknowns(&self, source: Source, originals: &Family<'_>) -> Vec<Danger> {
+        let Evidence { stores, nodes, .. } = self.evidence;
+        let mut dangers: Vec<Danger> =
+            stores.iter().filter_map(Found::failure).cloned().map(Danger::StoreUnreadable).collect();
+        if source != Source::Empty {
+            dangers.extend(nodes.handovers.iter().filter_map(Found::failure).cloned().map(Danger::IdentityUnreadable));
+            let unreadable = self.folders.iter().filter(|folder| folder.problem.is_some());
+            let strangers = unreadable.filter(|folder| originals.folders().all(|related| related.id != folder.id));
+            dangers.extend(strangers.map(|folder| Danger::StrangerUnreadable(folder.id)));
+        }
+        dangers
+    }
+
+    fn losses(&self, source: Source, rivals: &Family<'a>, is_approved: bool) -> Vec<Danger> {
+        let mut left_out = if self.has_other_name() { rivals.candidates() } else { self.left_out(source, rivals) };
+        // The question about the deletion of a cluster has named its loss.
+        let is_deleted_now = |id| self.survivor().is_none() && self.evidence.nodes.ended == Some(id);
+        left_out.retain(|folder| !is_deleted_now(folder.id) || source.cluster_id() == Some(folder.id));
+        let danger = |folder: &FolderFacts| match folder.problem {
+            Some(_) if !is_approved => Danger::FolderUnreadable(folder.id),
+            _ => Danger::GivesUpArchive(folder.id),
+        };
+        left_out.into_iter().map(danger).collect()
+    }
+
+    /// What a cluster has replaced, according to its nodes and its folder.
+    fn succession_of(&self, id: ClusterId) -> Succession {
+        let newest = self.handovers_of(id).max_by_key(|handover| handover.config_index);
+        let recorded = newest.and_then(|handover| handover.succession.clone());
+        recorded.or_else(|| lineage::succession_of(self.folders, id)).unwrap_or_else(|| {
+            let mut succession = Succession::default();
+            let origin = newest.and_then(|handover| handover.origin.as_ref());
+            if let Some(origin) = origin.filter(|origin| !origin.predecessors.is_empty()) {
+                let last = Position::new(origin.last, None, None);
+                succession.add(Mark::new(self.old_name(), origin.source, last, origin.began_ms));
+            }
+            succession
+        })
+    }
+
+    /// The mark for the data itself, which needs no store.
+    fn own_mark(&self, source: Source) -> Option<Mark> {
+        let now_ms = self.evidence.now_ms;
+        match source {
+            Source::Empty | Source::Restored(ETCD_CLUSTER) => None,
+            Source::Archive(id) => Some(self.folder(id)?.mark(now_ms)),
+            Source::Restored(id) => Some(Mark::new(self.old_name(), id, self.restored()?.last, now_ms)),
+            Source::Survivor(id) => {
+                let outline = &self.survivor()?.outline;
+                let mut mark = Mark::new(self.old_name(), id, source::end_of(outline), now_ms);
+                mark.commit = mark.commit.min(outline.commit);
+                Some(mark)
+            }
+        }
+    }
+
+    /// `replaced` is none for a cluster that leaves the others in place.
+    fn succession(&self, source: Source, replaced: Option<&Family<'_>>, is_approved: bool) -> Option<Succession> {
+        let Evidence { intent, now_ms, .. } = self.evidence;
+        let mut succession = Succession::default();
+        match source.cluster_id() {
+            Some(id) if replaced.is_some() && !self.has_other_name() => {
+                succession = self.succession_of(id);
+                self.own_mark(source).into_iter().for_each(|mark| succession.add(mark));
+                // Who restores a drill in place of its original has chosen it.
+                let is_chosen = self.survivor().is_none() || self.folder(id).is_some();
+                succession.copy_of.take_if(|original| is_chosen && original == self.old_name());
+            }
+            Some(_) => succession.copy_of = Some(self.old_name().to_owned()),
+            None => {}
+        }
+        let is_given_up = |folder: &FolderFacts| match source {
+            Source::Empty => intent.caller == Caller::Command || !self.is_of_other_deployment(folder),
+            _ => folder.problem.is_none() || is_approved,
+        };
+        replaced.into_iter().for_each(|family| family.mark(&mut succession, now_ms, is_given_up));
+        Some(succession).filter(|succession| source != Source::Empty || !succession.marks.is_empty())
+    }
+}

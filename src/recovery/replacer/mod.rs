@@ -1,0 +1,258 @@
+//! Gathers the evidence for `replacing::decide`, in the same way on every placement.
+//!
+//! Each call reads the stores again. A folder that has grown since the first read shows that its cluster runs, so the
+//! time of a download or of a question counts towards the wait for that.
+
+mod life;
+mod wording;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use raftctl_archive::folder::FolderName;
+use raftctl_archive::rules::lineage::FolderFacts;
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::replacing::evidence::{
+    Caller, Evidence, Found, Intent, Life, Medium, OldNodes, Restored, Start, folders_of,
+};
+use raftctl_cluster::replacing::{Decision, Source, decide};
+use raftctl_cluster::spec::{RestorePolicy, Spec};
+use raftctl_cluster::takeover::{Takeover, handover_in};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::moment::Target;
+use raftctl_node::wall_ms;
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::BackupConfig;
+use raftctl_storage::restore::ETCD_CLUSTER;
+use raftctl_transport::identity::{Handover, Position};
+
+use self::life::{Voters, WatchedStore};
+use crate::Frontend;
+use crate::archives::{Archive, folders_in, name_of, split_options};
+use crate::earlier_state::{ProgramUse, replay_archive};
+
+/// Lists the store of the new cluster from a machine that reaches it. None: from this machine.
+pub type Lister<'a> = Option<&'a dyn Fn() -> Result<Vec<FolderFacts>, Failure>>;
+
+/// One attempt to create a cluster.
+pub struct Replacer {
+    pub intent: Intent,
+    /// The `backup:` section of the new cluster.
+    section: BackupConfig,
+    /// A directory with copies of the files that the section names.
+    pub delivered: Option<PathBuf>,
+    /// The archive that the user has named.
+    restored: Option<Archive>,
+    /// The identities that came with the restored data.
+    handovers: Vec<Found<Handover>>,
+    gathered: RefCell<Gathered>,
+}
+
+#[derive(Default)]
+struct Gathered {
+    own_store: WatchedStore,
+    restored_store: WatchedStore,
+    /// The voters in the data that was read.
+    voters: Option<Voters>,
+    life: BTreeMap<ClusterId, Option<Life>>,
+    /// The nodes and the result of the last decision.
+    decided: Option<(OldNodes, Source)>,
+}
+
+/// A decision that allows the new cluster.
+pub struct Verdict {
+    pub source: Source,
+    pub takeover: Takeover,
+    /// The kind and the text of each danger.
+    pub warnings: Vec<(&'static str, String)>,
+    /// What the old clients can expect; none without such clients.
+    pub clients: Option<String>,
+}
+
+impl Replacer {
+    /// For a command, which wants no copy and has no external CA until it changes `intent`.
+    pub fn new(name: &str, start: Start, section: BackupConfig) -> Replacer {
+        let name = name.to_owned();
+        Replacer {
+            intent: Intent { name, start, wants_copy: false, has_external_ca: false, caller: Caller::Command },
+            section,
+            delivered: None,
+            restored: None,
+            handovers: Vec::new(),
+            gathered: RefCell::default(),
+        }
+    }
+
+    /// For an empty cluster.
+    pub fn of_file(name: &str, file: Option<&Spec>, is_fresh: bool) -> Replacer {
+        let is_deliberate = is_fresh || file.is_some_and(|file| file.restore == RestorePolicy::Never);
+        let start = if is_deliberate { Start::Fresh } else { Start::New };
+        Replacer::new(name, start, file.map(Spec::backup).unwrap_or_default())
+    }
+
+    /// Call this before the download of an archive that the user has named.
+    pub fn watch(&mut self, archive: &Archive) {
+        self.gathered.get_mut().restored_store.read_beside(archive);
+        self.restored = Some(archive.clone());
+    }
+
+    /// Makes this the restore of a state. `cluster` and `line`: as in `Restored`.
+    pub fn restore(&mut self, backup: &Backup, medium: Medium, cluster: Option<String>, line: ClusterId) {
+        let last = Position::of(backup.loaded.meta.last, Some(backup.loaded.meta.link));
+        self.intent.start =
+            Start::Restore(Box::new(Restored { medium, cluster, last, handover: backup.handover(), line }));
+        self.gathered.get_mut().voters = Some(Voters::of_backup(backup));
+    }
+
+    /// Adds identities that belong to the restored state. With those, a backup file is as good as a directory.
+    pub fn add_handovers(&mut self, handovers: impl IntoIterator<Item = Handover>) {
+        let Start::Restore(restored) = &mut self.intent.start else { return };
+        let own = handovers.into_iter().filter(|handover| handover.cluster_id == restored.handover.cluster_id);
+        self.handovers.extend(own.map(Found::Present));
+        if restored.medium == Medium::File && !self.handovers.is_empty() {
+            restored.medium = Medium::Log;
+        }
+    }
+
+    /// Reads the identity beside each of these logs, unless the new cluster inherits nothing.
+    pub fn read_handovers(&self, logs: &[Log], read: impl Fn(&Log) -> Found<Handover>) -> Vec<Found<Handover>> {
+        logs.iter().filter(|_| !matches!(self.intent.start, Start::New | Start::Fresh)).map(read).collect()
+    }
+
+    /// The clusters whose clients the new one is going to serve, as far as the stores have been read.
+    pub fn predecessors(&self) -> Vec<ClusterId> {
+        self.evaluate(&OldNodes::untouched(self.handovers.clone())).takeover.predecessors()
+    }
+
+    /// Changes nothing.
+    ///
+    /// # Errors
+    /// The cluster must not be created.
+    pub fn decide(&self, frontend: &dyn Frontend, mut nodes: OldNodes, lister: Lister<'_>) -> Result<Verdict, Failure> {
+        self.refuse_address_of_folder()?;
+        nodes.handovers.extend_from_slice(&self.handovers);
+        frontend.during("looking for archives", || self.read_stores(lister));
+        let mut decision = self.evaluate(&nodes);
+        // Each round settles all clusters that were known before it, and a new folder is a sign of life.
+        while !decision.to_watch().is_empty() {
+            let watch = || self.look_for_life(&decision.to_watch(), &nodes, lister);
+            frontend.during("checking that the old cluster has ended", watch)?;
+            decision = self.evaluate(&nodes);
+        }
+        if let Some(danger) = decision.refusal(&self.intent) {
+            return Err(self.refusal(danger, &decision));
+        }
+        // A recovery reads its source only after its last question.
+        if !matches!(self.intent.start, Start::Recovery { .. }) {
+            require_same(self.source(), decision.source)?;
+        }
+        self.gathered.borrow_mut().decided = Some((nodes, decision.source));
+        Ok(self.verdict(decision))
+    }
+
+    /// Repeats the last decision with the present stores, just before the cluster is created.
+    ///
+    /// # Errors
+    /// It must no longer be created from the same source.
+    pub fn decide_again(&self, frontend: &dyn Frontend, lister: Lister<'_>) -> Result<Verdict, Failure> {
+        let (nodes, source) = self.gathered.borrow().decided.clone().expect("a decision precedes the creation");
+        let verdict = self.decide(frontend, nodes, lister)?;
+        require_same(Some(source), verdict.source).map(|()| verdict)
+    }
+
+    /// The source of the last decision.
+    pub fn source(&self) -> Option<Source> {
+        self.gathered.borrow().decided.as_ref().map(|(_, source)| *source)
+    }
+
+    /// Downloads the archive that the last decision has chosen; none if it has chosen another source.
+    pub fn download(&self, frontend: &dyn Frontend, program: Option<&str>) -> Result<Option<Backup>, Failure> {
+        let Some(Source::Archive(id)) = self.source() else { return Ok(None) };
+        let name = name_of(&self.folder(id));
+        let archive = Archive::in_section(&self.section, self.delivered.as_deref(), name)?;
+        let program = ProgramUse::RunsCalls(program);
+        let found = replay_archive(frontend, &archive, &mut archive.reader()?, Target::End, program)?;
+        frontend.announce(&found);
+        let backup = found.into_backup();
+        // Only the data names the voters, so the next decision asks them.
+        let mut gathered = self.gathered.borrow_mut();
+        gathered.voters = Some(Voters::of_backup(&backup));
+        gathered.life.retain(|watched, life| *watched != id || life.is_some());
+        Ok(Some(backup))
+    }
+
+    fn read_stores(&self, lister: Lister<'_>) {
+        let mut gathered = self.gathered.borrow_mut();
+        let mut grown = Vec::new();
+        if self.section.to.is_some() {
+            let here = || folders_in(&self.section, self.delivered.as_deref());
+            grown.extend(gathered.own_store.note(lister.map_or_else(here, |list| list())));
+        }
+        if let Some(archive) = &self.restored {
+            grown.extend(gathered.restored_store.read_beside(archive));
+        }
+        gathered.life.extend(grown.into_iter().map(|name| (name.id, Some(Life::Archive(name.to_string())))));
+    }
+
+    fn evaluate(&self, nodes: &OldNodes) -> Decision {
+        let gathered = self.gathered.borrow();
+        decide(Evidence {
+            intent: &self.intent,
+            nodes,
+            stores: &gathered.stores(),
+            life: &gathered.life,
+            now_ms: wall_ms(),
+        })
+    }
+
+    fn folder(&self, id: ClusterId) -> FolderFacts {
+        let found = folders_of(&self.gathered.borrow().stores()).into_iter().find(|folder| folder.id == id);
+        found.unwrap_or_else(|| FolderFacts::new(&self.intent.name, id))
+    }
+
+    /// The folder of one archive has no folders in it, so it would pass for an empty store.
+    fn refuse_address_of_folder(&self) -> Result<(), Failure> {
+        let (place, _) = split_options(self.section.to.as_deref().unwrap_or_default());
+        let starts_empty = matches!(self.intent.start, Start::New | Start::Fresh | Start::Automatic);
+        match place.rsplit('/').next().and_then(FolderName::parse) {
+            Some(name) if starts_empty => Err(Failure::new(
+                Code::ArchiveExists,
+                "`backup.to` is the address of one archive, and not of its store",
+            )
+            .fix(format!("remove /{name} from `backup.to`"))),
+            _ => Ok(()),
+        }
+    }
+
+    fn verdict(&self, decision: Decision) -> Verdict {
+        let Decision { source, takeover, dangers, .. } = decision;
+        let mut warnings: Vec<_> = dangers.iter().filter_map(|danger| self.warning(danger)).collect();
+        warnings.dedup();
+        let of_data = if let Start::Restore(restored) = &self.intent.start { Some(&restored.handover) } else { None };
+        let has_clients = source.cluster_id().is_some_and(|id| id != ETCD_CLUSTER);
+        let clients = has_clients.then(|| takeover.describe(&self.intent.name, of_data));
+        Verdict { source, takeover, warnings, clients }
+    }
+}
+
+impl Gathered {
+    fn stores(&self) -> Vec<Found<Vec<FolderFacts>>> {
+        [self.own_store.evidence(), self.restored_store.evidence()].concat()
+    }
+}
+
+fn require_same(before: Option<Source>, now: Source) -> Result<(), Failure> {
+    if before.is_none_or(|before| before == now) {
+        return Ok(());
+    }
+    Err(Failure::new(Code::SeveralArchives, "the archives have changed meanwhile, so no cluster was created")
+        .fix("run the same command again"))
+}
+
+/// The identity of the node in a directory on this machine.
+pub fn read_handover(directory: &Path) -> Found<Handover> {
+    let what = format!("cannot use the identity in {}", directory.display());
+    handover_in(directory).map_err(|error| Failure::new(Code::NodeIdentity, what).because(&error)).into()
+}

@@ -1,0 +1,190 @@
+//! The words for each danger of a new cluster, with the ways out that its caller has.
+
+use raftctl_cluster::replacing::danger::Danger;
+use raftctl_cluster::replacing::evidence::{Caller, Life, Start};
+use raftctl_cluster::replacing::{Decision, Source};
+use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_raft::ClusterId;
+
+use super::Replacer;
+use crate::archives::{describe_folder, folder_address, name_of};
+
+impl Replacer {
+    pub(super) fn refusal(&self, danger: &Danger, decision: &Decision) -> Failure {
+        let failure = self.describe(danger);
+        let fix = match &self.intent.caller {
+            Caller::Command => self.advice_for_command(danger),
+            Caller::Pod { .. } => self.advice_for_pod(danger, decision).map(Advice::from),
+        };
+        match fix {
+            Some(fix) if failure.fix.is_some() => failure.or_try(fix),
+            Some(fix) => failure.fix(fix),
+            None => failure,
+        }
+    }
+
+    /// The kind and the text. None for what the plan of a recovery says with more detail.
+    pub(super) fn warning(&self, danger: &Danger) -> Option<(&'static str, String)> {
+        let failure = self.describe(danger);
+        Some(match danger {
+            Danger::Fork(_) | Danger::MayContinueAlone => return None,
+            Danger::GivesUpArchive(_) | Danger::GivesUpSurvivor(_) => ("writes-lost", failure.to_string()),
+            Danger::RunsBeside(_) => ("old-cluster-runs", failure.to_string()),
+            Danger::RotationOpen => ("rotation-open", failure.to_string()),
+            Danger::StoreUnreadable(_) => {
+                ("not-checked", format!("the continuous backup may have later writes: {failure}"))
+            }
+            _ => ("not-checked", failure.to_string()),
+        })
+    }
+
+    fn describe(&self, danger: &Danger) -> Failure {
+        let name = &self.intent.name;
+        let about = |code, what: &str, ids: &[ClusterId]| {
+            let lines: Vec<String> =
+                ids.iter().map(|id| describe_folder(&self.folder(*id), self.store_of(*id))).collect();
+            Failure::new(code, what).cause(lines.join("\n"))
+        };
+        match danger {
+            Danger::NotWatched(id) => about(Code::OldClusterRuns, "the old cluster may still run", &[*id]),
+            Danger::StillRuns(life) => {
+                Failure::new(Code::OldClusterRuns, "the old cluster still runs, so it cannot have a successor")
+                    .cause(sign(life))
+            }
+            Danger::RunsBeside(life) => {
+                Failure::new(Code::OldClusterRuns, "the old cluster still runs").cause(sign(life))
+            }
+            Danger::BesideData(ids) => {
+                about(Code::ArchiveExists, &format!("{name} has an archive, so it does not start empty"), ids)
+            }
+            Danger::SeveralCandidates(ids) => {
+                about(Code::SeveralArchives, &format!("only you can choose which archive {name} continues"), ids)
+            }
+            Danger::OtherDeployment(id) => {
+                about(Code::ArchiveExists, &format!("the archive of {name} belongs to another deployment"), &[*id])
+            }
+            Danger::ArchiveNewer(ids) => {
+                about(Code::NotRecovered, "the continuous backup is newer than all survivors", ids)
+            }
+            Danger::GivesUpArchive(id) => about(
+                Code::NotRecovered,
+                "the continuous backup has later entries, which the new cluster will lack",
+                &[*id],
+            ),
+            Danger::GivesUpSurvivor(route) => {
+                Failure::new(Code::NotRecovered, format!("{route} may have writes that the archive lacks"))
+                    .cause("they stay in its old data, and the new cluster does not get them")
+            }
+            Danger::Fork(route) => Failure::new(Code::ForkedHistory, format!("{route} has another history")),
+            Danger::MayContinueAlone => {
+                Failure::new(Code::OldClusterRuns, "a node that does not answer may continue alone")
+                    .cause("the witness has let it, or cannot be closed")
+            }
+            Danger::NoSurvivor => Failure::new(Code::NotRecovered, format!("no node of {name} is left")),
+            Danger::StoreUnreadable(failure) | Danger::IdentityUnreadable(failure) => failure.clone(),
+            Danger::FolderUnreadable(id) => {
+                about(Code::SeveralArchives, "the continuous backup may have later writes", &[*id])
+            }
+            Danger::StrangerUnreadable(id) => {
+                let what = "a later cluster may have newer data, may have revoked clients, or may still run";
+                about(Code::ArchiveUnreachable, what, &[*id])
+            }
+            Danger::RotationOpen => {
+                Failure::new(Code::NotRecovered, "the old cluster had not finished its CA rotation")
+                    .cause(format!("{name} accepts the clients of both CAs, until you begin and finish a new rotation"))
+            }
+        }
+    }
+
+    fn advice_for_command(&self, danger: &Danger) -> Option<Advice> {
+        let prefer = |source| same_command().with("--prefer", source);
+        let giving_up = || ("\nto give up the writes that only the store has: ", prefer("survivor"));
+        Some(match (danger, &self.intent.start) {
+            (Danger::StillRuns(_), Start::Recovery { .. }) => {
+                "repair the network to its nodes; only to replace that cluster, stop them first".into()
+            }
+            (Danger::StillRuns(_), _) => {
+                "for a drill, add --copy; to replace that cluster, stop its nodes first".into()
+            }
+            (Danger::BesideData(_), _) => {
+                let restore = same_command().with("--restore", self.section.to.as_deref()?);
+                let others = "\nto restore it automatically, set `backup.restore: auto`; to start empty, add --fresh";
+                ("restore it: ", restore, others).into()
+            }
+            (Danger::OtherDeployment(id), _) => {
+                let address = folder_address(&self.folder(*id), self.store_of(*id));
+                ("only to move that cluster here for good: ", same_command().with("--restore", address)).into()
+            }
+            (Danger::ArchiveNewer(_), _) => {
+                ("to continue from the archive, as --restore would: ", prefer("archive"), giving_up()).into()
+            }
+            (Danger::SeveralCandidates(_), Start::Recovery { .. }) => {
+                ("restore one of these addresses, as in docs/emergencies/restore-a-backup.md", giving_up()).into()
+            }
+            (Danger::SeveralCandidates(_) | Danger::FolderUnreadable(_), _) => {
+                ("restore the address of one archive; to compare them: ", raftctl("snapshot list").with("FILE")).into()
+            }
+            _ => return None,
+        })
+    }
+
+    fn advice_for_pod(&self, danger: &Danger, decision: &Decision) -> Option<String> {
+        let is_recovery = matches!(self.intent.start, Start::Recovery { .. });
+        let fix = match danger {
+            Danger::StillRuns(_) if is_recovery => {
+                "withdraw the approval of the recovery, and repair the network between the pods"
+            }
+            Danger::StillRuns(_) => {
+                "stop the nodes of that cluster, or give this one another name or another `backup.to`"
+            }
+            Danger::MayContinueAlone => {
+                "bring that pod back; only if its machine is off for good, delete its volume claim and the pod"
+            }
+            Danger::StoreUnreadable(_) if is_recovery => {
+                "to give up the writes that only the archive has, set `backup.to: off`"
+            }
+            Danger::BesideData(_) => {
+                "to restore it, set `backup.restore: auto` in the cluster file; to start empty, set `never`"
+            }
+            Danger::OtherDeployment(_) => {
+                return Some(format!("for a preview, use another `backup.to`, or `off`\n{}", self.choices(decision)));
+            }
+            Danger::SeveralCandidates(_) | Danger::ArchiveNewer(_) | Danger::FolderUnreadable(_) => {
+                return Some(self.choices(decision));
+            }
+            _ => return None,
+        };
+        Some(fix.to_owned())
+    }
+
+    fn choices(&self, decision: &Decision) -> String {
+        if decision.options.is_empty() {
+            return "restore one archive in this container, with its key, as in docs/emergencies/restore-a-backup.md"
+                .to_owned();
+        }
+        let line = |(source, word): &(Source, String)| {
+            let data = match source {
+                Source::Archive(id) => name_of(&self.folder(*id)).to_string(),
+                _ => "the cluster of these pods".to_owned(),
+            };
+            format!("to continue {data} here as production, set the chart's value `archive: {word}`")
+        };
+        decision.options.iter().map(line).collect::<Vec<_>>().join("\n")
+    }
+
+    /// The address of the store with this folder.
+    fn store_of(&self, id: ClusterId) -> &str {
+        match &self.restored {
+            Some(archive) if self.gathered.borrow().restored_store.has(id) => &archive.store_address,
+            _ => self.section.to.as_deref().unwrap_or_default(),
+        }
+    }
+}
+
+fn sign(life: &Life) -> String {
+    match life {
+        Life::Majority(voters) => format!("a majority of its voters answers: {}", voters.join(", ")),
+        Life::Archive(folder) => format!("its leader has just written to the archive {folder}"),
+    }
+}
