@@ -1,15 +1,12 @@
-//! Protects the backups and archives that a command reads or writes.
+//! Protects the backups that a command reads or writes.
 
 use std::path::Path;
 
-use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::atomic_file::{Temporary, publish_new};
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_cluster::spec::Spec;
-use raftctl_diagnostic::advice::{raftctl, same_command};
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_recovery::archives::refuse_history;
 
 /// Refuses to delete the backup or a log that is restored. It may be the only copy. `moment`: the option
 /// that selects a point in time.
@@ -27,19 +24,6 @@ pub fn refuse_source_inside(sources: &[&Path], moment: Option<String>, deleted: 
     let save = raftctl("snapshot save").with("state.snap").with(moment.unwrap_or_default()).with("--from");
     let save = sources.iter().fold(save, |save, source| save.with(quoted_path(source)));
     Err(failure.fix(("save the state as a file, and restore that: ", save)))
-}
-
-/// The refusal of `cluster up`, for a store with these folders.
-pub fn refuse_empty(folders: &[FolderFacts], spec: &Spec) -> Result<(), Failure> {
-    let section = spec.backup();
-    refuse_history(folders, &section, &spec.cluster).map_err(|failure| {
-        let address = section.to.as_deref().unwrap_or_default();
-        failure.fix((
-            "restore it: ",
-            same_command().with("--restore", address),
-            "\nto restore it automatically, set `backup.restore: auto`; to start empty, add --fresh",
-        ))
-    })
 }
 
 /// Creates a file whose name appears only when it is complete.

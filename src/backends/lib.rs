@@ -13,13 +13,11 @@ pub mod local;
 use std::time::Duration;
 
 use raftctl_cluster::drive;
-use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::finding::Question;
-use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::Failure;
 use raftctl_recovery::Frontend;
-use raftctl_recovery::archives::ArchiveEnd;
+use raftctl_recovery::replacer::Verdict;
 
 /// Lifetime of the token for a new node, which joins at once.
 pub const TOKEN_TTL: Duration = Duration::from_secs(600);
@@ -44,8 +42,8 @@ pub enum Event<'a> {
     Loop(drive::Event<'a>),
     /// This action begins.
     Action(&'a Action),
-    ArchiveEnd(ArchiveEnd),
-    Takeover(&'a Takeover, Option<&'a Backup>),
+    /// The decision about a new cluster.
+    Verdict(&'a Verdict),
     Hosts(hosts::HostEvent<'a>),
     Local(local::LocalEvent<'a>),
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_admin::invitations::InvitationRequest;
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::plan::action::{NewNode, Origin, SiteAction};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::spec::MemberRole;
@@ -10,10 +11,11 @@ use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::act::{Supplies, act};
 use raftctl_hosts::fleet::Notice;
+use raftctl_storage::snapshot_file::write_backup;
 
 use super::{HostBackend, HostEvent};
-use crate::TOKEN_TTL;
 use crate::backups::write_new;
+use crate::{Event, TOKEN_TTL};
 
 impl HostBackend<'_> {
     pub(super) fn on_hosts(&self, action: &SiteAction, supplies: Supplies<'_>) -> Result<(), Failure> {
@@ -38,7 +40,12 @@ impl HostBackend<'_> {
 
     pub(super) fn create(&self, action: &SiteAction, new: &NewNode) -> Result<(), Failure> {
         let Origin::Join { node, replaces } = &new.origin else {
-            let (backup, takeover) = (self.hosts.backup.borrow(), self.hosts.takeover.borrow());
+            let verdict =
+                self.hosts.replacer().decide_again(self.terminal.frontend(), Some(&|| self.hosts.folders()))?;
+            self.terminal.report(Event::Verdict(&verdict));
+            let declares = self.hosts.options.file.is_some_and(|file| file.declarations.is_some());
+            let takeover = if declares { verdict.takeover.without_undeclared() } else { verdict.takeover };
+            let backup = self.hosts.backup.borrow();
             self.on_hosts(
                 action,
                 Supplies { backup: backup.as_deref(), takeover: Some(&takeover), ..Supplies::default() },
@@ -70,7 +77,16 @@ impl HostBackend<'_> {
         Ok(())
     }
 
-    pub(super) fn save_from_host(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
+    /// Saves the data of a recovery, which is that of the archive if the decision has preferred it.
+    pub(super) fn save_source(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
+        let program = self.hosts.options.file.and_then(|file| Some(file.common.program.as_ref()?.command.as_str()));
+        let Some(archived) = self.hosts.replacer().download(self.terminal.frontend(), program)? else {
+            return self.save_from_host(action, path);
+        };
+        write_backup(path, archived.cluster_id, &archived.loaded).map(drop).map_err(|error| unwritable(path, &error))
+    }
+
+    fn save_from_host(&self, action: &SiteAction, path: &Path) -> Result<(), Failure> {
         self.on_hosts(action, Supplies { backup: Some(path), ..Supplies::default() })
     }
 

@@ -14,7 +14,6 @@ use raftctl_admin::invitations::InvitationRequest;
 use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::drive::{self, Backend, Round};
 use raftctl_cluster::inventory::Placement;
-use raftctl_cluster::make::Backup;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::plan::action::{Action, Check, SiteAction, WorkstationAction};
 use raftctl_cluster::plan::finding::Question;
@@ -23,7 +22,6 @@ use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::plan::{Goal, Needs, Observed, Patience};
 use raftctl_cluster::spec::{NodeConfig, Spec};
-use raftctl_cluster::takeover::Takeover;
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::Failure;
 use raftctl_hosts::act::Supplies;
@@ -34,12 +32,12 @@ use raftctl_hosts::session::Agent;
 use raftctl_hosts::transport::Transport;
 use raftctl_hosts::tunnel::SavedHost;
 use raftctl_recovery::archives::folders_in;
-use raftctl_recovery::lookout::Lookout;
+use raftctl_recovery::replacer::Replacer;
 use raftctl_storage::layout::BackupConfig;
 
 pub use self::act::listed;
 pub use self::observe::{LEADER_TIMEOUT, survey, why_no_leader};
-use crate::backups::{refuse_empty, refuse_source_inside};
+use crate::backups::refuse_source_inside;
 use crate::{Event, Terminal};
 
 /// What the user has typed, beside the goal.
@@ -54,10 +52,8 @@ pub struct Options<'a> {
     pub backup: Option<&'a Path>,
     /// What the backup to restore contains, in words.
     pub backup_contents: Option<String>,
-    /// That backup, and the lookout for its cluster.
-    pub restored: Option<(&'a Backup, &'a Lookout)>,
-    /// Whether a recovery is to create a copy.
-    pub wants_copy: bool,
+    /// For a goal that may create a cluster.
+    pub replacer: Option<&'a Replacer>,
 }
 
 /// The saved context of the cluster, and requests to its nodes with the user's identity.
@@ -110,7 +106,6 @@ pub enum HostEvent<'a> {
         route: &'a Route,
         saved: Result<&'a Path, Failure>,
     },
-    HandoverUnreadable(&'a Route, Failure),
     /// The warning about credentials of the store that will expire.
     TemporaryCredentials(String),
     WitnessClosed,
@@ -127,8 +122,6 @@ pub struct Hosts<'a> {
     leader_failure: RefCell<Option<Failure>>,
     start_failure: RefCell<Option<Failure>>,
     backup: RefCell<Option<PathBuf>>,
-    /// What the check of the plan has decided.
-    takeover: RefCell<Takeover>,
 }
 
 impl<'a> Hosts<'a> {
@@ -144,7 +137,7 @@ impl<'a> Hosts<'a> {
             matches!(goal, Goal::Recovered(_)) || matches!(&goal, Goal::File(goal) if goal.description.is_fresh);
         let agent = match goal {
             Goal::Upgraded => Agent::New,
-            _ if is_succeeded || options.restored.is_some() => Agent::ForReplacement,
+            _ if is_succeeded || options.backup_contents.is_some() => Agent::ForReplacement,
             _ => Agent::Installed,
         };
         let locking = (!options.only_looks).then_some(locking);
@@ -160,7 +153,6 @@ impl<'a> Hosts<'a> {
             leader_failure: RefCell::default(),
             start_failure: RefCell::default(),
             backup: RefCell::new(options.backup.map(Path::to_path_buf)),
-            takeover: RefCell::default(),
             options,
         })
     }
@@ -197,6 +189,10 @@ impl<'a> Hosts<'a> {
             .or_else(|failure| folders_in(&section, None).map_err(|_| failure))
     }
 
+    fn replacer(&self) -> &Replacer {
+        self.options.replacer.expect("only a file creates a cluster")
+    }
+
     fn backup_section(&self) -> BackupConfig {
         self.options.file.expect("only a cluster file has such a section").backup()
     }
@@ -223,7 +219,7 @@ impl Backend for HostBackend<'_> {
         self.observe_hosts(needs)
     }
 
-    fn check(&self, check: &Check, _: &Round) -> Result<(), Failure> {
+    fn check(&self, check: &Check, round: &Round) -> Result<(), Failure> {
         match check {
             Check::Sites(wanted) => Ok(readiness::check(&self.hosts.fleet(), wanted)?),
             Check::BackupFile { .. } if self.hosts.options.only_looks => Ok(()),
@@ -232,11 +228,7 @@ impl Backend for HostBackend<'_> {
                 self.warn_of_credentials();
                 Ok(raftctl_hosts::backup::check(&self.hosts.fleet(), &self.hosts.backup_section(), routes, *continues)?)
             }
-            Check::ArchiveNotNewer { cluster_id, last, refuses } => self.compare_archive(*cluster_id, *last, *refuses),
-            Check::NoArchive => {
-                refuse_empty(&self.hosts.folders()?, self.hosts.options.file.expect("only a file creates a cluster"))
-            }
-            Check::Takeover(wanted) => self.check_takeover(wanted),
+            Check::Replacement(wanted) => self.check_replacement(*wanted, round),
             Check::BackupSurvives => {
                 // This command may run on one of the hosts.
                 let context = self.workstation.saved_context()?.map(|saved| saved.directory);
@@ -258,7 +250,7 @@ impl Backend for HostBackend<'_> {
         match action {
             SiteAction::Start(_) | SiteAction::TryStart(_) | SiteAction::Restart(_) => self.start(action)?,
             SiteAction::Create(new) => self.create(action, new)?,
-            SiteAction::SaveSurvivor { .. } => self.save_backup(|path| self.save_from_host(action, path))?,
+            SiteAction::SaveSurvivor { .. } => self.save_backup(|path| self.save_source(action, path))?,
             SiteAction::SaveOldData { route, .. } => self.save_old_data(action, route),
             _ => {
                 if matches!(action, SiteAction::DeliverSecrets(_)) {

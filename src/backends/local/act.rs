@@ -21,6 +21,7 @@ use raftctl_storage::layout::BackupConfig;
 use super::disks::{addresses, read_record};
 use super::failures::creation_failure;
 use super::{LocalBackend, LocalEvent};
+use crate::Event;
 
 impl LocalBackend<'_> {
     pub(super) fn nodes<'r>(&self, routes: impl IntoIterator<Item = &'r Route>) -> Vec<LocalNode> {
@@ -86,7 +87,10 @@ impl LocalBackend<'_> {
     fn create_cluster(&self) -> Result<(), Failure> {
         let Description { spec, file, .. } =
             self.goal.description().expect("only a description leads to a new cluster");
-        let backup = self.options.restored.map(|(backup, _)| backup);
+        let replacer = self.options.replacer.expect("only `cluster up` creates a cluster");
+        let verdict = replacer.decide_again(self.terminal.frontend(), None)?;
+        self.terminal.report(Event::Verdict(&verdict));
+        let backup = self.options.backup;
         let new_cluster = NewCluster {
             directory: &self.cluster.directory,
             spec,
@@ -99,8 +103,10 @@ impl LocalBackend<'_> {
             entry_version: raftctl_raft::ENTRY_VERSION_NEWEST,
         };
         let made = match backup {
-            None => make::make(&new_cluster),
-            Some(_) => self.terminal.frontend().during("restoring", || make::make(&new_cluster)),
+            None => make::make_with(&new_cluster, &verdict.takeover),
+            Some(_) => {
+                self.terminal.frontend().during("restoring", || make::make_with(&new_cluster, &verdict.takeover))
+            }
         };
         made.map_err(|error| creation_failure(&self.cluster.name, &error))?;
         self.notify(LocalEvent::Created(&local::nodes(self.cluster)?));

@@ -4,13 +4,15 @@ use raftctl_cluster::drive::Round;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss};
 use raftctl_cluster::make;
-use raftctl_cluster::plan::action::TakeoverCheck;
+use raftctl_cluster::plan::action::ReplacementCheck;
 use raftctl_cluster::ports;
 use raftctl_cluster::process;
+use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::start::{self, StartError};
 use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_recovery::replacer::{Replacer, read_handover};
 
 use super::LocalBackend;
 use super::disks::addresses;
@@ -37,12 +39,16 @@ impl LocalBackend<'_> {
         check_restart(&restarted.map(|site| cluster.node(&site.route.node)).collect::<Vec<_>>())
     }
 
-    pub(super) fn check_takeover(&self, wanted: &TakeoverCheck) -> Result<(), Failure> {
-        let Some((backup, lookout)) = self.options.restored else { return Err(self.wrong_placement()) };
-        if lookout.applies_to(&backup.takeover) {
-            lookout.refuse_living(self.terminal.frontend(), &wanted.ended)?;
-        }
-        self.terminal.report(Event::Takeover(&backup.takeover, Some(backup)));
+    pub(super) fn check_replacement(
+        &self,
+        replacer: &Replacer,
+        wanted: ReplacementCheck,
+        round: &Round,
+    ) -> Result<(), Failure> {
+        let remains = &round.observed.remains;
+        let handovers = replacer.read_handovers(&remains.logs, |log| read_handover(&log.directory));
+        let verdict = replacer.decide(self.terminal.frontend(), OldNodes::of_plan(wanted, remains, handovers), None)?;
+        self.terminal.report(Event::Verdict(&verdict));
         Ok(())
     }
 }

@@ -30,11 +30,11 @@ use raftctl_cluster::progress::Progress;
 use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{applied, keep_running, stop};
 use raftctl_diagnostic::Failure;
-use raftctl_recovery::archives::{ArchiveEnd, check_store, folders_in};
-use raftctl_recovery::lookout::Lookout;
+use raftctl_recovery::archives::check_store;
+use raftctl_recovery::replacer::Replacer;
 
 use self::disks::read_record;
-use crate::backups::{refuse_empty, refuse_source_inside};
+use crate::backups::refuse_source_inside;
 use crate::{Event, Terminal};
 
 /// What the user has typed, beside the goal.
@@ -42,12 +42,14 @@ use crate::{Event, Terminal};
 pub struct Options<'a> {
     /// Whether the command changes nothing, and so has time to read the logs of a stopped cluster.
     pub only_looks: bool,
-    /// The backup with which a new cluster begins, and the lookout for its cluster.
-    pub restored: Option<(&'a Backup, &'a Lookout)>,
+    /// The backup with which a new cluster begins.
+    pub backup: Option<&'a Backup>,
     /// The files and directories from which that backup was read.
     pub sources: Vec<&'a Path>,
     /// The option that has selected a point in time in them.
     pub moment: Option<String>,
+    /// For a command that may create a cluster.
+    pub replacer: Option<&'a Replacer>,
     /// Whether the nodes of a new cluster get no CA key.
     pub external_ca: bool,
     /// Whether a new cluster takes free ports in place of those that other clusters on this machine have.
@@ -127,7 +129,8 @@ impl Backend for LocalBackend<'_> {
     fn observe(&self, needs: Needs) -> Result<Observed, Failure> {
         let (mut observed, lost) = local_sites::observe(self.cluster, self.goal, needs)?;
         if needs.logs {
-            if self.options.restored.is_some() {
+            let has_archive = self.goal.description().is_some_and(|one| one.spec.common.backup.to.is_some());
+            if has_archive || self.options.backup.is_some() {
                 self.add_remains(&mut observed);
             }
         } else if let Some(patience) = needs.leader.filter(|_| observed.has_cluster()) {
@@ -149,13 +152,10 @@ impl Backend for LocalBackend<'_> {
                 let folder = record.map(|record| format!("{}-{}", record.cluster, record.cluster_id));
                 check_store(&description.spec.backup(), folder)
             }
-            Check::ArchiveNotNewer { cluster_id, last, .. } => {
-                let end = ArchiveEnd::read(&description.spec.backup(), &self.cluster.name, *cluster_id, *last);
-                self.terminal.report(Event::ArchiveEnd(end));
-                Ok(())
+            Check::Replacement(wanted) => {
+                let of_diff = Replacer::of_file(&self.cluster.name, Some(&description.spec), false);
+                self.check_replacement(self.options.replacer.unwrap_or(&of_diff), *wanted, round)
             }
-            Check::NoArchive => refuse_empty(&folders_in(&description.spec.backup(), None)?, &description.spec),
-            Check::Takeover(wanted) => self.check_takeover(wanted),
             Check::BackupFile { .. } => Err(self.wrong_placement()),
         }
     }

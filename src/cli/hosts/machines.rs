@@ -198,9 +198,6 @@ impl<'a> HostMachines<'a> {
                 "writes-lost",
                 format!("{route} has writes that the new cluster lacks, and only its host keeps them: {failure}"),
             ),
-            HostEvent::HandoverUnreadable(route, failure) => {
-                warn("not-checked", format!("{route}: cannot read its CA and its clients: {failure}"))
-            }
             HostEvent::TemporaryCredentials(message) => warn("temporary-credentials", message),
             HostEvent::WitnessClosed => printer.note(format_args!("{cluster}: closed the old witness")),
         }
@@ -220,14 +217,7 @@ impl Terminal for HostMachines<'_> {
                     self.context.printer.note(format_args!("{}: {step}", self.cluster.name));
                 }
             }
-            Event::ArchiveEnd(end) => {
-                if let Some((kind, message)) = end.warning() {
-                    self.findings.add(self.context, Finding::warning(kind, message));
-                }
-            }
-            Event::Takeover(takeover, backup) => {
-                self.findings.add_takeover(self.context, &self.cluster.name, takeover, backup)
-            }
+            Event::Verdict(verdict) => self.findings.add_verdict(self.context, verdict),
             Event::Hosts(event) => self.print_host_event(event),
             Event::Local(_) => {}
         }

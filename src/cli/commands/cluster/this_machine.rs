@@ -38,7 +38,7 @@ use crate::local::clusters::{self, ClusterOperator, ProgressPrinter, context_of,
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::confirm::confirm_all;
-use crate::terminal::plan::{Finding, Line};
+use crate::terminal::plan::Line;
 use crate::terminal::progress::Progress;
 
 pub(super) struct ThisMachine<'a> {
@@ -94,7 +94,8 @@ impl<'a> ThisMachine<'a> {
         let is_named = arguments.name.is_some() || context.global.cluster.is_some();
         let options = Options {
             only_looks: arguments.dry_run,
-            restored: request.backup.as_ref().map(|backup| (backup, &request.lookout)),
+            backup: request.backup.as_ref(),
+            replacer: Some(&request.replacer),
             sources: arguments.restore.iter().chain(&arguments.earlier.logs).map(|path| path.as_path()).collect(),
             moment: arguments.earlier.moment.option(),
             external_ca: arguments.external_ca,
@@ -281,14 +282,7 @@ impl Terminal for ThisMachine<'_> {
                     self.context.printer.note(format_args!("{}: {}", self.cluster.name, step.text()));
                 }
             }
-            Event::ArchiveEnd(end) => {
-                if let Some((kind, message)) = end.warning() {
-                    self.findings.add(self.context, Finding::warning(kind, message));
-                }
-            }
-            Event::Takeover(takeover, backup) => {
-                self.findings.add_takeover(self.context, &self.cluster.name, takeover, backup)
-            }
+            Event::Verdict(verdict) => self.findings.add_verdict(self.context, verdict),
             Event::Local(event) => self.take_event(event),
             Event::Loop(_) | Event::Hosts(_) => {}
         }
