@@ -14,7 +14,7 @@
     [/^reference\/(errors|settings|glossary)/, 0.65],
     [/^(reference|learn)\//, 0.85],
     // These guides are for special cases, but use the words of everyday tasks.
-    [/^(deploy\/by-hand|emergencies\/(lost-quorum-|stolen|rescue)|(develop|operate)\/kubernetes)/, 0.8],
+    [/^(deploy\/by-hand|emergencies\/(stolen|rescue)|(develop|operate)\/kubernetes)/, 0.8],
   ];
 
   // A synonym counts less than the typed word.

@@ -23,7 +23,7 @@ pub const CONFLICT_FIX: &str = "compare the keys of both with `raftctl scan --co
 
 /// The remedy for a container whose data is damaged.
 pub const DAMAGE_FIX: &str = "run `raftctl status` in another container; if the cluster is writable, delete this one and its volume\n\
-    otherwise keep the volume, and follow docs/emergencies/lost-quorum-containers.md";
+    otherwise keep the volume, and follow docs/emergencies/lost-quorum.md";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Waiting {

@@ -72,7 +72,7 @@ impl MajorityWatch {
             }
             Ok(plan) if plan.pod == pod.group.name && has_joined(directory) => retire(pod, &plan.id(), NOTE_OF_CHOSEN),
             Err(NoPlan::SeveralClusters) => Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery")
-                .cause("the pods have the data of different clusters; see docs/emergencies/lost-quorum-containers.md")),
+                .cause("the pods have the data of different clusters; see docs/emergencies/lost-quorum.md")),
             _ => Ok(()),
         }
     }

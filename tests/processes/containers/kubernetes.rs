@@ -157,7 +157,7 @@ fn pods_are_recovered_from_one_surviving_volume() {
         Some(proposal.split_once("demo-1: has no data")?.1.split_once("raftctl/recover=")?.1.lines().next()?.to_owned())
     });
     reader.replacements.push(("demo-2.3fa85f64.2.15".into(), plan));
-    reader.follow(RECOVERY, &["## 1.", "## 2."]);
+    reader.follow(RECOVERY, &["## On Kubernetes"]);
     assert_eq!(reader.ok("kubectl exec app -- raftctl get colour --timeout 60s"), "green");
     wait_for_three_voters(&mut reader, RAFTCTL);
     assert_role_suffices(&bed);

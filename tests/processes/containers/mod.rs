@@ -12,7 +12,7 @@ mod writer;
 
 const PROJECT: &str = env!("CARGO_MANIFEST_DIR");
 
-const RECOVERY: &str = "docs/emergencies/lost-quorum-containers.md";
+const RECOVERY: &str = "docs/emergencies/lost-quorum.md";
 
 /// A running bed and a shell on it, whose directory has the binary for images as `small`.
 fn start(kind: &'static str) -> Option<(Bed, Reader)> {

@@ -15,7 +15,7 @@ const MEMBERS: &str = "docs/operate/members.md";
 const UPGRADE: &str = "docs/operate/upgrade.md";
 const REBOOT: &str = "docs/operate/reboot.md";
 const BY_HAND: &str = "docs/deploy/by-hand.md";
-const RECOVER_BY_HAND: &str = "docs/emergencies/lost-quorum-by-hand.md";
+const LOST_QUORUM: &str = "docs/emergencies/lost-quorum.md";
 
 /// Pause between two writes, which leaves the processors to the cluster.
 const WRITE_INTERVAL: Duration = Duration::from_millis(200);
@@ -62,7 +62,7 @@ fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster() {
         machines.bed.ok("off", &[host]);
     }
     wait_until("the quorum is lost", || machines.run("status --cluster prod").stdout.contains("explain E0701"));
-    reader.follow("docs/emergencies/lost-quorum.md", &["## 2.", "## 3.", "## 4."]);
+    reader.follow(LOST_QUORUM, &["## Over SSH", "## Afterwards"]);
     assert_eq!(machines.status()["voters"], 3);
 }
 
@@ -90,7 +90,7 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
     wait_until("status names the way on", || machines.ssh(1, "raftctl status").stdout.contains("explain E0701"));
     assert_has(&machines.ssh(1, "raftctl submit put colour red --timeout 2s").stderr, &["explain E0701"]);
     assert_has(&machines.on(1, "raftctl explain E0701"), &["partition", "--help"]);
-    reader.follow(RECOVER_BY_HAND, &["## 2.", "## 3.", "## 4.", "## 5.", "## 6."]);
+    reader.follow(LOST_QUORUM, &["## By hand"]);
     assert_they_serve(&machines);
 }
 
@@ -115,9 +115,9 @@ fn operator(machines: &Machines) -> Reader {
     let mut reader = machines.bed.reader();
     reader.ok("export PATH=$PWD/bin:$PATH USER=ann RAFTCTL_HOME=$PWD/ann RAFTCTL_TIMEOUT=120s");
     // A line such as `n1$ COMMAND` is typed on that host.
-    for page in [BY_HAND, RECOVER_BY_HAND] {
+    for page in [BY_HAND, LOST_QUORUM] {
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).unwrap();
-        for (host, line) in text.lines().filter_map(|line| line.split_once("$ ")) {
+        for (host, line) in text.lines().filter_map(|line| line.split_once("$ ")).filter(|(host, _)| !host.is_empty()) {
             let typed = format!("\n$ ssh {host} 'export RAFTCTL_TIMEOUT=120s; {line}'\n");
             reader.replacements.push((format!("\n{host}$ {line}\n"), typed));
         }
