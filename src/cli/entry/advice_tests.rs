@@ -132,6 +132,9 @@ fn only_advice_for_an_admin_drops_the_identity() {
     lines.mean(|_, _| Some(Missing::Flags("--cluster shop".to_owned())));
     assert_eq!(lines.wording().of(raftctl("cert rotate")), "raftctl cert rotate --cluster shop --identity app");
     assert_eq!(lines.wording().of(raftctl("cert issue").for_admin()), "raftctl cert issue --cluster shop");
+    let environment = Environment { endpoint: Some("127.0.0.1:7101".to_owned()), ..Environment::default() };
+    let wording = lines_in(&environment, "get a").wording();
+    assert_eq!(wording.of(raftctl("cert issue").for_admin()), "raftctl cert issue --cluster NAME");
 }
 
 #[test]

@@ -131,8 +131,8 @@ impl Lines {
     fn for_admin(&self, line: CommandLine) -> CommandLine {
         match self.missing(&line) {
             Some(Missing::Flags(flags)) if flags.starts_with("--cluster ") => with_first(line, &flags),
-            Some(_) => with_option(line, "--cluster NAME"),
-            None => line,
+            None if self.variables(|option| option == "--endpoint").is_empty() => line,
+            _ => with_option(line, "--cluster NAME"),
         }
     }
 
