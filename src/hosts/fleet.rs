@@ -43,6 +43,8 @@ pub struct Fleet {
     pub binaries: Binaries,
     /// See `Known::seeks_survivors`.
     pub seeks_survivors: bool,
+    /// Whether a cluster that the command creates has a continuous backup.
+    pub has_archive: bool,
     transport: Box<dyn Transport>,
     agent: Agent,
     /// None for a command that changes nothing.
@@ -164,6 +166,7 @@ impl Fleet {
             hosts,
             binaries,
             seeks_survivors: false,
+            has_archive: false,
             transport,
             agent,
             locking,
@@ -188,9 +191,12 @@ impl Fleet {
         for machine in &mut self.visited {
             machine.site = self.hosts.at(&machine.site.route).unwrap_or(&machine.site).clone();
         }
+        // The agent of another cluster may be too old to read and to pass on marks.
+        let begins_archive = self.has_archive && self.hosts.cluster_id().is_none();
         // A machine that was lost before an upgrade returns with its old agent.
         let needs_newer_agent = |machine: &Machine| {
             machine.session.has_agent_of_0_3 && matches!(machine.site.state, SiteState::Replaced(_))
+                || machine.session.has_installed_agent && begins_archive
         };
         if result.is_ok() && self.agent == Agent::Installed && self.visited.iter().any(needs_newer_agent) {
             self.agent = Agent::ForReplacement;

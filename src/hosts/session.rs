@@ -67,6 +67,7 @@ pub struct Session {
     pub agent: String,
     /// Whether that is the installed agent of version 0.3.
     pub has_agent_of_0_3: bool,
+    pub has_installed_agent: bool,
     output: Mutex<Box<dyn AgentOutput>>,
     input: Arc<Mutex<UnixStream>>,
 }
@@ -120,7 +121,13 @@ impl Session {
                     let address = login.split(' ').nth(2).and_then(|address| address.parse().ok());
                     let has_agent_of_0_3 = installed == Some("0.3") && choice.is_none();
                     let session = Session::over(name, platform, Box::new(ssh), input)?;
-                    return Ok(Session { address, agent, has_agent_of_0_3, ..session });
+                    return Ok(Session {
+                        address,
+                        agent,
+                        has_agent_of_0_3,
+                        has_installed_agent: choice.is_none(),
+                        ..session
+                    });
                 }
                 Err(_) => refusal = Some(not_started(&ssh, name, &platform, *choice)),
             }
@@ -143,6 +150,7 @@ impl Session {
             address: None,
             agent: crate::tunnel::AGENT.to_owned(),
             has_agent_of_0_3: false,
+            has_installed_agent: false,
             output: Mutex::new(output),
             input,
         })

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use raftctl_archive::access::{Access, Trial, key_files, mounted_key, read_keys};
 use raftctl_archive::download::Download;
 use raftctl_archive::folder::{Folder, FolderName};
-use raftctl_archive::rules::ArchiveError;
 use raftctl_archive::rules::catalog::Span;
 use raftctl_archive::rules::histories::{Fork, History};
 use raftctl_archive::rules::lineage::{self, Choice, FolderFacts};
 use raftctl_archive::rules::names::Name;
 use raftctl_archive::rules::restore::{Reader, Wanted};
+use raftctl_archive::rules::{ArchiveError, Head};
 use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::spec;
@@ -27,6 +27,9 @@ use raftctl_storage::layout::BackupConfig;
 use crate::Frontend;
 
 const MOUNTED_CLUSTER_FILE: &str = "/etc/raftctl/cluster.yaml";
+
+/// The folders of a store that could be listed, and why the others could not.
+pub(crate) type Listing = (Option<Vec<FolderFacts>>, Option<Failure>);
 
 /// What the user has said about how to read an archive.
 #[derive(Clone, Copy, Debug, Default)]
@@ -205,7 +208,7 @@ impl Archive {
     }
 
     /// All folders of its store. The credentials may allow only this one, so that is read in any case.
-    pub(crate) fn folders(&self) -> (Option<Vec<FolderFacts>>, Option<Failure>) {
+    pub(crate) fn folders(&self) -> Listing {
         match self.access.folders() {
             Ok(folders) => (Some(folders), None),
             Err(error) => (self.folder.facts().ok().map(|own| vec![own]), Some(unusable(error))),
@@ -228,6 +231,15 @@ impl Archive {
         Err(Failure::new(Code::SeveralArchives, format!("a restore from {root} would choose another cluster"))
             .cause(describe_folder(chosen, &self.store_address))
             .fix("if that is not the cluster in use, move its folder out of the store"))
+    }
+
+    pub(crate) fn with_history(self, history: Option<u32>) -> Archive {
+        Archive { history, ..self }
+    }
+
+    pub(crate) fn check_head(&self) -> Result<(), Failure> {
+        let fix = "run this command on a machine that reaches the store as the nodes do";
+        Head::read(&self.folder).map(drop).map_err(|error| self.failure(error, &[]).fix(fix))
     }
 
     /// Fails if the object `access` is there, but cannot be read. A restore without it would forget revocations.

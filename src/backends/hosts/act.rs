@@ -83,6 +83,8 @@ impl HostBackend<'_> {
         let Some(archived) = self.hosts.replacer().download(self.terminal.frontend(), program)? else {
             return self.save_from_host(action, path);
         };
+        // Only the archive names its voters, and a refusal must come before a survivor is retired.
+        self.hosts.replacer().decide_again(self.terminal.frontend(), Some(&|| self.hosts.folders()))?;
         write_backup(path, archived.cluster_id, &archived.loaded).map(drop).map_err(|error| unwritable(path, &error))
     }
 

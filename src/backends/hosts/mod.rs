@@ -143,6 +143,7 @@ impl<'a> Hosts<'a> {
         let locking = (!options.only_looks).then_some(locking);
         let mut fleet = Fleet::new(cluster, transport, Binaries::new(options.binaries)?, agent, locking);
         fleet.seeks_survivors = matches!(goal, Goal::Recovered(_));
+        fleet.has_archive = options.replacer.and(options.file).is_some_and(|file| file.common.backup.to.is_some());
         let replaces = is_succeeded || matches!(goal, Goal::Purged);
         Ok(Hosts {
             cluster: cluster.to_owned(),
@@ -184,9 +185,9 @@ impl<'a> Hosts<'a> {
     /// The folders in the store of the file.
     pub fn folders(&self) -> Result<Vec<FolderFacts>, Failure> {
         let section = self.backup_section();
-        // The agent of another cluster on that host may be too old to list them.
+        // The hosts may have lost their way to the store. An empty directory on this machine says nothing about theirs.
         raftctl_hosts::backup::folders(&self.fleet(), &section)
-            .or_else(|failure| folders_in(&section, None).map_err(|_| failure))
+            .or_else(|failure| folders_in(&section, None).ok().filter(|folders| !folders.is_empty()).ok_or(failure))
     }
 
     fn replacer(&self) -> &Replacer {

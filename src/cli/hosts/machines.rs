@@ -134,6 +134,7 @@ impl<'a> HostMachines<'a> {
         say(&Words {
             goal: Some(&self.hosts.goal),
             backup_contents: self.hosts.options.backup_contents.as_deref(),
+            archive: self.hosts.options.replacer.and_then(|replacer| replacer.chosen_archive()),
             leader_failure: self.hosts.leader_failure(),
             start_failure: self.hosts.start_failure(),
             ..Words::new(self.context, &fleet)

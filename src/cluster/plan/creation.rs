@@ -162,9 +162,8 @@ fn delete_old_cluster(
     }
     // After an interruption, the deleted logs could no longer name the witness. So it is closed first.
     plan.actions.append(&mut consequences.actions);
-    // After an interruption, the same command must find the archive that it restores.
-    let is_source = goal.backup.as_ref().is_some_and(|backup| Some(backup.cluster_id) == hosts.replaced_id());
-    processes::delete(plan, hosts, !is_source);
+    // After an interruption, the same command must choose the same archive. So a restore notes no purge.
+    processes::delete(plan, hosts, goal.backup.is_none());
     plan.push(SiteAction::Clean(routes(hosts.answering().filter(|site| !site.route.is_listed))));
     if hosts.policy().shares_machine {
         // The question about the directory of the cluster names all that is lost.

@@ -1,9 +1,9 @@
 //! Looks for the two signs that a cluster still runs: a majority of its voters answers, or its archive grows.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use raftctl_archive::folder::FolderName;
 use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::remains::Log;
@@ -15,7 +15,7 @@ use raftctl_raft::{ClusterId, LogId, NodeId};
 use raftctl_transport::presence::answers_at;
 
 use super::{Lister, Replacer};
-use crate::archives::{Archive, name_of};
+use crate::archives::{Listing, name_of};
 
 /// Time by which a slow store may delay the next head.
 const DELAY_MAX_MS: u64 = 3_000;
@@ -25,8 +25,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
 pub(super) struct WatchedStore {
-    /// The folders at the last read that has succeeded, and the end of the first such read.
+    /// The newest facts about each folder, and since when all of them are known.
     read: Option<(Vec<FolderFacts>, Instant)>,
+    /// The folders that the last read has missed, so that `read` has earlier facts about them.
+    missed: Vec<ClusterId>,
+    /// Whether any read has listed the whole store.
+    is_listed: bool,
     /// Why the last read has failed.
     failure: Option<Failure>,
 }
@@ -41,24 +45,39 @@ pub(super) struct Voters {
 }
 
 impl WatchedStore {
-    /// Returns the folders that have grown since the read before.
-    pub(super) fn note(&mut self, result: Result<Vec<FolderFacts>, Failure>) -> Vec<FolderName> {
-        self.failure = result.as_ref().err().cloned();
-        let Ok(folders) = result else { return Vec::new() };
-        let (before, _) = self.read.get_or_insert_with(|| (folders.clone(), Instant::now()));
-        let names = grown(before, &folders).into_iter().map(name_of).collect();
-        *before = folders;
-        names
-    }
-
-    /// `note` for the store of this archive.
-    pub(super) fn read_beside(&mut self, archive: &Archive) -> Vec<FolderName> {
-        let (folders, failure) = archive.folders();
-        // One folder must not replace an earlier list of all.
-        let has_more = failure.is_some() && self.read.as_ref().is_some_and(|(known, _)| known.len() > 1);
-        let grown = folders.filter(|_| !has_more).map(|folders| self.note(Ok(folders)));
-        self.failure = failure;
-        grown.unwrap_or_default()
+    /// Takes the folders that were read, and why others were not. Updates `life` with what they show.
+    pub(super) fn note(&mut self, (folders, failure): Listing, life: &mut BTreeMap<ClusterId, Option<Life>>) {
+        if self.read.is_none() && folders.is_none() {
+            self.failure = failure;
+            return;
+        }
+        let mut folders = folders.unwrap_or_default();
+        let (before, since) = self.read.get_or_insert_with(|| (Vec::new(), Instant::now()));
+        // Only a complete list proves that a folder is new.
+        let was_listed = self.is_listed;
+        let is_news = |now: &FolderFacts| match before.iter().find(|old| old.id == now.id) {
+            Some(old) => old.problem.is_some() && now.problem.is_none(),
+            None => !was_listed,
+        };
+        for unwatched in folders.iter().filter(|folder| is_news(folder)) {
+            life.retain(|id, sign| *id != unwatched.id || sign.is_some());
+            *since = Instant::now();
+        }
+        let living = grown(before, &folders).into_iter().filter(|folder| !is_news(folder));
+        life.extend(living.map(|folder| (folder.id, Some(Life::Archive(name_of(folder).to_string())))));
+        self.is_listed |= failure.is_none();
+        // One failed request must not erase the revocations and the marks of a folder.
+        let problem = |old: &FolderFacts| match folders.iter().find(|now| now.id == old.id) {
+            Some(now) => now.problem.as_ref().filter(|_| old.problem.is_none()).map(|cause| {
+                Failure::new(Code::ArchiveUnreachable, format!("cannot read {} again", name_of(old))).cause(cause)
+            }),
+            None => failure.clone(),
+        };
+        before.retain(|old| problem(old).is_some());
+        self.failure = failure.clone().or_else(|| before.first().and_then(problem));
+        self.missed = before.iter().map(|old| old.id).collect();
+        folders.retain(|folder| !self.missed.contains(&folder.id));
+        before.append(&mut folders);
     }
 
     /// What a store has shown still counts after it has stopped answering.
@@ -139,10 +158,20 @@ impl Replacer {
             let is_last_look = Instant::now() >= deadline;
             self.read_stores(lister);
             if is_last_look {
-                break;
+                return self.require_seen(ids);
             }
         }
         Ok(())
+    }
+
+    /// A store that has stopped answering does not show that a cluster has ended.
+    fn require_seen(&self, ids: &[ClusterId]) -> Result<(), Failure> {
+        let gathered = self.gathered.borrow();
+        let is_blind =
+            |store: &&WatchedStore| ids.iter().any(|id| store.missed.contains(id) && store.deadline(*id).is_some());
+        let blind = [&gathered.restored_store, &gathered.own_store].into_iter().find(is_blind);
+        let failure = blind.and_then(|store| store.failure.clone());
+        failure.map_or(Ok(()), |failure| Err(failure.also("so it is unknown whether the old cluster still runs")))
     }
 
     /// None once one of the clusters has shown life, because that decides.
@@ -151,5 +180,31 @@ impl Replacer {
         let is_open = ids.iter().all(|id| gathered.life.get(id) == Some(&None));
         let of_cluster = |id: &ClusterId| gathered.restored_store.deadline(*id).or(gathered.own_store.deadline(*id));
         ids.iter().filter_map(of_cluster).max().filter(|_| is_open)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_read_erases_nothing_and_proves_nothing() {
+        let folder = |id, last| FolderFacts { has_data: true, last, ..FolderFacts::new("prod", ClusterId(id)) };
+        let down = || (None, Some(Failure::new(Code::ArchiveUnreachable, "no answer")));
+        let mut store = WatchedStore::default();
+        let mut life = BTreeMap::from([(ClusterId(1), None)]);
+        store.note(down(), &mut life);
+        store.note((Some(vec![folder(1, 5)]), None), &mut life);
+        assert!(life.is_empty(), "a folder that has become readable is still to be watched");
+
+        let busy = FolderFacts { problem: Some("status 503".to_owned()), ..folder(1, 0) };
+        for listing in [(Some(vec![busy]), None), down()] {
+            store.note(listing, &mut life);
+            assert_eq!(store.evidence()[0], Found::Present(vec![folder(1, 5)]));
+            assert!(store.missed == [ClusterId(1)] && store.failure.is_some() && life.is_empty());
+        }
+        store.note((Some(vec![folder(1, 6), folder(2, 1)]), None), &mut life);
+        assert_eq!(life.values().flatten().count(), 2);
+        assert!(store.missed.is_empty() && store.failure.is_none());
     }
 }

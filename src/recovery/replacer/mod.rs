@@ -21,7 +21,6 @@ use raftctl_cluster::replacing::{Decision, Source, decide};
 use raftctl_cluster::spec::{RestorePolicy, Spec};
 use raftctl_cluster::takeover::{Takeover, handover_in};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
 use raftctl_raft::ClusterId;
 use raftctl_storage::layout::BackupConfig;
@@ -31,7 +30,7 @@ use raftctl_transport::identity::{Handover, Position};
 use self::life::{Voters, WatchedStore};
 use crate::Frontend;
 use crate::archives::{Archive, folders_in, name_of, split_options};
-use crate::earlier_state::{ProgramUse, replay_archive};
+use crate::earlier_state::{ProgramUse, in_archive};
 
 /// Lists the store of the new cluster from a machine that reaches it. None: from this machine.
 pub type Lister<'a> = Option<&'a dyn Fn() -> Result<Vec<FolderFacts>, Failure>>;
@@ -43,6 +42,8 @@ pub struct Replacer {
     section: BackupConfig,
     /// A directory with copies of the files that the section names.
     pub delivered: Option<PathBuf>,
+    /// The history that the user has chosen for an automatic restore.
+    pub history: Option<u32>,
     /// The archive that the user has named.
     restored: Option<Archive>,
     /// The identities that came with the restored data.
@@ -79,6 +80,7 @@ impl Replacer {
             intent: Intent { name, start, wants_copy: false, has_external_ca: false, caller: Caller::Command },
             section,
             delivered: None,
+            history: None,
             restored: None,
             handovers: Vec::new(),
             gathered: RefCell::default(),
@@ -94,7 +96,8 @@ impl Replacer {
 
     /// Call this before the download of an archive that the user has named.
     pub fn watch(&mut self, archive: &Archive) {
-        self.gathered.get_mut().restored_store.read_beside(archive);
+        let Gathered { restored_store, life, .. } = self.gathered.get_mut();
+        restored_store.note(archive.folders(), life);
         self.restored = Some(archive.clone());
     }
 
@@ -144,6 +147,13 @@ impl Replacer {
         if let Some(danger) = decision.refusal(&self.intent) {
             return Err(self.refusal(danger, &decision));
         }
+        // Another machine has listed the store, but this one downloads from it, after it has stopped the survivors.
+        if let Source::Archive(id) = decision.source
+            && lister.is_some()
+            && self.source().is_none()
+        {
+            self.open(id)?.check_head()?;
+        }
         // A recovery reads its source only after its last question.
         if !matches!(self.intent.start, Start::Recovery { .. }) {
             require_same(self.source(), decision.source)?;
@@ -167,13 +177,17 @@ impl Replacer {
         self.gathered.borrow().decided.as_ref().map(|(_, source)| *source)
     }
 
+    /// The cluster whose archive the last decision has chosen.
+    pub fn chosen_archive(&self) -> Option<ClusterId> {
+        if let Some(Source::Archive(id)) = self.source() { Some(id) } else { None }
+    }
+
     /// Downloads the archive that the last decision has chosen; none if it has chosen another source.
     pub fn download(&self, frontend: &dyn Frontend, program: Option<&str>) -> Result<Option<Backup>, Failure> {
-        let Some(Source::Archive(id)) = self.source() else { return Ok(None) };
-        let name = name_of(&self.folder(id));
-        let archive = Archive::in_section(&self.section, self.delivered.as_deref(), name)?;
+        let Some(id) = self.chosen_archive() else { return Ok(None) };
+        let archive = self.open(id)?;
         let program = ProgramUse::RunsCalls(program);
-        let found = replay_archive(frontend, &archive, &mut archive.reader()?, Target::End, program)?;
+        let found = in_archive(frontend, &archive, None, program).map_err(|failure| self.with_way_out(failure, id))?;
         frontend.announce(&found);
         let backup = found.into_backup();
         // Only the data names the voters, so the next decision asks them.
@@ -183,17 +197,21 @@ impl Replacer {
         Ok(Some(backup))
     }
 
+    fn open(&self, id: ClusterId) -> Result<Archive, Failure> {
+        let archive = Archive::in_section(&self.section, self.delivered.as_deref(), name_of(&self.folder(id)))?;
+        archive.check_access().map(|()| archive.with_history(self.history))
+    }
+
     fn read_stores(&self, lister: Lister<'_>) {
-        let mut gathered = self.gathered.borrow_mut();
-        let mut grown = Vec::new();
+        let Gathered { own_store, restored_store, life, .. } = &mut *self.gathered.borrow_mut();
         if self.section.to.is_some() {
-            let here = || folders_in(&self.section, self.delivered.as_deref());
-            grown.extend(gathered.own_store.note(lister.map_or_else(here, |list| list())));
+            let listed = lister.map_or_else(|| folders_in(&self.section, self.delivered.as_deref()), |list| list());
+            let failure = listed.as_ref().err().cloned();
+            own_store.note((listed.ok(), failure), life);
         }
         if let Some(archive) = &self.restored {
-            grown.extend(gathered.restored_store.read_beside(archive));
+            restored_store.note(archive.folders(), life);
         }
-        gathered.life.extend(grown.into_iter().map(|name| (name.id, Some(Life::Archive(name.to_string())))));
     }
 
     fn evaluate(&self, nodes: &OldNodes) -> Decision {

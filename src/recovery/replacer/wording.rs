@@ -1,5 +1,6 @@
 //! The words for each danger of a new cluster, with the ways out that its caller has.
 
+use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::replacing::danger::Danger;
 use raftctl_cluster::replacing::evidence::{Caller, Life, Start};
 use raftctl_cluster::replacing::{Decision, Source};
@@ -22,6 +23,17 @@ impl Replacer {
             Some(fix) => failure.fix(fix),
             None => failure,
         }
+    }
+
+    /// The advice for an unusable archive may name options that only an explicit restore has.
+    pub(super) fn with_way_out(&self, failure: Failure, id: ClusterId) -> Failure {
+        if !matches!(failure.code, Code::ForkedHistory | Code::NotInArchive) {
+            return failure;
+        }
+        let address = quoted(&folder_address(&self.folder(id), self.store_of(id)));
+        let fix = format!("restore {address} yourself, as in docs/emergencies/restore-a-backup.md; there, ");
+        let detail = failure.fix.clone().unwrap_or_else(|| "name an earlier state".into());
+        failure.fix((fix, detail))
     }
 
     /// The kind and the text. None for what the plan of a recovery says with more detail.
@@ -104,9 +116,12 @@ impl Replacer {
             (Danger::StillRuns(_), Start::Recovery { .. }) => {
                 "repair the network to its nodes; only to replace that cluster, stop them first".into()
             }
-            (Danger::StillRuns(_), _) => {
-                "for a drill, add --copy; to replace that cluster, stop its nodes first".into()
-            }
+            (Danger::StillRuns(_), Start::Restore(_)) => {
+"to replace that cluster, stop its nodes first; for a drill, add --copy, and use other machines than its own".into()
+}
+(Danger::StillRuns(_), _) => {
+"to replace that cluster, stop its nodes first; for a drill, restore its archive with --restore and --copy".into()
+}
             (Danger::BesideData(_), _) => {
                 let restore = same_command().with("--restore", self.section.to.as_deref()?);
                 let others = "\nto restore it automatically, set `backup.restore: auto`; to start empty, add --fresh";

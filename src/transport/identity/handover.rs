@@ -116,7 +116,9 @@ impl Handover {
 
     /// Whether its spare CA would bring back a CA that a `later` state of the cluster no longer trusts.
     pub fn has_retired_authority(&self, later: &Handover) -> bool {
-        !later.trusted.is_empty() && short_names(&self.authorities).iter().any(|name| !later.trusted.contains(name))
+        // Version 0.4.0 has recorded the CAs only in full.
+        let trusted = if later.trusted.is_empty() { short_names(&later.authorities) } else { later.trusted.clone() };
+        !trusted.is_empty() && short_names(&self.authorities).iter().any(|name| !trusted.contains(name))
     }
 
     pub fn add_revocations(&mut self, other: &Handover) {

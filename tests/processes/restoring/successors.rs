@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use crate::access::sharing::assert_prints;
-use crate::common::{Home, Reader, free_address, has_program, wait_until};
+use crate::common::{Home, Reader, free_address, has_program, released_binary, wait_until};
 
 /// A running cluster with an archive, whose n1 keeps its addresses in every generation.
 struct Site {
@@ -175,6 +175,64 @@ fn a_restore_asks_if_the_old_cluster_has_uploaded_a_write_just_before_it_was_kil
     wait_until("its archive has the write", || site.shell.run(is_archived).1 == 0);
     site.shell.ok("kill -9 $node");
     assert_prints(&mut site.shell, "raftctl snapshot show store --key-file key", "E0446");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_stale_survivor_needs_a_preference_and_neither_readmits_a_revoked_client() {
+    let mut site = Site::new(3);
+    site.shell.ok("raftctl get shop/a --node n1 && raftctl cluster stop n1");
+    site.shell.ok("raftctl cert revoke web && raftctl put shop/a later");
+    wait_until("the archive has the write", || site.shell.run("raftctl snapshot check demo.yaml").1 == 0);
+    site.lose("old");
+    site.shell
+        .ok("raftctl recover scan old/nodes/n1 --out n1.json; raftctl recover plan n1.json --lost n2,n3 --out plan");
+    site.shell.ok("cp -a old/nodes/n1 first; cp -a first second; cp -a store store-before");
+    let refusal = site.shell.ok("! raftctl recover apply plan --data-dir first --new-cluster first --yes");
+    assert!(refusal.contains("E0247"), "{refusal}");
+    for (name, preference, value) in [("first", "--prefer archive", "later"), ("second", "--prefer survivor", "1")] {
+        let (_, advice) = refusal.lines().find(|line| line.contains(preference)).unwrap().rsplit_once(": ").unwrap();
+        let printed = site.shell.ok(&advice.replace("first", name));
+        assert_eq!(printed.contains("will lack"), value == "1", "{printed}");
+        site.shell.ok(&format!("raftctl cluster start --cluster {name}; rm -f shop/successor web/successor"));
+        assert_eq!(site.shell.ok("as shop get shop/a"), value);
+        assert_prints(&mut site.shell, "as web scan web/", "E0303");
+        site.shell.ok(&format!("raftctl cluster down {name} && rm -r store && cp -a store-before store"));
+    }
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_backup_file_over_a_running_cluster_keeps_the_rights_of_undeclared_clients() {
+    let home = Home::new();
+    let mut shell = home.reader();
+    shell.ok("raftctl cluster up -d --nodes 1 && raftctl snapshot save backup.snap");
+    shell.ok("raftctl cert issue --name web --role reader --prefix web/ --out web");
+    for round in 1..=2 {
+        shell.ok("raftctl cluster up -d --nodes 1 --fresh --restore backup.snap --yes");
+        shell.ok(&format!("raftctl cert issue --all --out {round} && raftctl scan web/ --identity {round}/web"));
+        assert_prints(&mut shell, &format!("raftctl get shop/a --identity {round}/web"), "E0304");
+    }
+}
+
+#[test]
+#[ignore = "thorough"]
+fn generations_of_the_previous_release_lead_to_those_with_marks() {
+    let Some(released) = released_binary() else { return };
+    let home = Home::new();
+    let mut shell = home.reader();
+    shell.ok(&format!("old='{}'; mkdir store; openssl rand -hex 32 >key", released.display()));
+    shell.ok(r#"echo "{cluster: demo, nodes: 1, backup: {to: $PWD/store, key_file: key, restore: auto}}" >f.yaml"#);
+    shell.ok("$old cluster up -d f.yaml && $old cert issue --name app --role client --out app");
+    for (generation, binary) in [("1", "$old"), ("2", "$old"), ("3", "raftctl"), ("4", "raftctl")] {
+        shell.ok(&format!("{binary} cluster up -d f.yaml"));
+        shell.ok("endpoint=$(raftctl status | grep -om1 '127.0.0.1:[0-9]*')");
+        shell.ok("raftctl submit incr count --identity app --endpoint $endpoint");
+        assert_eq!(shell.ok("raftctl get count"), generation);
+        wait_until("a restore would choose it", || shell.run("raftctl snapshot check f.yaml").1 == 0);
+        shell.ok("raftctl cluster down && rm -r $RAFTCTL_HOME/demo");
+    }
+    assert_eq!(shell.ok("$old snapshot list f.yaml | grep -c successor"), "3");
 }
 
 #[test]

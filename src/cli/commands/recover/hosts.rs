@@ -6,7 +6,6 @@ use raftctl_backends::hosts::Options;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::plan::site::{Node, Site};
-use raftctl_cluster::replacing;
 use raftctl_cluster::replacing::evidence::Start;
 use raftctl_cluster::spec::{self, Source};
 use raftctl_cluster::steps::Description;
@@ -99,7 +98,7 @@ pub(super) fn run(context: &Context, path: &Path, arguments: &Args) -> Result<Ex
         cluster: &hosts.cluster,
         cluster_id: hosts.cluster_id().map(|id| id.to_string()),
         source,
-        from_archive: matches!(replacer.source(), Some(replacing::Source::Archive(_))),
+        from_archive: replacer.chosen_archive().is_some(),
         backup: source.and(machines.hosts.backup()).map(|path| path.display().to_string()),
         leader: machines.leader.take(),
         nodes: hosts.nodes().map(node).collect::<Vec<_>>(),

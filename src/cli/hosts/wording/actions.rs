@@ -94,6 +94,9 @@ impl Words<'_> {
                 .map(|(route, _)| format!("give the service of {route} the binary that its process runs"))
                 .collect(),
             (Action::Workstation(WorkstationAction::SaveBackup), _) => vec!["save a backup on this machine".to_owned()],
+            (Action::Site(SiteAction::SaveSurvivor { .. }), _) if self.archive.is_some() => {
+                vec!["save the newest state of the archive on this machine".to_owned()]
+            }
             (
                 Action::Site(SiteAction::SaveSurvivor { route, .. })
                 | Action::Site(SiteAction::SaveOldData { route, .. }),

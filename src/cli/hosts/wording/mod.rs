@@ -29,6 +29,8 @@ pub struct Words<'a> {
     /// None for a command that only reads.
     pub goal: Option<&'a Goal>,
     pub backup_contents: Option<&'a str>,
+    /// The cluster whose archive a recovery takes in place of the survivor's data.
+    pub archive: Option<raftctl_raft::ClusterId>,
     pub leader_failure: Option<Failure>,
     pub start_failure: Option<Failure>,
 }
@@ -41,6 +43,7 @@ impl<'a> Words<'a> {
             hosts: &fleet.hosts,
             goal: None,
             backup_contents: None,
+            archive: None,
             leader_failure: None,
             start_failure: None,
         }

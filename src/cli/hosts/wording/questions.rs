@@ -113,6 +113,11 @@ impl Words<'_> {
     }
 
     fn recovery(&self, source: &Route, directory: &Path, lost: &[String]) -> String {
+        if let Some(id) = self.archive {
+            return format!(
+                "create a new cluster with the archive of {id}\n    writes that it lacks are lost, even acknowledged ones"
+            );
+        }
         let log = self.hosts.remains.log_in(source, directory);
         let mut text = format!("create a new cluster with the data of {source}");
         text.extend(log.map(|log| format!(", up to entry {}", log.last().index)));
