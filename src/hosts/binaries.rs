@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, PoisonError};
 
 use raftctl_diagnostic::{Code, Failure};
 use ring::digest::{Context as Digest, SHA256};
@@ -35,7 +35,8 @@ pub struct LocalBinary {
     pub shown: String,
     /// As `uname -sm` prints it; none if the file is not a binary for Linux.
     platform: Option<String>,
-    hash: OnceLock<String>,
+    /// The threads of all hosts ask for it at once, and only the first reads the file.
+    hash: Mutex<Option<String>>,
 }
 
 /// This binary, and those of `--binary`.
@@ -51,15 +52,16 @@ impl LocalBinary {
         read.map_err(|error| unreadable(&shown, &error))?;
         let machine = head.get(18..20).filter(|_| head.starts_with(b"\x7fELF"));
         let known = MACHINES.iter().find(|(number, ..)| machine == Some(&number.to_le_bytes()));
-        Ok(LocalBinary { path, shown, platform: known.map(|(_, name, _)| (*name).to_owned()), hash: OnceLock::new() })
+        Ok(LocalBinary { path, shown, platform: known.map(|(_, name, _)| (*name).to_owned()), hash: Mutex::new(None) })
     }
 
     pub fn hash(&self) -> Result<String, Failure> {
-        if let Some(hash) = self.hash.get() {
+        let mut known = self.hash.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(hash) = &*known {
             return Ok(hash.clone());
         }
         let hash = hash_of(&self.path).map_err(|error| unreadable(&self.shown, &error))?;
-        Ok(self.hash.get_or_init(|| hash).clone())
+        Ok(known.insert(hash).clone())
     }
 }
 
@@ -70,6 +72,11 @@ impl Binaries {
         let own = raftctl_system::process::present_program().map_err(|error| unreadable("this binary", &error))?;
         let given = given.iter().map(|path| LocalBinary::open(path.clone(), path.display().to_string()));
         Ok(Binaries { own: LocalBinary::open(own, "this binary".to_owned())?, given: given.collect::<Result<_, _>>()? })
+    }
+
+    /// Whether this binary has that SHA-256. If it cannot be read, its upload reports that.
+    pub(crate) fn is_own(&self, sha256: &str) -> bool {
+        self.own.hash().is_ok_and(|hash| sha256.starts_with(&hash))
     }
 
     pub fn are_given(&self) -> bool {

@@ -19,20 +19,28 @@ use crate::ssh::{Ssh, check_binaries};
 /// Becomes root, describes the host, and reads the size of an agent. With 0 it starts the installed agent. Otherwise it
 /// starts the bytes that follow, and deletes them afterwards. It has no `!`, backslash or line break, which some login
 /// shells would change.
-const COMMAND: &str = concat!(
-    r#"sh -c 'echo "raftctl-login $SSH_CONNECTION"; [ "$(id -u)" = 0 ] || exec sudo -n sh -c "$0"; exec sh -c "$0"' "#,
-    r#"'umask 022; cd /; PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; "#,
-    // Errors of the system are recognised by their English texts.
-    r#"LANGUAGE=C; export PATH LANGUAGE; "#,
-    check_binaries!(),
-    r#"d=/usr/local/lib/raftctl; a=$d/agent-1; i=no; s=no; [ -x $a ] && i=yes; [ -d /run/systemd/system ] && s=yes; "#,
-    r#"case $($a --version 2>/dev/null </dev/null) in *" 0.2."*) i=0.2;; *" 0.3."*) i=0.3;; esac; "#,
-    r#"echo "raftctl-host $i $s $(uname -sm)"; read -r n || exit; [ "$n" = 0 ] && exec $a host agent; "#,
-    // A session that is ending may remove the empty directory between these two commands.
-    r#"t() { mkdir -p $d && a=$(mktemp $d/.new.XXXXXX); }; t 2>/dev/null || t || exit; "#,
-    r#"trap "rm -f $a; rmdir $d 2>/dev/null" EXIT; "#,
-    r#"head -c "$n" >$a && [ $(wc -c <$a) = "$n" ] && chmod 755 $a && $a host agent'"#,
-);
+macro_rules! command {
+    ($describe_agent:literal) => { concat!(
+        r#"sh -c 'echo "raftctl-login $SSH_CONNECTION"; [ "$(id -u)" = 0 ] || exec sudo -n sh -c "$0"; exec sh -c "$0"' "#,
+        r#"'umask 022; cd /; PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; "#,
+        // Errors of the system are recognised by their English texts.
+        r#"LANGUAGE=C; export PATH LANGUAGE; "#,
+        check_binaries!(),
+        r#"d=/usr/local/lib/raftctl; a=$d/agent-1; i=no; s=no; [ -x $a ] && i=yes; [ -d /run/systemd/system ] && s=yes; "#,
+        r#"case $($a --version 2>/dev/null </dev/null) in *" 0.2."*) i=0.2;; *" 0.3."*) i=0.3;; esac; "#,
+        $describe_agent,
+        r#"echo "raftctl-host $i $s $(uname -sm)"; read -r n || exit; [ "$n" = 0 ] && exec $a host agent; "#,
+        // A session that is ending may remove the empty directory between these two commands.
+        r#"t() { mkdir -p $d && a=$(mktemp $d/.new.XXXXXX); }; t 2>/dev/null || t || exit; "#,
+        r#"trap "rm -f $a; rmdir $d 2>/dev/null" EXIT; "#,
+        r#"head -c "$n" >$a && [ $(wc -c <$a) = "$n" ] && chmod 755 $a && $a host agent'"#,
+    ) };
+}
+
+const COMMAND: &str = command!("");
+
+/// Also reports the SHA-256 of the installed agent, after a colon. Its path does not prove its content.
+const COMMAND_WITH_HASH: &str = command!("[ $i = yes ] && h=$(sha256sum $a 2>/dev/null) && i=yes:${h%% *}; ");
 
 /// What shells and loaders print about a binary for another system. The last is from version 0.1, which has no agent.
 const CANNOT_RUN: &[&str] =
@@ -52,7 +60,8 @@ pub enum Agent {
     /// As `Installed`, but that of version 0.3 is a last resort too, because it cannot close a witness, compare logs
     /// or create a successor.
     ForReplacement,
-    /// One from this machine, which replaces the installed one at the first change.
+    /// One from this machine, which replaces the installed one at the first change. If the installed one has the same
+    /// content, it is used without an upload.
     New,
 }
 
@@ -84,16 +93,20 @@ impl Session {
     /// # Errors
     /// The host cannot be reached, has no systemd, or cannot run any of the binaries.
     pub fn open(name: &str, destination: &str, binaries: &Binaries, agent: Agent) -> Result<Session, Failure> {
+        let command = if agent == Agent::New { COMMAND_WITH_HASH } else { COMMAND };
         let mut refusal = None;
         for attempt in 0.. {
-            let (mut ssh, mut input) = Ssh::start_shared(destination, COMMAND)?;
+            let (mut ssh, mut input) = Ssh::start_shared(destination, command)?;
             let login =
                 ssh.line_after("raftctl-login").map_err(|_| ssh.failure(format!("cannot connect to {name}")))?;
             let host = ssh
                 .line_after("raftctl-host")
                 .map_err(|_| ssh.failure_of_sudo(format!("cannot work as root on {name}")))?;
             let mut words = host.splitn(3, ' ');
-            let (installed, has_systemd) = (words.next(), words.next() == Some("yes"));
+            let mut about_agent = words.next().unwrap_or_default().split(':');
+            let installed = about_agent.next();
+            let is_identical = about_agent.next().is_some_and(|sha256| binaries.is_own(sha256));
+            let has_systemd = words.next() == Some("yes");
             let platform = words.next().unwrap_or_default().to_owned();
             if platform.is_empty() {
                 return Err(ssh
@@ -109,6 +122,7 @@ impl Session {
                 (Some("yes"), Agent::Installed | Agent::ForReplacement) | (Some("0.3"), Agent::Installed) => {
                     choices.insert(0, None);
                 }
+                _ if is_identical => choices.insert(0, None),
                 (Some("yes" | "0.3" | "0.2"), _) => choices.push(None),
                 _ => {}
             }
@@ -245,6 +259,6 @@ mod tests {
     fn the_script_starts_the_agent_of_this_protocol_from_any_login_shell() {
         let (directory, name) = crate::tunnel::AGENT.rsplit_once('/').unwrap();
         assert!(COMMAND.contains(&format!("d={directory}; a=$d/{name};")));
-        assert!(!COMMAND.contains(['!', '\\', '\n']));
+        assert!(!COMMAND_WITH_HASH.contains(['!', '\\', '\n']));
     }
 }
