@@ -371,8 +371,12 @@ fn choose_local(naming: Naming<'_>) -> Result<(LocalCluster, How), Failure> {
     if let Some(Used::Local(cluster)) = used(naming.environment)? {
         return Ok((cluster, How::Used));
     }
-    let (unusable, usable): (Vec<_>, Vec<_>) = permanent_clusters(&home)?.into_iter().partition(is_unusable);
-    let all = if usable.is_empty() { unusable } else { usable };
+    let mut all = permanent_clusters(&home)?;
+    // This reads the files of every node, which a single cluster does not need.
+    if all.len() > 1 {
+        let (unusable, usable): (Vec<_>, Vec<_>) = all.into_iter().partition(is_unusable);
+        all = if usable.is_empty() { unusable } else { usable };
+    }
     let running: Vec<&LocalCluster> = all.iter().filter(|cluster| is_running(cluster)).collect();
     match (running.as_slice(), all.as_slice()) {
         ([one], _) => Ok(((*one).clone(), How::OnlyRunning)),
