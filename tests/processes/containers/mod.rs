@@ -25,7 +25,6 @@ fn start(kind: &'static str) -> Option<(Bed, Reader)> {
     }
     let bed = Bed::up(kind, &[], &[])?;
     let mut reader = bed.reader();
-    // The beds copy the whole image for each container.
     reader.ok(&format!("ln '{0}' small || cp '{0}' small", BINARY.display()));
     Some((bed, reader))
 }

@@ -6,10 +6,15 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use serde_json::Value;
+
 use crate::common::{Bed, Reader, TIMEOUT, wait_for};
 
 /// Pause between two writes, which leaves the processors to the bed.
 const PAUSE: Duration = Duration::from_millis(500);
+
+/// Number of writes for each `exec`, which costs far more than a write.
+const BATCH: usize = 6;
 
 pub struct Writer {
     raftctl: &'static str,
@@ -23,15 +28,11 @@ impl Writer {
     /// `raftctl` is the beginning of a command that reaches the cluster.
     pub fn start(bed: &Bed, raftctl: &'static str) -> Writer {
         let (mut shell, (sender, acknowledgements)) = (bed.reader(), channel());
-        shell.typing = PAUSE;
         let is_over = Arc::new(AtomicBool::new(false));
         let must_end = Arc::clone(&is_over);
         let thread = thread::spawn(move || {
             for number in (0..).take_while(|_| !must_end.load(Ordering::Relaxed)) {
-                let key = format!("written/{number:05}");
-                // The exit code is that of `exec`, which may be cut off together with its container.
-                let (printed, _) = shell.run(&format!("timeout 60 {raftctl} submit put {key} yes"));
-                if printed.iter().any(|line| line.starts_with("revision ")) {
+                for key in write_batch(&mut shell, raftctl, number) {
                     sender.send(key).expect("the writer outlives its thread");
                 }
             }
@@ -42,8 +43,11 @@ impl Writer {
     /// Checks that writes still succeed, and that all acknowledged ones are there.
     pub fn assert_nothing_is_lost(&mut self, reader: &mut Reader, after: &str) {
         self.keys.extend(self.acknowledgements.try_iter());
-        let next = self.acknowledgements.recv_timeout(TIMEOUT);
-        self.keys.push(next.unwrap_or_else(|_| panic!("no write succeeds after {after}")));
+        // The writes of the current batch may be older than this call.
+        for _ in 0..=BATCH {
+            let next = self.acknowledgements.recv_timeout(TIMEOUT);
+            self.keys.push(next.unwrap_or_else(|_| panic!("no write succeeds after {after}")));
+        }
         let stored = wait_for("the keys can be read", || {
             let (printed, code) = reader.run(&format!("{} scan written/", self.raftctl));
             (code == 0).then(|| printed.join("\n"))
@@ -51,6 +55,22 @@ impl Writer {
         let lost: Vec<&String> = self.keys.iter().filter(|key| !stored.contains(*key)).collect();
         assert!(lost.is_empty(), "lost after {after}: {lost:?}");
     }
+}
+
+/// Returns the keys whose writes were acknowledged.
+fn write_batch(shell: &mut Reader, raftctl: &str, number: u32) -> Vec<String> {
+    let request = r#"{"id": "%s", "op": "put", "key": "%s", "value": "yes"}\n"#;
+    let pause = PAUSE.as_secs_f64();
+    let pipe = format!("timeout 60 {} pipe", raftctl.replace(" exec ", " exec -i "));
+    // The exit code is that of `exec`, which may be cut off together with its container.
+    let (printed, _) = shell.run(&format!(
+        "for key in written/{number:05}/{{1..{BATCH}}}; do sleep {pause}; printf '{request}' $key $key; done | {pipe}"
+    ));
+    let answers = printed.iter().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    answers
+        .filter(|answer| answer["ok"] == true)
+        .filter_map(|answer| answer["id"].as_str().map(str::to_owned))
+        .collect()
 }
 
 impl Drop for Writer {
