@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::common::{Home, has_program, wait_until};
+use crate::common::{Home, has_program, pipe, wait_until};
 
 const ACCOUNTS: [&str; 5] = ["ann", "bob", "cem", "dee", "eli"];
 const DEPOSIT: u64 = 100;
@@ -15,6 +16,9 @@ const CLIENTS: usize = 4;
 /// Number of leaders that are killed, and of calls that must be answered between two of these deaths.
 const KILLS: usize = 8;
 const CALLS_BETWEEN: usize = 40;
+
+/// Pause between two calls of a client, which leaves the processors to the nodes.
+const PAUSE: Duration = Duration::from_millis(100);
 
 /// Ends the clients when it is dropped.
 struct Over<'a>(&'a AtomicBool);
@@ -31,7 +35,7 @@ struct Bank {
     /// Calls that must come first, such as the creation of a table.
     first: &'static [&'static str],
     open: fn(&str, u64) -> String,
-    transfer: fn(&str, &str) -> String,
+    transfer: fn(&str, &str) -> Value,
     total: &'static str,
     read_total: fn(&Value) -> Option<u64>,
 }
@@ -43,7 +47,7 @@ fn a_bank_keeps_its_total_whatever_becomes_of_its_nodes() {
         example: "bank.py",
         first: &[],
         open: |name, amount| json!({"open": name, "with": amount}).to_string(),
-        transfer: |from, to| json!({"move": 1, "from": from, "to": to}).to_string(),
+        transfer: |from, to| json!({"move": 1, "from": from, "to": to}),
         total: "\"total\"",
         read_total: Value::as_u64,
     });
@@ -60,10 +64,26 @@ fn sqlite_keeps_its_total_whatever_becomes_of_its_nodes() {
             format!(
                 "update accounts set balance = balance + iif(name = '{to}', 1, -1) where name in ('{from}', '{to}')"
             )
+            .into()
         },
         total: "select sum(balance) from accounts",
         read_total: |rows| rows[0][0].as_u64(),
     });
+}
+
+/// One client. It uses a pipe, because a command for each call would spend most of its time on starting.
+fn move_money(bank: &Bank, home: &Home, client: usize, answered: &AtomicUsize, is_over: &AtomicBool) {
+    let mut pipe = pipe(home, &["--timeout", "60s"]);
+    for round in (client..).take_while(|_| !is_over.load(Ordering::Relaxed)) {
+        let from = ACCOUNTS[round % ACCOUNTS.len()];
+        let to = ACCOUNTS[(round + 1 + client) % ACCOUNTS.len()];
+        // With a session, the pipe repeats the call until it has its answer.
+        let answer = pipe.ask(&json!({"id": round, "op": "call", "request": (bank.transfer)(from, to)}));
+        if answer["ok"] == true {
+            answered.fetch_add(1, Ordering::Relaxed);
+        }
+        thread::sleep(PAUSE);
+    }
 }
 
 /// Clients move money while leaders die, a node is replaced and a backup is made.
@@ -92,20 +112,7 @@ fn keep_total(bank: &Bank) {
         let _over = Over(&is_over);
         for client in 0..CLIENTS {
             let (home, answered, is_over) = (&home, &answered, &is_over);
-            scope.spawn(move || {
-                for round in client.. {
-                    if is_over.load(Ordering::Relaxed) {
-                        return;
-                    }
-                    let (from, to) =
-                        (ACCOUNTS[round % ACCOUNTS.len()], ACCOUNTS[(round + 1 + client) % ACCOUNTS.len()]);
-                    if from != to {
-                        // With a session, the command repeats the call until it has its answer.
-                        home.run(&["call", &(bank.transfer)(from, to), "--timeout", "60s"]);
-                        answered.fetch_add(1, Ordering::Relaxed);
-                    }
-                }
-            });
+            scope.spawn(move || move_money(bank, home, client, answered, is_over));
         }
         for kill in 0..KILLS {
             let begun = answered.load(Ordering::Relaxed);
