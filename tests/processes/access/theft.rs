@@ -5,6 +5,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::common::{Bed, Home, Reader, free_address, wait_until};
+use crate::hosts::machines::BINARY;
 
 pub const PAGE: &str = "docs/emergencies/stolen-machine.md";
 
@@ -52,9 +53,12 @@ pub fn wait_for_three_voters(reader: &mut Reader, raftctl: &str) {
     });
 }
 
-fn three_hosts() -> Option<Bed> {
-    let programs = ["/lib/systemd/systemd", "/usr/sbin/sshd", "dbus-daemon", "ssh", "sudo", "ip", "openssl"];
-    Bed::up("hosts", &programs, &["n1", "n2", "n3"])
+fn three_hosts() -> Option<(Bed, Reader)> {
+    let programs = ["/lib/systemd/systemd", "/usr/sbin/sshd", "dbus-daemon", "ssh", "sudo", "ip", "openssl", "strip"];
+    let bed = Bed::up("hosts", &programs, &["n1", "n2", "n3"])?;
+    let mut reader = bed.reader();
+    reader.ok(&format!("PATH='{}':$PATH", BINARY.parent().unwrap().display()));
+    Some((bed, reader))
 }
 
 fn steal_n3(bed: &Bed, reader: &mut Reader, directory: &str) {
@@ -68,8 +72,7 @@ fn steal_n3(bed: &Bed, reader: &mut Reader, directory: &str) {
 #[test]
 #[ignore = "thorough"]
 fn a_stolen_host_is_locked_out() {
-    let Some(bed) = three_hosts() else { return };
-    let mut reader = bed.reader();
+    let Some((bed, mut reader)) = three_hosts() else { return };
     let nodes = "[{name: n1, host: ops@n1}, {name: n2, host: ops@n2}, {name: n3, host: ops@n3}]";
     fs::write(bed.work().join("prod.yaml"), format!("cluster: prod\nnodes: {nodes}\n")).unwrap();
     reader.ok("raftctl cluster up prod.yaml && raftctl submit put colour green --cluster prod");
@@ -89,8 +92,7 @@ fn a_stolen_host_is_locked_out() {
 #[test]
 #[ignore = "thorough"]
 fn a_stolen_machine_with_the_shared_secret_is_locked_out() {
-    let Some(bed) = three_hosts() else { return };
-    let mut reader = bed.reader();
+    let Some((bed, mut reader)) = three_hosts() else { return };
     reader.ok(r#"for host in n1 n2 n3; do scp "$(command -v raftctl)" $host:/usr/local/bin/; done"#);
     reader.follow("docs/deploy/shared-secret.md", &["## 1.", "## 2."]);
     wait_for_three_voters(&mut reader, "ssh n3 raftctl");

@@ -53,10 +53,15 @@ fn no_acknowledged_write_is_lost_in_the_life_cycle_of_the_guides() {
 
 #[test]
 #[ignore = "thorough"]
-fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster() {
+fn the_guides_for_emergencies_work_one_after_the_other() {
     let Some(machines) = Machines::named("n", 5) else { return };
     let mut reader = operator(&machines);
     reader.follow(DEPLOY, &["## 2.", "## 4.", "## 5."]);
+    the_guide_for_a_damaged_node_ends_with_three_voters(&machines, &mut reader);
+    the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(&machines, &mut reader);
+}
+
+fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(machines: &Machines, reader: &mut Reader) {
     wait_until("the survivor has the write", || machines.ok("log show n1 --cluster prod").stdout.contains("green"));
     for host in ["n2", "n3"] {
         machines.bed.ok("off", &[host]);
@@ -66,12 +71,7 @@ fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster() {
     assert_eq!(machines.status()["voters"], 3);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_guide_for_a_damaged_node_ends_with_three_voters() {
-    let Some(machines) = Machines::named("n", 3) else { return };
-    let mut reader = operator(&machines);
-    reader.follow(DEPLOY, &["## 2.", "## 4."]);
+fn the_guide_for_a_damaged_node_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
     machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/data/hard_state");
     reader.follow("docs/emergencies/damaged-node.md", &["## 1.", "## 2.", "## 3.", "## 4."]);
     assert_eq!(machines.status()["voters"], 3);

@@ -5,6 +5,7 @@ use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Condvar, LazyLock, Mutex};
+use std::time::Instant;
 
 use serde_json::Value;
 
@@ -21,8 +22,8 @@ const SSH_CONFIG: &str = "LogLevel QUIET\nHost h2\nStdinNull yes\n";
 /// The built binary without its symbols, because the tests copy and hash it hundreds of times.
 pub static BINARY: LazyLock<PathBuf> = LazyLock::new(|| STRIPPED.0.clone());
 
-/// The stripped binary, and its place in the store of a host. Test processes share both through files, because making
-/// them takes a second.
+/// The stripped binary, and its place in the store of a host. Test processes share both, and the other build,
+/// through files, because making them takes a second.
 static STRIPPED: LazyLock<(PathBuf, String)> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("hosts");
     fs::create_dir_all(&folder).unwrap();
@@ -39,10 +40,23 @@ static STRIPPED: LazyLock<(PathBuf, String)> = LazyLock::new(|| {
     let unfinished = folder.join("unfinished");
     assert!(Command::new("strip").arg("-o").arg(&unfinished).arg(built).status().unwrap().success());
     fs::rename(unfinished, &binary).unwrap();
+    fs::write(folder.join("next"), with_other_build_id(&binary)).unwrap();
     let place = place_in_store(&binary);
     fs::write(note, build_time + &place).unwrap();
     (binary, place)
 });
+
+fn with_other_build_id(binary: &Path) -> Vec<u8> {
+    let printed = Command::new(binary).args(["version", "-o", "json"]).output().unwrap().stdout;
+    let version: Value = serde_json::from_slice(&printed).unwrap();
+    let id = &u64::from_str_radix(version["build"].as_str().unwrap(), 16).unwrap().to_be_bytes()[2..];
+    let mut bytes = fs::read(binary).unwrap();
+    match bytes[..1 << 16].windows(id.len()).position(|part| part == id) {
+        Some(at) => bytes[at] ^= 1,
+        None => bytes.push(0),
+    }
+    bytes
+}
 
 pub struct Machines {
     pub bed: Bed,
@@ -141,7 +155,11 @@ impl Machines {
     }
 
     pub fn run(&self, line: &str) -> Ran {
-        Ran::from(self.command("ann", line).output().unwrap())
+        let began = Instant::now();
+        let ran = Ran::from(self.command("ann", line).output().unwrap());
+        // A failed test shows what has happened on its bed before.
+        println!("{:5.1} s, exit {}: {line}", began.elapsed().as_secs_f64(), ran.exit);
+        ran
     }
 
     /// As `run`, for another operator.
@@ -177,16 +195,11 @@ impl Machines {
         names
     }
 
-    /// Writes `next`, which is this binary with another build id.
+    /// Provides `next`, which is this binary with another build id.
     pub fn make_other_build(&self) {
-        let version: Value = serde_json::from_str(&self.ok("version -o json").stdout).unwrap();
-        let id = &u64::from_str_radix(version["build"].as_str().unwrap(), 16).unwrap().to_be_bytes()[2..];
-        let mut bytes = fs::read(&*BINARY).unwrap();
-        match bytes[..1 << 16].windows(id.len()).position(|part| part == id) {
-            Some(at) => bytes[at] ^= 1,
-            None => bytes.push(0),
+        if !self.path("next").exists() {
+            std::os::unix::fs::symlink(BINARY.with_file_name("next"), self.path("next")).unwrap();
         }
-        fs::write(self.path("next"), bytes).unwrap();
     }
 
     /// Kills the command each time that it reports one of these steps, and repeats it until it ends. Returns the kills.

@@ -1,4 +1,6 @@
 //! The `cluster` commands on hosts. Each test has as few hosts as its subject needs.
+//!
+//! `shared_beds` runs the checks that are public functions, several on one bed.
 
 mod access;
 mod archive;
@@ -9,6 +11,7 @@ mod members;
 mod purge;
 mod recovery;
 mod services;
+mod shared_beds;
 mod snapshots;
 mod successors;
 mod systems;

@@ -23,21 +23,16 @@ fn commands_that_read_a_node_run_on_its_host() {
     assert!(said.contains("n1 serves the etcd API") && !said.contains("cannot reach"), "only h1 can check it: {said}");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_is_read_with_all_groups_of_its_owner() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_node_is_read_with_all_groups_of_its_owner(machines: &Machines) {
     machines.ok("cluster down prod");
     machines.on(1, "groupadd disks; chgrp disks /var/lib/raftctl; chmod 750 /var/lib/raftctl");
     machines.fails("cluster logs --cluster prod", &["may not enter it"]);
     machines.on(1, "sed -i '/^disks:/s/$/raftctl/' /etc/group");
     assert_has(&machines.ok("inspect n1 --cluster prod").stdout, &["/var/lib/raftctl/prod"]);
+    machines.on(1, "chgrp root /var/lib/raftctl; chmod 755 /var/lib/raftctl");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_refused_login_is_reported_also_while_a_command_uses_the_tunnel() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_refused_login_is_reported_also_while_a_command_uses_the_tunnel(machines: &Machines) {
     machines.ok("submit put colour green --cluster prod");
     // A host sees only its own processes.
     let relays = "$(grep -als 'hos[t].relay' /proc/[0-9]*/cmdline | cut -d/ -f3)";
@@ -49,19 +44,17 @@ fn a_refused_login_is_reported_also_while_a_command_uses_the_tunnel() {
     let key = fs::read_to_string(&keys).unwrap();
     fs::write(&keys, format!("command=\"echo log in as ubuntu\" {key}")).unwrap();
     machines.fails("cluster down prod", &["n1 (h1)", "log in as ubuntu"]);
-    fs::write(&keys, key).unwrap();
+    fs::write(&keys, &key).unwrap();
 
     machines.on(1, &format!("rm .ssh/authorized_keys; kill {relays}"));
     let mut said = BufReader::new(watch.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(said.any(|line| line.contains("h1 has refused the SSH login")));
     watch.kill().and_then(|()| watch.wait()).unwrap();
     machines.fails("cluster down prod", &["the login was refused for root@"]);
+    fs::write(&keys, key).unwrap();
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_selected_context_with_hosts_is_not_confused_with_a_local_cluster() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_selected_context_with_hosts_is_not_confused_with_a_local_cluster(machines: &Machines) {
     machines.ok("cluster up --detach --nodes 1 --cluster local");
     machines.ok("context use prod");
     assert_has(&machines.ok("cluster start").stderr, &["n1 (h1): already running"]);
@@ -107,13 +100,11 @@ fn a_cluster_that_a_colleague_has_moved_is_not_reported_as_stopped() {
     assert_has(&machines.ok("cluster down prod").stderr, &["n2 (h2): stopped"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn advice_on_a_host_does_not_endanger_other_nodes() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn advice_on_a_host_does_not_endanger_other_nodes(machines: &Machines) {
     machines.ok("cluster down prod");
     let said = machines.ssh(1, "cd /etc/raftctl; touch web.json; raftctl member allow-stop n1; rm web.json").stderr;
     assert_has(&said, &["nodes of prod and web, and a reboot needs the permit of each"]);
     let said = machines.ssh(1, "cd /var/lib/raftctl; touch prod/removed; HOME=$PWD/.home raftctl status").stderr;
     assert!(said.contains("disable its service") && !said.contains("--purge"), "{said}");
+    machines.on(1, "rm /var/lib/raftctl/prod/removed");
 }

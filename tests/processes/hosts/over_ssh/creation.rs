@@ -2,13 +2,10 @@
 
 use std::fs;
 
-use super::{ONE, THREE, WITH_LEARNER, is_empty};
+use super::is_empty;
 use crate::hosts::machines::{Machines, assert_has};
 
-#[test]
-#[ignore = "thorough"]
-fn a_changed_host_key_or_a_firewall_stops_the_creation_before_any_change() {
-    let Some(machines) = Machines::new(2, WITH_LEARNER) else { return };
+pub fn a_changed_host_key_or_a_firewall_stops_the_creation_before_any_change(machines: &Machines) {
     let keys = machines.bed.directory().join("laptop/.ssh");
     let known = fs::read(keys.join("known_hosts")).unwrap();
     let other = fs::read_to_string(keys.join("id_ed25519.pub")).unwrap();
@@ -18,13 +15,11 @@ fn a_changed_host_key_or_a_firewall_stops_the_creation_before_any_change() {
 
     machines.on(1, "ip route add blackhole 10.0.0.2/32");
     machines.fails("cluster up prod.yaml", &["E0241", "from n1 (h1) do not reach n2 (h2)"]);
-    assert!((1..=2).all(|host| is_empty(&machines, host)));
+    assert!((1..=2).all(|host| is_empty(machines, host)));
+    machines.on(1, "ip route delete blackhole 10.0.0.2/32");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_creation_that_is_killed_after_each_step_is_completed() {
-    let Some(machines) = Machines::new(3, THREE) else { return };
+pub fn a_creation_that_is_killed_after_each_step_is_completed(machines: &Machines) {
     assert!(machines.killed_at_each("cluster up prod.yaml", &["created on", ": started", "is a voter now"]) >= 4);
     machines.ok("submit put colour green --cluster prod");
     assert_eq!(machines.status()["voters"], 3);
@@ -37,10 +32,7 @@ fn a_creation_that_is_killed_after_each_step_is_completed() {
     assert!(known.join("nodes/n1").is_symlink() && !known.join("client").exists());
 }
 
-#[test]
-#[ignore = "thorough"]
-fn unsuitable_directories_and_the_port_of_a_stopped_cluster_are_refused() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn unsuitable_directories_and_the_port_of_a_stopped_cluster_are_refused(machines: &Machines) {
     machines.ok("submit put colour green --cluster prod");
     machines.ok("cluster down prod");
     assert_has(&machines.ok("cluster ls").stderr, &["on other machines: prod"]);
@@ -60,25 +52,22 @@ fn unsuitable_directories_and_the_port_of_a_stopped_cluster_are_refused() {
     assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn neither_an_unmounted_disk_nor_a_wiped_host_leads_to_a_second_cluster() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn neither_an_unmounted_disk_nor_a_wiped_host_leads_to_a_second_cluster(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1; mv /var/lib/raftctl/prod /var/lib/unmounted");
     assert_has(&machines.colleague("cluster up prod.yaml").stderr, &["E0242", "not mounted"]);
     machines.wipe(1);
     machines.fails("cluster up prod.yaml", &["E0242", "has existed"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_interrupted_restore_is_resumed_with_the_settings_of_the_file() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn save_a_backup_with_a_changed_setting(machines: &Machines) {
     machines.ok("context use prod");
     machines.ok("submit put colour green");
     machines.ok("config set raft.clock_drift=10%");
     machines.ok("snapshot save before.snap");
-    machines.wipe(1);
+}
+
+/// It needs that backup, and a wiped host.
+pub fn an_interrupted_restore_is_resumed_with_the_settings_of_the_file(machines: &Machines) {
     // A repeated `--fresh` that began again would never end.
     assert_eq!(machines.killed_at_each("cluster up prod.yaml --fresh --restore before.snap --yes", &["created on"]), 1);
     assert_eq!(machines.ok("get colour").stdout, "green\n", "the new context is still selected");

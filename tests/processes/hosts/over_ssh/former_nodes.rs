@@ -61,12 +61,8 @@ fn a_damaged_node_on_a_mount_point_is_saved_up_to_its_damage_and_set_aside() {
     assert_eq!(machines.on(1, "ls -A /var/lib/n1"), "lost+found\n");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_check_of_a_restored_cluster_fails_while_an_old_node_calls_it() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
-    machines.ok("snapshot save last.snap --cluster prod");
-    machines.bed.ok("off", &["h2"]);
+/// It needs the backup `last.snap`, and h2 must be off.
+pub fn the_check_of_a_restored_cluster_fails_while_an_old_node_calls_it(machines: &Machines) {
     machines.ok("cluster status prod.yaml");
     // Now only the context knows n2.
     machines.wipe(1);

@@ -4,14 +4,10 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::{ONE, RECORD, WITH_LEARNER};
+use super::{RECORD, WITH_LEARNER};
 use crate::hosts::machines::{Machines, assert_has};
 
-#[test]
-#[ignore = "thorough"]
-fn a_colleague_with_an_older_file_sees_the_cluster_while_a_host_is_down() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
-    machines.bed.ok("off", &["h2"]);
+pub fn a_colleague_with_an_older_file_sees_the_cluster_while_a_host_is_down(machines: &Machines) {
     let before = fs::read(machines.file(1, RECORD)).unwrap();
     machines.write("old.yaml", &format!("{WITH_LEARNER}http: off\n"));
     assert_has(&machines.colleague("cluster status old.yaml").stdout, &["writable: yes"]);
@@ -19,10 +15,7 @@ fn a_colleague_with_an_older_file_sees_the_cluster_while_a_host_is_down() {
     assert_eq!(fs::read(machines.file(1, RECORD)).unwrap(), before);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_identity_that_cannot_be_used_is_renewed_over_ssh() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn an_identity_that_cannot_be_used_is_renewed_over_ssh(machines: &Machines) {
     machines.write("ann/.contexts/prod/identity/cert.pem", "");
     assert_has(&machines.ok("submit put colour green --cluster prod").stderr, &["the context has a new identity"]);
 
@@ -32,11 +25,8 @@ fn an_identity_that_cannot_be_used_is_renewed_over_ssh() {
     assert!(said.contains("raftctl cluster status FILE") && !said.contains("cluster up"), "{said}");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand() {
-    let file = format!("{ONE}limits: {{max_value_size: 2MiB}}\netcd: 0.0.0.0:2379\n");
-    let Some(machines) = Machines::with_agents(1, &file) else { return };
+/// The file must set `limits.max_value_size`.
+pub fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand(machines: &Machines) {
     let before = machines.run("cluster diff prod.yaml");
     assert!(before.exit == 5 && before.stdout.contains("would create and start n1"), "{before:?}");
     machines.ok("cluster up prod.yaml");
@@ -46,10 +36,7 @@ fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand() {
     assert_has(&result["warnings"].to_string(), &["not-in-force", "limits.max_value_size: 1KiB in the cluster"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_follows_the_address_of_its_host_only_when_the_user_agrees() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_node_follows_the_address_of_its_host_only_when_the_user_agrees(machines: &Machines) {
     machines.ok("cluster down prod");
     machines.on(1, "sed -i s/10.0.0.1:/10.9.0.1:/ /var/lib/raftctl/prod/node.yaml");
     machines.fails("cluster up prod.yaml", &["E0214", "to 10.0.0.1, because its host no longer has 10.9.0.1"]);

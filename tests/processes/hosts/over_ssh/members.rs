@@ -8,10 +8,7 @@ use super::{ONE, RECORD, THREE, WITH_LEARNER};
 use crate::common::wait_until;
 use crate::hosts::machines::{Machines, assert_has};
 
-#[test]
-#[ignore = "thorough"]
-fn a_wiped_host_gets_a_new_voter_after_a_confirmation() {
-    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+pub fn a_wiped_host_gets_a_new_voter_after_a_confirmation(machines: &Machines) {
     let created = machines.status();
     machines.wipe(2);
     machines.fails("cluster up prod.yaml", &["E0214", "create a new n2"]);
@@ -20,30 +17,22 @@ fn a_wiped_host_gets_a_new_voter_after_a_confirmation() {
     assert_eq!((&repaired["cluster_id"], &repaired["voters"]), (&created["cluster_id"], &created["voters"]));
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_address_that_the_others_cannot_reach_is_refused() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn an_address_that_the_others_cannot_reach_is_refused(machines: &Machines) {
     machines.write("typo.yaml", &WITH_LEARNER.replace("h1", "h1, advertise: '10.0.0.44:7101'"));
     machines.fails("cluster up typo.yaml", &["E0241", "do not reach n1 (h1)"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn removals_and_upgrades_wait_for_the_stop_permit() {
-    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+pub fn removals_and_upgrades_wait_for_the_stop_permit(machines: &Machines) {
     machines.make_other_build();
     machines.ok("member allow-stop n1 --cluster prod");
     machines.ok("leader transfer --to n1 --cluster prod");
     machines.fails("cluster upgrade prod.yaml --binary next --timeout 5s", &["E1009", "no node was upgraded"]);
     machines.write("two.yaml", &THREE.replace("- {name: n2, host: root@h2}\n", ""));
     machines.fails("cluster up two.yaml --yes --timeout 5s", &["E1009", "has it for n1"]);
+    machines.ok("member allow-stop n1 --cancel --cluster prod");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
-    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+pub fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up(machines: &Machines) {
     machines.ok("cluster stop n3 --cluster prod");
     machines.on(3, "cd /var/lib/a?b*; mv node.yaml kept; ln -s node.yaml node.yaml");
     machines.fails("cluster up prod.yaml", &["n3 (h3)", "take the host out"]);
@@ -57,11 +46,8 @@ fn a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up() {
     assert_eq!(machines.status()["voters"], 2);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_directory_of_a_removed_member_is_set_aside_for_its_successor() {
-    let file = WITH_LEARNER.replace("h2", "h2, data_dir: /var/lib/n/");
-    let Some(machines) = Machines::with_cluster(2, &file) else { return };
+/// The directory of n2 must be `/var/lib/n`.
+pub fn the_directory_of_a_removed_member_is_set_aside_for_its_successor(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
     machines.ok("member remove n2 --yes --cluster prod");
     machines.fails("cluster start n2 --cluster prod", &["n2 (h2) is no longer a member"]);
@@ -72,11 +58,8 @@ fn the_directory_of_a_removed_member_is_set_aside_for_its_successor() {
     machines.fails("cluster up prod.yaml --fresh", &["E0214", " and /var/lib/n."]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn questions_and_warnings_say_where_the_data_of_a_node_really_is() {
-    let file = WITH_LEARNER.replace("h2", "h2, data_dir: /var/lib/n");
-    let Some(machines) = Machines::with_cluster(2, &file) else { return };
+/// The directory of n2 must be `/var/lib/n`.
+pub fn questions_and_warnings_say_where_the_data_of_a_node_really_is(machines: &Machines) {
     machines.on(2, "systemctl stop raftctl-prod-n2; mv /var/lib/n /var/lib/away");
     machines.write("plain.yaml", WITH_LEARNER);
     machines.fails("cluster up plain.yaml", &["E0214", "create n2 in /var/lib/n, as an earlier node there"]);
@@ -86,39 +69,32 @@ fn questions_and_warnings_say_where_the_data_of_a_node_really_is() {
     machines.on(2, "cd /var/lib; rm n; mkdir n; mount -t tmpfs none n; cp -a away/. n");
     assert_has(&machines.run("cluster diff prod.yaml").stderr, &["n2 (h2): /var/lib/n is in memory"]);
     assert_has(&machines.run("doctor --cluster prod").stdout, &["/var/lib/n is in memory"]);
+    machines.on(2, "cd /var/lib; umount n; rmdir n; mv away n");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_stopped_learner_is_started_and_promoted_in_one_change() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn a_stopped_learner_is_started_and_promoted_in_one_change(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
     machines.write("prod.yaml", &ONE.replace('1', "2"));
     machines.ok("cluster up prod.yaml --yes");
     assert_eq!(machines.status()["leader"], "n2");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_preview_notices_a_copy_of_a_node_on_another_host() {
-    let Some(machines) = Machines::with_cluster(2, ONE) else { return };
+pub fn a_preview_notices_a_copy_of_a_node_on_another_host(machines: &Machines) {
     machines.ok("cluster down prod");
     machines.on(1, "tar -cSC /var/lib raftctl/prod | ssh h2 tar -xoC /var/lib");
     machines.install(2, "/usr/local/bin/raftctl");
     machines.write("copy.yaml", WITH_LEARNER);
     machines.fails("cluster diff copy.yaml", &["have the same node"]);
+    machines.on(2, "rm -r /var/lib/raftctl /usr/local/bin/raftctl");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_start_of_an_outdated_copy_is_reported_as_failed() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn the_start_of_an_outdated_copy_is_reported_as_failed(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
     machines.on(2, "cp -a /var/lib/raftctl/prod /var/lib/copy");
     for verb in ["start", "restart", "stop"] {
         machines.ok(&format!("cluster {verb} n2 --cluster prod"));
     }
-    machines.on(2, "rm -r /var/lib/raftctl/prod; mv /var/lib/copy /var/lib/raftctl/prod");
+    machines.on(2, "mv /var/lib/raftctl/prod /var/lib/current; mv /var/lib/copy /var/lib/raftctl/prod");
     machines.fails("cluster start n2 --cluster prod", &["E0243"]);
     assert_has(&machines.ok("cluster logs n2 --cluster prod").stdout, &["E0611"]);
     // Other checks may fail on a busy machine.
@@ -128,6 +104,7 @@ fn the_start_of_an_outdated_copy_is_reported_as_failed() {
         report["findings"].as_array().unwrap().iter().any(is_it)
     };
     assert!(is_wrong("n2", "service") && !is_wrong("n1", "nodes"), "{report}");
+    machines.on(2, "systemctl stop raftctl-prod-n2; cd /var/lib; rm -r raftctl/prod; mv current raftctl/prod");
 }
 
 #[test]
@@ -177,11 +154,8 @@ fn the_last_working_program_is_neither_stopped_nor_replaced() {
     wait_until("n1 is needed", || refusal().contains("the program works on no other node"));
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_leader_that_has_lost_its_majority_stops_without_a_permit() {
-    let file = THREE.replace("election_timeout: 3s", "check_quorum: false");
-    let Some(machines) = Machines::with_cluster(3, &file) else { return };
+/// The cluster must have `check_quorum: false`.
+pub fn a_leader_that_has_lost_its_majority_stops_without_a_permit(machines: &Machines) {
     wait_until("n1 leads", || machines.run("leader transfer --to n1 --cluster prod").exit == 0);
     for host in [2, 3] {
         machines.on(host, &format!("systemctl stop raftctl-prod-n{host}"));

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{ONE, ONE_WITH_DIRECTORY, RECORD, WITH_LEARNER, is_empty, set_up_by_hand, start_application};
+use super::{ONE_WITH_DIRECTORY, RECORD, WITH_LEARNER, is_empty, set_up_by_hand, start_application};
 use crate::hosts::machines::{Machines, assert_has};
 
 #[test]
@@ -24,10 +24,7 @@ fn a_damaged_node_is_stopped_and_deleted() {
     assert_eq!(machines.ssh(2, "id raftctl").exit, 0, "the user may own other files");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_file_deletes_only_the_cluster_on_its_own_hosts_and_needs_no_context() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_file_deletes_only_the_cluster_on_its_own_hosts_and_needs_no_context(machines: &Machines) {
     machines.write("drill.yaml", "cluster: prod\nnodes: [{name: a, host: h9}]");
     machines.fails("cluster down drill.yaml --purge --yes", &["drill.yaml"]);
     let preview = machines.colleague("cluster down prod.yaml --purge --dry-run").stdout;
@@ -36,16 +33,13 @@ fn a_file_deletes_only_the_cluster_on_its_own_hosts_and_needs_no_context() {
 
     // The colleague has no context. The second purge finds no node, and must not wait for one.
     assert_eq!(machines.colleague("cluster down prod.yaml --purge --yes").exit, 0);
-    assert!(is_empty(&machines, 1));
+    assert!(is_empty(machines, 1));
     let began = Instant::now();
     machines.ok("cluster down prod --purge --yes");
     assert!(began.elapsed() < Duration::from_secs(120), "it has waited for RAFTCTL_TIMEOUT");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_purge_leaves_linked_data_and_the_command_that_other_services_run() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn a_purge_leaves_linked_data_and_the_command_that_other_services_run(machines: &Machines) {
     machines.ok("cluster down prod");
     machines.on(1, "cd /var/lib; mv raftctl/prod/data fast; ln -s $PWD/fast raftctl/prod/data");
     machines.on(1, "sed -i 's|/var/lib/raftctl/.home|/srv|' /etc/passwd");
@@ -57,14 +51,11 @@ fn a_purge_leaves_linked_data_and_the_command_that_other_services_run() {
     machines.on(2, "rm /var/lib/raftctl/.home/backup; rm -r /var/lib/raftctl");
     for host in [1, 2] {
         machines.on(host, "id raftctl; raftctl version; rm /usr/local/bin/raftctl");
-        assert!(is_empty(&machines, host));
+        assert!(is_empty(machines, host));
     }
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_purge_leaves_the_stored_binary_of_another_service() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_purge_leaves_the_stored_binary_of_another_service(machines: &Machines) {
     let by_hand = "agent=/usr/local/lib/raftctl/agent-1
         $agent node --bootstrap --prepare --cluster side --name s1 --listen 127.0.0.1:7200 --data-dir /var/lib/side
         $agent generate systemd --data-dir /var/lib/side --out /etc/systemd/system";
@@ -74,10 +65,7 @@ fn a_purge_leaves_the_stored_binary_of_another_service() {
     assert!(!unit.contains("agent-1"), "upgrades replace that link: {unit}");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_purge_empties_a_volume_behind_a_link_of_root() {
-    let Some(machines) = Machines::with_cluster(1, ONE_WITH_DIRECTORY) else { return };
+pub fn a_purge_empties_a_volume_behind_a_link_of_root(machines: &Machines) {
     machines.ok("cluster down prod");
     machines.on(1, "cd /var/lib; mv n1 disk; mkdir disk/lost+found; mount --bind disk disk; ln -s disk n1");
     machines.ok("cluster down prod --purge --yes");
@@ -102,10 +90,7 @@ fn a_purge_after_a_takeover_names_the_files_and_units_of_the_operator() {
     assert_eq!(left, "./.env\n./ca/ca-key.pem\n./mine.snap\n");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_deletion_that_fails_on_one_host_says_what_is_gone_and_is_resumed() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn a_deletion_that_fails_on_one_host_says_what_is_gone_and_is_resumed(machines: &Machines) {
     machines.on(2, "cd /var/lib/raftctl/prod; touch held; mount --bind held held");
     machines.fails("cluster up prod.yaml --fresh --yes", &["n2 (h2)", "data on n1 (h1) is already deleted"]);
     machines.on(2, &format!("umount /var/lib/raftctl/prod/held; sed -i /is_deleting/s/false/true/ {RECORD}"));
@@ -113,11 +98,7 @@ fn a_deletion_that_fails_on_one_host_says_what_is_gone_and_is_resumed() {
     machines.ok("cluster up prod.yaml --fresh --yes");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_fresh_cluster_that_cannot_be_created_deletes_nothing() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "") else { return };
-    machines.ok("cluster up prod.yaml");
+pub fn a_fresh_cluster_that_cannot_be_created_deletes_nothing(machines: &Machines) {
     machines.ok("snapshot save before.snap --cluster prod");
     let id = machines.status()["cluster_id"].as_str().unwrap().to_owned();
     machines.ok("cluster down prod");
@@ -136,10 +117,7 @@ fn a_fresh_cluster_that_cannot_be_created_deletes_nothing() {
     assert!(node_file.exists());
 }
 
-#[test]
-#[ignore = "thorough"]
-fn fresh_announces_its_losses_and_can_be_interrupted_before_it_deletes() {
-    let Some(machines) = Machines::with_cluster(1, ONE_WITH_DIRECTORY) else { return };
+pub fn fresh_announces_its_losses_and_can_be_interrupted_before_it_deletes(machines: &Machines) {
     machines.ok("snapshot save before.snap --cluster prod");
     machines.make_other_build();
     machines.on(1, "touch /var/lib/n1/notes.txt /etc/hold-stop");

@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use super::{ONE, THREE, WITH_LEARNER};
+use super::{THREE, WITH_LEARNER};
 use crate::common::{copy, wait_until};
 use crate::hosts::machines::{Machines, assert_has};
 
@@ -56,10 +56,7 @@ fn a_recovery_keeps_settings_and_old_data_and_takes_in_the_hosts_that_return() {
     machines.on(2, "test -d /var/lib/raftctl/prod.*.id2/data");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_recovery_from_a_learner_is_completed_after_each_kill() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn a_recovery_from_a_learner_is_completed_after_each_kill(machines: &Machines) {
     machines.ok("submit put colour green --cluster prod");
     machines.status();
     machines.wipe(1);
@@ -68,10 +65,7 @@ fn a_recovery_from_a_learner_is_completed_after_each_kill() {
     assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_restore_over_a_cluster_names_the_writes_and_the_settings_that_it_loses() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_restore_over_a_cluster_names_the_writes_and_the_settings_that_it_loses(machines: &Machines) {
     machines.ok("config set limits.max_value_size=3MiB --cluster prod");
     machines.ok("snapshot save last.snap --cluster prod");
     let restore = "cluster up prod.yaml --fresh --restore last.snap --quiet";
@@ -81,17 +75,14 @@ fn a_restore_over_a_cluster_names_the_writes_and_the_settings_that_it_loses() {
     assert_has(&machines.ok(&format!("{restore} --dry-run")).stdout, &["/var/lib/raftctl/prod  [DELETES DATA]\n"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_survivor_on_a_read_only_disk_is_the_source() {
-    let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
+pub fn a_survivor_on_a_read_only_disk_is_the_source(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
-    machines.ok("submit put colour green --cluster prod");
+    machines.ok("submit put colour blue --cluster prod");
     machines.ok("cluster down prod");
     machines.on(1, "mount --bind -o ro /var/lib/raftctl/prod /var/lib/raftctl/prod");
     machines.write("prod.yaml", "cluster: prod\nnodes: [{name: n1, host: h1}, {name: n2, host: h2}]\n");
     machines.ok("recover prod.yaml --yes");
-    assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
+    assert_eq!(machines.ok("get colour --cluster prod").stdout, "blue\n");
 }
 
 /// R153.

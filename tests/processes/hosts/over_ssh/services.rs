@@ -2,14 +2,11 @@
 
 use std::fs;
 
-use super::{ONE, ONE_WITH_DIRECTORY, UNIT, set_up_by_hand, start_application};
+use super::{UNIT, start_application};
 use crate::common::wait_until;
 use crate::hosts::machines::{Machines, assert_has};
 
-#[test]
-#[ignore = "thorough"]
-fn a_disabled_or_stale_service_is_reported_and_installed_again() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_disabled_or_stale_service_is_reported_and_installed_again(machines: &Machines) {
     machines.on(1, "systemctl disable --now raftctl-prod-n1");
     let diff = machines.run("cluster diff prod.yaml");
     assert!(diff.stdout.contains("enable the service of n1") && diff.stderr.contains("would start n1"), "{diff:?}");
@@ -21,12 +18,9 @@ fn a_disabled_or_stale_service_is_reported_and_installed_again() {
     assert_has(&machines.ok("cluster up prod.yaml").stderr, &["install and enable the service of n1"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn bound_services_return_after_a_restart_and_are_named_before_a_stop() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
-    start_application(&machines, 1, "app.service", "BindsTo=raftctl-prod-n1.service");
-    start_application(&machines, 1, "web.service", "Requires=app.service");
+pub fn bound_services_return_after_a_restart_and_are_named_before_a_stop(machines: &Machines) {
+    start_application(machines, 1, "app.service", "BindsTo=raftctl-prod-n1.service");
+    start_application(machines, 1, "web.service", "Requires=app.service");
     machines.write_unit(1, "app.timer", "[Timer]\nOnActiveSec=1d\n");
     machines.on(1, "systemctl start app.timer");
     machines.ok("cluster restart n1 --wait healthy --cluster prod");
@@ -35,10 +29,7 @@ fn bound_services_return_after_a_restart_and_are_named_before_a_stop() {
     assert_has(&machines.ok("cluster down prod").stderr, &["app.timer depends on the node"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_later_drop_in_file_that_replaces_the_command_is_reported() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_later_drop_in_file_that_replaces_the_command_is_reported(machines: &Machines) {
     machines.make_other_build();
     machines.install(1, "/var/lib/other");
     let command = "[Service]\nExecStart=\nExecStart=/var/lib/other node --data-dir /var/lib/raftctl/prod\n";
@@ -47,40 +38,31 @@ fn a_later_drop_in_file_that_replaces_the_command_is_reported() {
     machines.status();
     assert_has(&machines.run("doctor --cluster prod").stdout, &["its command or binary was changed"]);
     machines.fails("cluster upgrade prod.yaml --binary next --yes", &["z.conf sets the command"]);
+    machines.on(1, &format!("rm {UNIT}.d/z.conf; systemctl daemon-reload"));
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_unit_that_the_operator_has_edited_is_no_longer_written() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_unit_that_the_operator_has_edited_is_no_longer_written(machines: &Machines) {
     machines.on(1, &format!("systemctl stop raftctl-prod-n1; echo '# mine' >>{UNIT}"));
     machines.ok("cluster start --cluster prod");
     assert!(fs::read_to_string(machines.file(1, UNIT)).unwrap().ends_with("# mine\n"));
 }
 
-#[test]
-#[ignore = "thorough"]
-fn files_that_root_has_copied_do_not_make_the_node_run_as_root() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn files_that_root_has_copied_do_not_make_the_node_run_as_root(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1; chown -R root: /var/lib/raftctl/prod");
-    machines.fails("cluster start --cluster prod", &["chown -R raftctl: /var/lib/raftctl/prod"]);
+    // The command reports the refusal only after its timeout.
+    machines.fails("cluster start --cluster prod --timeout 15s", &["chown -R raftctl: /var/lib/raftctl/prod"]);
+    machines.on(1, "chown -R raftctl: /var/lib/raftctl/prod");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_binary_that_was_copied_over_the_link_of_the_command_is_noticed_and_kept() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_binary_that_was_copied_over_the_link_of_the_command_is_noticed_and_kept(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1");
     wait_until("no relay runs the file", || machines.ssh(1, "echo >>/usr/local/bin/raftctl").exit == 0);
-    machines.fails("cluster start --cluster prod", &["is missing, or was overwritten"]);
+    // The command reports the refusal only after its timeout.
+    machines.fails("cluster start --cluster prod --timeout 15s", &["is missing, or was overwritten"]);
     machines.on(1, "raftctl version");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_in_a_terminal_is_reported_until_a_restart_moves_it_into_its_service() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "") else { return };
-    machines.ok("cluster up prod.yaml");
+pub fn a_node_in_a_terminal_is_reported_until_a_restart_moves_it_into_its_service(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1; setsid -f raftctl node --data-dir /var/lib/n1 >/dev/null 2>&1");
     machines.status();
     let is_outside = || machines.ok("cluster up prod.yaml").stderr.contains("not running as a service");
@@ -89,11 +71,9 @@ fn a_node_in_a_terminal_is_reported_until_a_restart_moves_it_into_its_service() 
     assert!(!is_outside());
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_that_a_recovery_has_superseded_is_not_enabled_again() {
-    let Some(machines) = Machines::with_cluster(1, ONE_WITH_DIRECTORY) else { return };
+pub fn a_node_that_a_recovery_has_superseded_is_not_enabled_again(machines: &Machines) {
     machines.on(1, "systemctl disable --now raftctl-prod-n1; echo the cluster next continues >/var/lib/n1/superseded");
     machines.fails("cluster up prod.yaml", &["E0610", "the cluster next continues"]);
     assert_ne!(machines.ssh(1, "systemctl is-enabled raftctl-prod-n1").exit, 0);
+    machines.on(1, "rm /var/lib/n1/superseded");
 }

@@ -3,13 +3,9 @@
 use std::fs;
 
 use super::super::machines::{Machines, assert_has, install};
-use super::ONE;
 use crate::common::wait_until;
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_runs_from_libexec_where_only_root_may_write_and_a_purge_removes_it() {
-    let Some(machines) = Machines::new(1, ONE) else { return };
+pub fn a_node_runs_from_libexec_where_only_root_may_write_and_a_purge_removes_it(machines: &Machines) {
     machines.ok("cluster up prod.yaml");
     let binary = machines.on(1, "readlink /proc/$(systemctl show --value -p MainPID raftctl-prod-n1)/exe");
     assert!(binary.starts_with("/usr/local/libexec/raftctl/"), "{binary}");
@@ -22,10 +18,7 @@ fn a_node_runs_from_libexec_where_only_root_may_write_and_a_purge_removes_it() {
     assert_eq!(machines.on(1, "find /usr/local -name raftctl"), "");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_host_that_cannot_store_or_run_the_binary_gets_advice_about_that() {
-    let Some(machines) = Machines::new(1, ONE) else { return };
+pub fn a_host_that_cannot_store_or_run_the_binary_gets_advice_about_that(machines: &Machines) {
     machines.on(1, "mount -o remount,bind,ro /usr/local");
     machines.fails("cluster up prod.yaml", &["E0241", "Read-only file system", "mount a writable directory"]);
     machines.on(1, "mkdir -p /opt/local/bin; mount --bind /opt/local /usr/local");
@@ -41,12 +34,10 @@ fn a_host_that_cannot_store_or_run_the_binary_gets_advice_about_that() {
     machines.fails("cluster up prod.yaml", &["E0241", "GLIBC_2.39", &build]);
     replace("uname", "echo Linux ppc64le");
     machines.fails("cluster up prod.yaml", &["E0241", "--install-tools powerpc64le-unknown-linux-gnu"]);
+    machines.on(1, "umount --lazy /usr/local; mount -o remount,bind,rw /usr/local");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_command_connects_once_unless_the_server_allows_only_one_session() {
-    let Some(machines) = Machines::with_agents(1, ONE) else { return };
+pub fn a_command_connects_once_unless_the_server_allows_only_one_session(machines: &Machines) {
     let log = machines.file(1, "/srv/connections");
     fs::write(machines.file(1, "/etc/ssh/sshrc"), "echo $SSH_CONNECTION >>/srv/connections\n").unwrap();
     let connections = |line: &str| {
@@ -61,12 +52,25 @@ fn a_command_connects_once_unless_the_server_allows_only_one_session() {
     machines.on(1, "echo MaxSessions 1 >>/etc/ssh/sshd_config; systemctl restart ssh");
     wait_until("sshd listens again", || machines.ssh(1, "true").exit == 0);
     assert_eq!(connections("cluster diff prod.yaml"), 2);
+    machines.on(1, "sed -i /MaxSessions/d /etc/ssh/sshd_config; systemctl restart ssh");
+    wait_until("sshd listens again", || machines.ssh(1, "true").exit == 0);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn looking_signing_and_relaying_leave_a_host_as_it_was_even_with_an_old_agent() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn an_upgrade_uploads_its_agent_only_if_the_installed_one_differs(machines: &Machines) {
+    let uploads = || {
+        let changed = || machines.on(1, "stat -c %y /usr/local/lib/raftctl");
+        let before = changed();
+        machines.ok("cluster upgrade prod.yaml --dry-run");
+        changed() != before
+    };
+    assert!(!uploads());
+    machines.on(1, "cd /usr/local/lib/raftctl; mv agent-1 kept; cp kept agent-1; echo >>agent-1");
+    assert!(uploads());
+    machines.on(1, "cd /usr/local/lib/raftctl; mv kept agent-1");
+    wait_until("the upload is deleted", || !machines.on(1, "ls -A /usr/local/lib/raftctl").contains(".new."));
+}
+
+pub fn looking_signing_and_relaying_leave_a_host_as_it_was_even_with_an_old_agent(machines: &Machines) {
     let files = || {
         let places = "/etc /usr/local /var/tmp /tmp /var/lib/raftctl/.home /var/lib/raftctl/prod/identity";
         let list = format!("find {places} -name '.new.*' -print -o -type d -print -o -printf '%p %C@\\n' | sort");
@@ -87,10 +91,8 @@ fn looking_signing_and_relaying_leave_a_host_as_it_was_even_with_an_old_agent() 
     look();
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_host_whose_name_means_loopback_reaches_its_node_and_names_its_unit() {
-    let Some(machines) = Machines::with_agents(1, &ONE.replace("h1", "h1, advertise: 'h1:7101'")) else { return };
+/// The node must advertise the name of its host.
+pub fn a_host_whose_name_means_loopback_reaches_its_node_and_names_its_unit(machines: &Machines) {
     machines.on(1, "sed -i 's/.* h1$/127.0.1.1 h1/' /etc/hosts");
     machines.ok("cluster up prod.yaml");
     machines.on(1, "cd /; sudo -u raftctl raftctl status --wait healthy --timeout 60s");

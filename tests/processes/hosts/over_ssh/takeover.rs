@@ -5,21 +5,18 @@ use std::fs;
 use super::{ONE, ONE_WITH_DIRECTORY, UNIT, set_up_by_hand};
 use crate::hosts::machines::{Machines, assert_has};
 
-#[test]
-#[ignore = "thorough"]
-fn a_running_node_is_found_by_its_process_and_the_plan_says_what_it_loses() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101 --http 10.0.0.1:9100", "--speaks 12") else { return };
-    machines.on(1, &format!("rm -r ~/.local; sed -i 's|--data-dir [^ ]*|--data-dir $D|' {UNIT}"));
+pub fn a_running_node_is_found_by_its_process_and_the_plan_says_what_it_loses(machines: &Machines) {
+    let unit = fs::read_to_string(machines.file(1, UNIT)).unwrap();
+    machines.on(1, &format!("mv ~/.local /opt/away; sed -i 's|--data-dir [^ ]*|--data-dir $D|' {UNIT}"));
     let plan = machines.ok("cluster up prod.yaml --dry-run").stdout;
     assert_has(&plan, &["take over n1 (h1) in /var/lib/n1", "them: http: 10.0.0.1:9100", "its command loses --speaks"]);
     machines.on(1, &format!("sed -i 's/^ExecStart=/&+/' {UNIT}"));
     machines.fails("cluster up prod.yaml", &["has the prefix + or !"]);
+    machines.on(1, "mv -T /opt/away ~/.local");
+    machines.write_unit(1, "raftctl-prod-n1.service", &unit);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_directory_and_the_service_of_a_stopped_node_are_not_guessed() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "") else { return };
+pub fn the_directory_and_the_service_of_a_stopped_node_are_not_guessed(machines: &Machines) {
     let text = fs::read_to_string(machines.file(1, UNIT)).unwrap();
     machines.on(1, "systemctl stop raftctl-prod-n1; systemctl enable raftctl-prod-n1");
     machines.write("dir.yaml", ONE_WITH_DIRECTORY);
@@ -41,6 +38,8 @@ fn the_directory_and_the_service_of_a_stopped_node_are_not_guessed() {
         machines.write_unit(1, "raftctl-prod-n1.service.d/override.conf", &text);
         machines.fails("cluster up prod.yaml", &[refusal]);
     }
+    machines.on(1, &format!("rm -r {UNIT}.d /var/lib/moved; systemctl daemon-reload"));
+    machines.on(1, "systemctl start raftctl-prod-n1; raftctl status --wait healthy --timeout 180s");
 }
 
 #[test]
@@ -109,10 +108,7 @@ fn a_node_that_was_taken_over_gets_new_certificates() {
     assert_has(&said, &["not in the file: etcd: 10.0.0.1:2379, etcd_name: etcd.example"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_data_disk_of_a_reinstalled_host_is_taken_over_once_it_has_an_owner() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn the_data_disk_of_a_reinstalled_host_is_taken_over_once_it_has_an_owner(machines: &Machines) {
     let reinstall = "systemctl disable --now raftctl-prod-n1; rm -r /etc/raftctl /etc/systemd/system/raftctl-*
         systemctl daemon-reload; cp --remove-destination /usr/local/lib/raftctl/agent-1 /usr/local/bin/raftctl
         chown -R 77:77 /var/lib/raftctl/prod";

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{ONE, ONE_WITH_DIRECTORY, UNIT, WITH_LEARNER, is_empty};
+use super::{ONE, UNIT, WITH_LEARNER, is_empty};
 use crate::hosts::machines::{Machines, assert_has, install};
 
 /// Creates and runs a node of eve, who has no sudo.
@@ -26,33 +26,26 @@ fn the_node_and_the_binary_of_another_user_are_taken_over_only_once_root_vouches
     machines.on(1, "pgrep --euid eve --group eve raftctl");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn root_reads_no_pipe_and_no_file_of_its_own_for_the_user_of_a_node() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn root_reads_no_pipe_and_no_file_of_its_own_for_the_user_of_a_node(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1");
     machines.on(
         1,
         "cd /var/lib/raftctl/prod && mkfifo keep-logs && ln -s /etc/sudoers superseded && chown -h raftctl superseded",
     );
-    machines.fails("cluster start n1 --cluster prod", &["belongs to raftctl, but its target does not"]);
+    // The command reports the refusal only after its timeout.
+    machines.fails("cluster start n1 --cluster prod --timeout 15s", &["belongs to raftctl, but its target does not"]);
+    machines.on(1, "cd /var/lib/raftctl/prod; rm keep-logs superseded");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_node_of_another_user_does_not_hold_up_an_existing_cluster() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
-    start_trial(&machines, "/home/eve/trial");
+pub fn the_node_of_another_user_does_not_hold_up_an_existing_cluster(machines: &Machines) {
+    start_trial(machines, "/home/eve/trial");
     assert_has(&machines.ok("cluster up prod.yaml").stderr, &["ignoring the node in \"/home/eve/trial\""]);
     machines.ok("cluster down prod --purge --yes");
-    as_user(&machines, "eve", "./raftctl status --wait healthy");
+    as_user(machines, "eve", "./raftctl status --wait healthy");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_in_a_temporary_directory_is_not_ignored_in_silence() {
-    let Some(machines) = Machines::with_agents(1, ONE) else { return };
-    start_trial(&machines, "/tmp/trial");
+pub fn a_node_in_a_temporary_directory_is_not_ignored_in_silence(machines: &Machines) {
+    start_trial(machines, "/tmp/trial");
     assert_has(&machines.ok("cluster up prod.yaml").stderr, &["ignoring the node in \"/tmp/trial\"", "created on n1"]);
 }
 
@@ -105,24 +98,18 @@ fn the_binary_of_a_node_never_runs_as_root() {
     assert!(!users.is_empty() && users.lines().all(|user| user != "0"), "{users}");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_process_that_a_false_run_file_names_gets_no_signal() {
-    let Some(machines) = Machines::with_cluster(1, ONE_WITH_DIRECTORY) else { return };
+pub fn the_process_that_a_false_run_file_names_gets_no_signal(machines: &Machines) {
     let bystander = machines.on(1, "systemctl stop raftctl-prod-n1; sleep infinity >/dev/null 2>&1 & echo $!");
     let pid = bystander.trim();
     let start = machines.on(1, &format!("cut -d' ' -f22 /proc/{pid}/stat"));
     let run = format!(r#"{{"pid":{pid},"start_ticks":{start},"boot_id":"","version":"","started":""}}"#);
     fs::write(machines.file(1, "/var/lib/n1/run.json"), run).unwrap();
-    as_user(&machines, "raftctl", "exec 3</var/lib/n1/data/lock; flock 3; sleep infinity >/dev/null 2>&1 &");
+    as_user(machines, "raftctl", "exec 3</var/lib/n1/data/lock; flock 3; sleep infinity >/dev/null 2>&1 &");
     machines.fails("cluster down prod", &["did not stop"]);
     machines.on(1, &format!("kill -0 {pid}"));
 }
 
-#[test]
-#[ignore = "thorough"]
-fn names_in_the_node_file_reach_neither_a_unit_nor_a_path() {
-    let Some(machines) = Machines::with_cluster(1, ONE_WITH_DIRECTORY) else { return };
+pub fn names_in_the_node_file_reach_neither_a_unit_nor_a_path(machines: &Machines) {
     machines.ok("cluster down prod");
     let (node_file, unit) = (machines.file(1, "/var/lib/n1/node.yaml"), fs::read(machines.file(1, UNIT)).unwrap());
     let text = fs::read_to_string(&node_file).unwrap();
@@ -137,43 +124,33 @@ fn names_in_the_node_file_reach_neither_a_unit_nor_a_path() {
         );
     }
     assert!(fs::read(machines.file(1, UNIT)).unwrap() == unit && !machines.file(1, "/etc/stray").is_symlink());
+    fs::write(&node_file, text).unwrap();
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_link_in_the_directory_of_a_node_does_not_reveal_a_file_of_root() {
-    let Some(machines) = Machines::with_cluster(1, ONE_WITH_DIRECTORY) else { return };
+pub fn a_link_in_the_directory_of_a_node_does_not_reveal_a_file_of_root(machines: &Machines) {
     machines.on(1, "umask 077; echo private.example >/etc/private");
-    as_user(&machines, "raftctl", "ln -sf /etc/private /var/lib/n1/identity/names");
+    as_user(machines, "raftctl", "ln -sf /etc/private /var/lib/n1/identity/names");
     let diff = machines.run("cluster diff prod.yaml");
     assert_eq!(diff.stdout, "prod: no differences\n", "{diff:?}");
+    machines.on(1, "rm /var/lib/n1/identity/names");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_link_of_the_service_user_does_not_give_it_a_directory_of_root() {
-    let Some(machines) = Machines::with_agents(1, ONE) else { return };
+pub fn a_link_of_the_service_user_does_not_give_it_a_directory_of_root(machines: &Machines) {
     machines.on(1, "useradd -rUmd /var/lib/raftctl raftctl");
-    as_user(&machines, "raftctl", "ln -s /opt .home");
+    as_user(machines, "raftctl", "ln -s /opt .home");
     machines.fails("cluster up prod.yaml", &["the link /var/lib/raftctl/.home belongs to raftctl"]);
     assert_eq!(machines.on(1, "stat -c '%U %a' /opt"), "root 755\n");
+    machines.on(1, "rm -r /var/lib/raftctl; userdel raftctl");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_purge_does_not_follow_the_link_of_another_user() {
-    let file = ONE.replace("h1", "h1, data_dir: /srv/n1");
-    let Some(machines) = Machines::with_cluster(1, &file) else { return };
+pub fn a_purge_does_not_follow_the_link_of_another_user(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1; chown raftctl /srv; cp -r /srv/n1 /opt/copy");
-    as_user(&machines, "raftctl", "mv /srv/n1 /srv/away; ln -s /opt/copy /srv/n1");
+    as_user(machines, "raftctl", "mv /srv/n1 /srv/away; ln -s /opt/copy /srv/n1");
     machines.fails("cluster down prod --purge --yes", &["the link /srv/n1 belongs to raftctl"]);
     assert!(machines.file(1, "/opt/copy/node.yaml").exists());
 }
 
-#[test]
-#[ignore = "thorough"]
-fn records_and_binaries_that_another_user_can_change_are_refused() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn records_and_binaries_that_another_user_can_change_are_refused(machines: &Machines) {
     for (path, advice) in [("/etc/raftctl", "chown root /etc/raftctl"), ("/usr/local/lib/raftctl", "chown -R root")] {
         for change in ["chown raftctl", "chmod g+w"] {
             machines.on(1, &format!("{change} {path}"));
@@ -184,10 +161,7 @@ fn records_and_binaries_that_another_user_can_change_are_refused() {
     machines.ok("cluster down prod");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_installed_agent_without_the_trust_rule_is_not_used() {
-    let Some(machines) = Machines::new(1, ONE) else { return };
+pub fn an_installed_agent_without_the_trust_rule_is_not_used(machines: &Machines) {
     machines.write("old", "#!/bin/sh\n[ $1 = --version ] && echo 'raftctl 0.2.0 (build 1)' || touch /srv/used\n");
     install(&machines.path("old"), &machines.file(1, "/usr/local/lib/raftctl/agent-1"));
     machines.ok("cluster up prod.yaml");

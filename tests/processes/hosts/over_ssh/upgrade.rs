@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use super::{ONE, RECORD, THREE, UNIT, WITH_LEARNER, set_up_by_hand};
+use super::{ONE, RECORD, THREE, UNIT};
 use crate::common::{released_binary, wait_until};
 use crate::hosts::machines::{Machines, assert_has, install, place_in_store};
 
@@ -42,23 +42,18 @@ fn the_previous_release_works_beside_this_one_and_keeps_all_writes_after_a_rollb
     assert_eq!(shell.ok(r#""$old" get count --cluster prod -q"#), "5");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_upgrade_that_fails_on_one_node_is_rolled_back_on_all() {
-    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+pub fn an_upgrade_that_fails_on_one_node_is_rolled_back_on_all(machines: &Machines) {
     machines.make_other_build();
     machines.ok("leader transfer --to n1 --cluster prod");
     let plan = machines.ok("cluster upgrade prod.yaml --binary next --dry-run").stdout;
     assert!(plan.find("restart n1") > plan.find("restart n3"), "the leader is last: {plan}");
-    break_other_build(&machines, 3);
+    break_other_build(machines, 3);
     machines.fails("cluster upgrade prod.yaml --binary next", &["E0246", "was rolled back", "n3 (h3)"]);
     assert_eq!(machines.on_other_build(), [""; 0]);
+    machines.on(3, "rm /etc/systemd/system/raftctl-prod-n3.service.d/broken.conf; systemctl daemon-reload");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_rolled_back() {
-    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
+pub fn an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_rolled_back(machines: &Machines) {
     machines.make_other_build();
     machines.ok("submit put colour green --cluster prod");
     assert_eq!(machines.killed_at_each("cluster upgrade prod.yaml --binary next --backup b.snap", &[": restarted"]), 3);
@@ -71,37 +66,30 @@ fn an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_rolled_b
     assert_has(&machines.ok("cluster upgrade prod.yaml --finish").stderr, &["no upgrade is open", "not running: n3"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_upgrade_stays_open_while_a_node_is_behind_or_does_not_start() {
-    let Some(machines) = upgraded(2, WITH_LEARNER) else { return };
+/// An upgrade to `next` must be open.
+pub fn an_upgrade_stays_open_while_a_node_is_behind_or_does_not_start(machines: &Machines) {
     // The upgrade has not reached a node whose binary is unlike the former ones of the others.
     let record = fs::read(machines.file(2, RECORD)).unwrap();
-    edit_release(&machines, 2, |release| {
+    edit_release(machines, 2, |release| {
         (release["former"], release["binary"]["version"]) = (Value::Null, "0.1.0".into())
     });
     machines.fails("cluster upgrade prod.yaml --finish", &["n2 (h2) does not run the new binary"]);
     fs::write(machines.file(2, RECORD), record).unwrap();
 
     machines.ok("cluster stop n2 --cluster prod");
-    break_other_build(&machines, 2);
+    break_other_build(machines, 2);
     machines.fails("cluster upgrade prod.yaml --binary next --yes", &["E0243", "the upgrade stays open"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_stored_binary_that_was_overwritten_is_copied_again() {
-    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+pub fn a_stored_binary_that_was_overwritten_is_copied_again(machines: &Machines) {
     machines.make_other_build();
     machines.on(1, &format!("install -D /bin/false {}", place_in_store(&machines.path("next"))));
     machines.ok("cluster upgrade prod.yaml --binary next --yes");
     assert_eq!(machines.on_other_build(), ["n1"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_whose_directory_is_moved_keeps_the_binaries_of_the_open_upgrade() {
-    let Some(machines) = upgraded(1, ONE) else { return };
+/// An upgrade to `next` must be open.
+pub fn a_node_whose_directory_is_moved_keeps_the_binaries_of_the_open_upgrade(machines: &Machines) {
     for (from, to) in [("raftctl/prod", "moved"), ("moved", "raftctl/prod")] {
         machines.ok("cluster stop n1 --cluster prod");
         machines.on(1, &format!("mv /var/lib/{from} /var/lib/{to}"));
@@ -113,10 +101,8 @@ fn a_node_whose_directory_is_moved_keeps_the_binaries_of_the_open_upgrade() {
     machines.ok("cluster upgrade --cluster prod --rollback --yes");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_rollback_names_the_member_that_it_cannot_reach() {
-    let Some(machines) = upgraded(2, WITH_LEARNER) else { return };
+/// An upgrade to `next` must be open.
+pub fn a_rollback_names_the_member_that_it_cannot_reach(machines: &Machines) {
     machines.wipe(2);
     machines.fails("cluster upgrade prod.yaml --rollback --yes", &["leaves out n2", "the others are rolled back"]);
     machines.ok("cluster up prod.yaml --yes");
@@ -125,10 +111,7 @@ fn a_rollback_names_the_member_that_it_cannot_reach() {
     machines.fails("cluster upgrade one.yaml --rollback", &["E0246", "leaves out n2"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn a_node_that_was_started_by_hand_with_the_new_binary_keeps_it_in_its_service() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "") else { return };
+pub fn a_node_that_was_started_by_hand_with_the_new_binary_keeps_it_in_its_service(machines: &Machines) {
     machines.ok("cluster up prod.yaml");
     machines.make_other_build();
     install(&machines.path("next"), &machines.file(1, "/opt/next"));
@@ -140,10 +123,7 @@ fn a_node_that_was_started_by_hand_with_the_new_binary_keeps_it_in_its_service()
     assert_eq!(machines.on_other_build(), ["n1"]);
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_older_cluster_keeps_its_log_format_until_the_upgrade_is_finished() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "--speaks 12") else { return };
+pub fn an_older_cluster_keeps_its_log_format_until_the_upgrade_is_finished(machines: &Machines) {
     machines.on(1, &format!("printf '[Unit]\\nPartOf=app.target\\n' >>{UNIT}; systemctl daemon-reload"));
     machines.make_other_build();
     machines.write("other.yaml", &ONE.replace("n1", "a"));
@@ -161,7 +141,7 @@ fn an_older_cluster_keeps_its_log_format_until_the_upgrade_is_finished() {
     assert_has(&machines.on(1, &format!("cat {UNIT}.d/raftctl.conf")), &["--speaks 12"]);
 
     // This is the record after a `--finish` that was interrupted before the restart.
-    edit_release(&machines, 1, |release| (release["former"], release["hold"]) = (Value::Null, Value::Null));
+    edit_release(machines, 1, |release| (release["former"], release["hold"]) = (Value::Null, Value::Null));
     machines.fails("cluster upgrade prod.yaml --rollback --yes", &["--finish has begun"]);
     for line in ["cluster diff prod.yaml", "cluster upgrade prod.yaml --binary next"] {
         assert_has(&machines.run(line).stderr, &["still held back on n1"]);
@@ -170,14 +150,6 @@ fn an_older_cluster_keeps_its_log_format_until_the_upgrade_is_finished() {
     wait_until("the cluster uses the new format", || machines.status()["config"]["entry_version"].as_u64() > Some(12));
     machines.fails("cluster upgrade prod.yaml --rollback", &["E0244"]);
     assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
-}
-
-/// A cluster with an open upgrade to `next`.
-fn upgraded(count: usize, file: &str) -> Option<Machines> {
-    let machines = Machines::with_cluster(count, file)?;
-    machines.make_other_build();
-    machines.ok("cluster upgrade prod.yaml --binary next --yes");
-    Some(machines)
 }
 
 /// Keeps the service on this host from starting `next`.
