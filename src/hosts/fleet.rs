@@ -199,7 +199,7 @@ impl Fleet {
                 || machine.session.has_installed_agent && begins_archive
         };
         if result.is_ok() && self.agent == Agent::Installed && self.visited.iter().any(needs_newer_agent) {
-            self.agent = Agent::ForReplacement;
+            self.agent = Agent::New;
             self.visited.retain(|machine| !needs_newer_agent(machine));
             // The ending agents still hold their locks, which must not pass for those of the new sessions.
             self.lock_id = rand::random();

@@ -58,8 +58,7 @@ const FORBIDDEN_FIX: &str = "let root create and run programs in /usr/local/lib/
 pub enum Agent {
     /// The one on the host, if there is one. That of version 0.2 lacks the trust rule, so it is the last resort.
     Installed,
-    /// One from this machine, because an older one would drop a part of what the new cluster inherits.
-    ForReplacement,
+
     /// One from this machine, which replaces the installed one at the first change. If the installed one has the same
     /// content, it is used without an upload.
     New,

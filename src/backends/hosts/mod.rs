@@ -137,7 +137,8 @@ impl<'a> Hosts<'a> {
             matches!(goal, Goal::Recovered(_)) || matches!(&goal, Goal::File(goal) if goal.description.is_fresh);
         let agent = match goal {
             Goal::Upgraded => Agent::New,
-            _ if is_succeeded || options.backup_contents.is_some() => Agent::ForReplacement,
+            // An older agent would drop a part of what the new cluster inherits.
+            _ if is_succeeded || options.backup_contents.is_some() => Agent::New,
             _ => Agent::Installed,
         };
         let locking = (!options.only_looks).then_some(locking);

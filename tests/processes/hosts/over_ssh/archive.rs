@@ -119,10 +119,10 @@ fn one_command_restores_a_cluster_after_all_machines_are_lost_under_load() {
     });
     machines.ok("cluster down prod");
     (2..=3).for_each(|host| machines.wipe(host));
-    machines.fails("recover prod.yaml --copy --yes", &["cluster up prod.yaml --fresh --restore ", " --copy\n"]);
+    machines.fails("recover prod.yaml --copy --yes", &["recover prod.yaml --copy --yes --prefer archive\n"]);
     let refusal = machines.run("recover prod.yaml --yes").stderr;
     let (_, advice) = refusal.split_once(" raftctl ").expect(&refusal);
-    machines.ok(&format!("{} --yes", advice.lines().next().unwrap()));
+    assert!(machines.ok(advice.lines().next().unwrap()).stderr.contains("a new cluster with the archive of"));
     assert_eq!(machines.ok("get late --cluster prod").stdout, "1\n");
 }
 
