@@ -73,6 +73,12 @@ pub fn check_dangers(report: &ClusterReport) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Fails unless a restore would choose this cluster. Only `status --check` asks: another cluster must block no rollout.
+pub fn check_chosen(report: &ClusterReport) -> Result<(), Failure> {
+    let kinds = [ProblemKind::OtherArchive, ProblemKind::ArchivesUncompared];
+    report.problems.iter().find(|problem| kinds.contains(&problem.kind())).map_or(Ok(()), |problem| Err(problem.into()))
+}
+
 impl Admin<'_> {
     /// The status of each member. It waits at most `wait`, and not at all for processes that are known to be down.
     pub async fn status_of_all(&mut self, wait: Duration) -> Vec<StatusAnswer> {

@@ -50,7 +50,8 @@ const VERIFICATION_TIME: Duration = Duration::from_hours(1);
 const MERGE_COUNT: usize = 32;
 
 /// Starts the archiver. It ends after the node.
-pub fn start(setup: ArchiverSetup) -> io::Result<()> {
+pub fn start(mut setup: ArchiverSetup) -> io::Result<()> {
+    setup.start_check = None;
     static THREADS: Threads = Threads::new("backup", 4);
     let work = move || match runtime() {
         Ok(runtime) => run(&setup, &runtime),
@@ -247,7 +248,7 @@ impl<'a> Service<'a> {
     }
 
     fn finish(&mut self, state: FinalState) -> Result<()> {
-        let FinalState { last, digest, config: (config_index, config) } = state;
+        let FinalState { last, digest, config: (config_index, config), .. } = state;
         let access = self.access()?;
         let Session { folder, archiver, node, .. } = self.session(Term(0), access)?;
         node.committed = last;

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, ChangeProblem, RequestBody, SettingsChange};
 use raftctl_kv::codec::client::WireAsk;
 use raftctl_raft::{LogId, Settings, SettingsRevision};
-use raftctl_transport::identity::DeclarationChange;
+use raftctl_transport::identity::{DeclarationChange, KeepRequest};
 
 use crate::calls::unexpected_response;
 use crate::{Aim, Cause, Client, ClientError, Reply, status_in};
@@ -88,12 +88,26 @@ impl Client {
     /// The change may be in force after `Unknown`, and is not after any other error.
     pub async fn declare(&mut self, change: &DeclarationChange, timeout: Duration) -> Result<LogId, ClientError> {
         let json = Bytes::from(serde_json::to_vec(change).expect("a change is plain data"));
+        self.repeat_change(WireAsk::Declare(json), timeout).await
+    }
+
+    /// Records that this cluster replaces others, and returns the entry once it is committed.
+    ///
+    /// # Errors
+    /// As `declare`.
+    #[doc(hidden)]
+    pub async fn keep(&mut self, request: &KeepRequest, timeout: Duration) -> Result<LogId, ClientError> {
+        let json = Bytes::from(serde_json::to_vec(request).expect("a request is plain data"));
+        self.repeat_change(WireAsk::Keep(json), timeout).await
+    }
+
+    async fn repeat_change(&mut self, ask: WireAsk, timeout: Duration) -> Result<LogId, ClientError> {
         let deadline = Instant::now() + timeout;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            match self.call_wire(WireAsk::Declare(json.clone()), Aim::Leader, left).await {
+            match self.call_wire(ask.clone(), Aim::Leader, left).await {
                 Ok(Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. }) => return Ok(at),
-                Ok(_) => return Err(unexpected_response("a change of the clients")),
+                Ok(_) => return Err(unexpected_response("a change of the configuration")),
                 Err(ClientError::Unchanged { problem: ChangeProblem::NotNow, .. }) if left > 2 * RETRY_AFTER => {}
                 Err(error) => return Err(error),
             }

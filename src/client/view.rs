@@ -525,7 +525,9 @@ impl ClusterView {
         }
         problems.extend(self.digest_problem());
         problems.extend(self.version_problem(wording));
-        problems.sort_by_key(|problem| core::cmp::Reverse(problem.severity));
+        // Commands name the first problem as the cause, and this one explains why there is no leader.
+        problems
+            .sort_by_key(|problem| core::cmp::Reverse((problem.severity, problem.code == problems::BEHIND_ARCHIVE)));
         problems
     }
 

@@ -44,7 +44,7 @@ pub fn read(directory: &Path) -> Result<Log, Failure> {
     Ok(Log {
         last_write: summary.last_write,
         time: summary.wall_ms.and_then(time_text),
-        can_vote: is_intact && may_start,
+        can_vote: is_intact && may_start && !present.is_behind_archive(),
         successor: layout::superseded(directory).map_err(failed(&unreadable))?,
         damage,
         ..describe(directory, &file, &meta.config, outline, is_intact)

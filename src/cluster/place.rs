@@ -207,7 +207,7 @@ pub fn is_scratch(name: &str) -> bool {
 pub fn files_of_others(directory: &Path) -> Vec<String> {
     const FILES: [&str; 7] =
         ["node.yaml", "run.json", "node.log", "events.jsonl", "keep-logs", BACKUP_SEEN_FILE, OLD_NODES_FILE];
-    const REST: [&str; 5] = ["program", "superseded", REMOVED_FILE, "outdated", LOST_AND_FOUND];
+    const REST: [&str; 6] = ["program", "behind-archive", "superseded", REMOVED_FILE, "outdated", LOST_AND_FOUND];
     let is_own = |name: &str| [&FILES[..], &REST, PARTS].iter().any(|names| names.contains(&name));
     let names = names_in(directory).unwrap_or_default().into_iter();
     names.filter(|name| !is_scratch(name) && !is_own(name.strip_suffix(".1").unwrap_or(name))).collect()

@@ -25,6 +25,8 @@ pub enum NotReady {
     Unreadable(Unreadable),
     /// The leader accepts no writes until its disk has room.
     DiskFull(Problem),
+    /// All members lack writes of their own archive.
+    BehindArchive(Problem),
     /// Nodes have lost their data. `others_have_quorum`: the remaining nodes can admit replacements.
     Lost {
         nodes: Vec<LostNode>,
@@ -82,6 +84,10 @@ fn obstacle(operator: &dyn Operator, view: &ClusterView, without: &[String]) -> 
         .find(|one| one.kind() == ProblemKind::DiskFull && one.node == view.leader && !view.writable);
     if let Some(problem) = full {
         return Some(NotReady::DiskFull(problem.clone()));
+    }
+    let behind = || view.problems.iter().filter(|one| one.kind() == ProblemKind::BehindArchive);
+    if let Some(problem) = behind().next().filter(|_| behind().count() == view.members.len()) {
+        return Some(NotReady::BehindArchive(problem.clone()));
     }
     let mut nodes = lost::members(operator.cluster(), view);
     nodes.retain(|node| !without.contains(&node.name));

@@ -225,6 +225,9 @@ codes! {
     BackupStalled = "E0755", Condition;
     BackupDamaged = "E0756", Condition;
     BackupUndeleted = "E0757", Done;
+    OtherArchive = "E0758", Condition;
+    BehindArchive = "E0759", Condition;
+    ArchivesUncompared = "E0760", Condition;
 
     // simulated worlds, stories and events
     InvariantViolated = "E0801", Corrupt;

@@ -34,6 +34,8 @@ pub struct ConfigChange {
     /// Names whose certificates are revoked.
     pub revoked: Vec<String>,
     pub has_other_authorities: bool,
+    /// The clusters that this one has replaced after the entry, as JSON; none if it does not change them.
+    pub succession: Option<String>,
     /// New limit for the version of later entries; none if the entry does not change it.
     pub entry_version: Option<u16>,
 }
@@ -147,6 +149,10 @@ impl ConfigChange {
             invited: invited.collect(),
             invitations_over: trust_before.invitations.iter().filter(|one| is_removed(one.id)).count(),
             revoked: revoked.map(|one| one.name.clone()).collect(),
+            succession: now
+                .extension(Extension::Succession)
+                .filter(|text| old.extension(Extension::Succession) != Some(text))
+                .map(str::to_owned),
             has_other_authorities: trust.authorities != trust_before.authorities,
             entry_version: (now.entry_version != old.entry_version).then_some(now.entry_version),
         }

@@ -274,6 +274,11 @@ impl Source {
         self.has_note(layout::outdated_file)
     }
 
+    /// Whether the node has found writes in its own archive that it lacks. Such nodes elect none of themselves.
+    pub fn is_behind_archive(&self) -> bool {
+        self.has_note(layout::behind_archive_file)
+    }
+
     /// Whether a recovery has replaced the cluster of this directory (E0610).
     pub fn is_superseded(&self) -> bool {
         self.has_note(layout::superseded_file)

@@ -62,7 +62,9 @@ pub struct Dropped {
 impl Dropped {
     fn after<'a>(last: u64, scans: impl Iterator<Item = &'a Scan>) -> Option<Dropped> {
         // A node that is recovering has set the part after the damage aside.
-        let is_damaged = |scan: &&Scan| scan.damage.is_some() || scan.recovering || scan.commit > scan.last;
+        let is_damaged = |scan: &&Scan| {
+            scan.damage.is_some() && !scan.is_behind_archive() || scan.recovering || scan.commit > scan.last
+        };
         let scans: Vec<&Scan> = scans.filter(is_damaged).collect();
         let committed_until = Some(scans.iter().map(|scan| scan.commit).max()?).filter(|commit| *commit > last);
         let damaged: BTreeSet<String> = scans.iter().map(|scan| scan.node.clone()).collect();

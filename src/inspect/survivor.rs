@@ -47,6 +47,16 @@ pub struct Scan {
     pub recovering: bool,
 }
 
+/// The `damage` of an intact log that cannot win an election. Programs build scans, so there can be no field for this.
+const BEHIND_ARCHIVE: &str = "its archive has later writes (E0759)";
+
+impl Scan {
+    /// Whether its only damage is that its own archive has later writes.
+    pub fn is_behind_archive(&self) -> bool {
+        self.damage.as_deref() == Some(BEHIND_ARCHIVE)
+    }
+}
+
 /// Entries of one term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -137,7 +147,7 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
         commit: source.newest_commit().0,
         terms: found.newest_terms(),
         members: found.members(),
-        damage,
+        damage: damage.or_else(|| source.is_behind_archive().then(|| BEHIND_ARCHIVE.to_owned())),
         recovering: source.is_recovering(),
     };
     let meta = SnapshotMeta {

@@ -11,9 +11,12 @@ use raftctl_kv::api::ArchiveFacts;
 use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED, BACKUP_UNDELETED, Problem, Severity};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Config, Index};
+use raftctl_storage::Recovered;
 use raftctl_storage::layout::{BackupConfig, NodeFile};
 use tokio::sync::watch;
 
+use crate::event_loop::ProcessInfo;
+use crate::old_volume::{OldVolume, StartCheck, remove_note};
 use crate::start::{NodeError, NodeOptions};
 use crate::state_queries::StateHandle;
 
@@ -40,6 +43,8 @@ pub struct ArchiverSetup {
     pub report: watch::Sender<ArchiverReport>,
     /// It closes when the node has stopped. A leader first sends its state.
     pub stopped: mpsc::Receiver<FinalState>,
+    /// The node postpones its campaigns until this is answered or dropped.
+    pub start_check: Option<StartCheck>,
 }
 
 /// The state of a leader that has stopped.
@@ -48,6 +53,7 @@ pub struct FinalState {
     pub last: u64,
     /// The digest of its keys.
     pub digest: u64,
+    pub key_count: u64,
     pub config: (Index, Arc<Config>),
 }
 
@@ -84,23 +90,33 @@ pub struct ArchiverReport {
     pub damage: Option<String>,
     /// Why the last deletion failed.
     pub undeleted: Option<String>,
+    /// Why a restore may not choose this archive.
+    pub rivalry: Option<Problem>,
 }
 
-/// None if the node has no continuous backup.
+/// Adds the link to the archiver to `facts`. None if the node has no continuous backup.
 pub(crate) fn start(
     options: &NodeOptions,
     file: &NodeFile,
+    found: &Recovered,
     turn: &StateHandle,
     log: &Arc<Log>,
-) -> Result<Option<ArchiverLink>, NodeError> {
+    facts: &mut ProcessInfo,
+) -> Result<Option<OldVolume>, NodeError> {
     let config = BackupConfig::read(&options.dir).map_err(NodeError::Settings)?;
-    let Some(address) = &config.to else { return Ok(None) };
+    let Some(address) = &config.to else {
+        remove_note(&options.dir, log);
+        return Ok(None);
+    };
+    let last = found.entries.last_id().unwrap_or(found.before_first);
+    let (volume, check) = OldVolume::open(&options.dir, address, (last, found.last_check), log);
     let (report, reports) = watch::channel(ArchiverReport::new(address));
     let (dir, file, turn, log) = (options.dir.clone(), file.clone(), turn.clone(), Arc::clone(log));
     let (sender, stopped) = mpsc::sync_channel(1);
-    (options.start_archiver)(ArchiverSetup { dir, file, config, turn, log, report, stopped })
+    (options.start_archiver)(ArchiverSetup { dir, file, config, turn, log, report, stopped, start_check: Some(check) })
         .map_err(|source| NodeError::System { what: "cannot start the continuous backup", source })?;
-    Ok(Some(ArchiverLink { reports, stopped: sender, was_leader: false }))
+    facts.backup = Some(ArchiverLink { reports, stopped: sender, was_leader: false });
+    Ok(Some(volume))
 }
 
 /// The name, the meaning and the value of each metric.
@@ -117,7 +133,15 @@ impl ArchiverReport {
     pub fn new(address: &str) -> ArchiverReport {
         let mut facts = ArchiveFacts::default();
         address.clone_into(&mut facts.address);
-        ArchiverReport { facts, seen_at: None, current_at: Instant::now(), error: None, damage: None, undeleted: None }
+        ArchiverReport {
+            facts,
+            seen_at: None,
+            current_at: Instant::now(),
+            error: None,
+            damage: None,
+            undeleted: None,
+            rivalry: None,
+        }
     }
 
     /// The times are unknown once the leader has not seen the archive for a minute.
@@ -146,7 +170,7 @@ impl ArchiverReport {
             let fix = "allow deletions, unless the store forbids them on purpose";
             Problem::new(BACKUP_UNDELETED, Severity::Info, node, format!("the archive keeps growing: {cause}"), fix)
         });
-        [stalled, damaged, undeleted].into_iter().flatten()
+        [stalled, damaged, undeleted, self.rivalry.clone()].into_iter().flatten()
     }
 }
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, ClientId, Refused, Response, Right};
 use raftctl_observe::Level;
-use raftctl_raft::{Change, Config};
+use raftctl_raft::{Change, Config, ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_SUCCESSION, Revoked};
 use raftctl_transport::identity::{
-    CertificateFacts, ClientRole, ClientRules, DeclarationChange, Declarations, Subject,
+    CertificateFacts, ClientRole, ClientRules, DeclarationChange, Declarations, KeepRequest, Subject, Succession,
 };
 
 use crate::clock::wall_ms;
@@ -98,10 +98,42 @@ impl EventLoop {
         }
     }
 
+    /// Handles an admin's request to keep this cluster in place of others.
+    pub(crate) fn take_keep_request(&mut self, client: ClientId, id: u64, json: &[u8]) {
+        self.counts.requests.add("administration", 1);
+        match self.change_to_keep(client, json) {
+            Ok(change) => self.change_for_client(client, id, change),
+            Err(because) => self.answer(client, Response { id, answer: Answer::Refused(because) }),
+        }
+    }
+
+    fn change_to_keep(&self, client: ClientId, json: &[u8]) -> Result<Change, Refused> {
+        let invalid = |because: String| Refused::Invalid { because };
+        self.membership.access.authorize(client, Right::Administer)?;
+        self.replica.may_record("keeping a cluster", ENTRY_VERSION_OF_SUCCESSION)?;
+        let request: KeepRequest = serde_json::from_slice(json).map_err(|error| invalid(error.to_string()))?;
+        let core = self.replica.core();
+        // Another admin may have added marks since this one has read them.
+        let mut succession = Succession::of(core.config()).unwrap_or_default();
+        succession.copy_of = request.succession.copy_of;
+        request.succession.marks.into_iter().for_each(|mark| succession.add(mark));
+        let revoked = request.revoked.into_iter().map(|(name, issued_until_s)| Revoked { name, issued_until_s });
+        let change = Change::Keep { succession: succession.text(), revoked: revoked.collect() };
+        let certificate = self.membership.access.certificate(client);
+        let locks_out = |next: &Config| certificate.is_none_or(|own| ClientRules::of(next).judge(own).is_err());
+        if change.steps(core.config(), core.config_index())?.iter().any(locks_out) {
+            let name = self.membership.access.client_name(client);
+            return Err(invalid(format!(
+                "{name} is the identity in use, and the other cluster has revoked it; use an admin with another name"
+            )));
+        }
+        Ok(change)
+    }
+
     fn declarations_after(&self, client: ClientId, json: &[u8]) -> Result<Declarations, Refused> {
         let invalid = |because: String| Refused::Invalid { because };
         self.membership.access.authorize(client, Right::Administer)?;
-        self.replica.may_declare()?;
+        self.replica.may_record("declared clients", ENTRY_VERSION_OF_DECLARATIONS)?;
         let change: DeclarationChange = serde_json::from_slice(json).map_err(|error| invalid(error.to_string()))?;
         // The rules of connections follow the configuration only at the end of a turn.
         let mut rules = ClientRules::of(self.replica.core().config());

@@ -42,6 +42,7 @@ use crate::native_clients::NativeClients;
 use crate::new_witness::NewWitness;
 use crate::noted_version::NotedVersion;
 use crate::noted_witness::NotedWitness;
+use crate::old_volume::{self, OldVolume};
 use crate::pacing::Pacing;
 use crate::program::Program;
 use crate::quotas::Quotas;
@@ -125,6 +126,7 @@ pub struct EventLoop {
     pub copies: Copies,
     pub(crate) retirement: crate::retirement::Retirement,
     pub(crate) old_nodes: OldNodeSearch,
+    pub(crate) old_volume: Option<OldVolume>,
     /// Recent events at this node, for clients that ask.
     pub story: StoryRecorder,
     /// The user's program, if this node runs one.
@@ -170,6 +172,7 @@ impl EventLoop {
                 () = self.journal.changed() => {}
                 one = self.worker.done() => done = one,
                 one = answer_of(&mut self.program), if self.replica.is_leader() => done = one,
+                () = old_volume::answered(&mut self.old_volume) => {}
                 news = self.witness.news() => self.take_witness_news(news),
                 result = self.noted_witness.written() => self.take_noted_witness(result),
                 one = self.new_witness.worked() => self.take_new_witness(one),
@@ -182,6 +185,7 @@ impl EventLoop {
             }
             // After a pause of the process, a message may be there before the timer is looked at.
             self.note_lateness(deadline).await;
+            self.follow_old_volume();
             self.take_inputs(&mut arrived, &mut batching, done);
             self.take_contacts();
             if let Some(renewed) = renewed {
@@ -325,7 +329,8 @@ impl EventLoop {
         let held = batching.deadline().filter(|_| self.journal.is_idle());
         // A write makes a measurement due at once. That must not look like a late turn.
         let quotas = self.quotas.deadline(&self.replica).map(|due| due.max(self.clock.now()));
-        [self.replica.next_deadline(), stop, quotas, faults, writes, held, story, self.witness.next_check()]
+        let volume = self.old_volume.as_ref().and_then(OldVolume::deadline);
+        [self.replica.next_deadline(), stop, volume, quotas, faults, writes, held, story, self.witness.next_check()]
             .into_iter()
             .flatten()
             .min()

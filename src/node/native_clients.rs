@@ -373,6 +373,7 @@ mod tests {
             WireAsk::ListClients,
             WireAsk::ShareClients(Bytes::new()),
             WireAsk::Declare(Bytes::new()),
+            WireAsk::Keep(Bytes::new()),
         ];
         let plain = administration.map(RequestBody::Administer).into_iter().chain(bodies).map(WireAsk::Plain);
         for ask in plain.chain(others) {

@@ -208,7 +208,7 @@ impl EventLoop {
         let scarce = self.scarce_resources(name).into_iter().chain(witness).chain(backup);
         let peers = self.refused_copies().into_iter().chain(self.distrusted_peers());
         let peers = peers.chain(self.members_with_other_history()).chain(self.former_nodes(name));
-        let peers = peers.chain(self.retired_nodes(name));
+        let peers = peers.chain(self.retired_nodes(name)).chain(self.old_volume_problem(name));
         peers.chain(tcp).chain(http).chain(etcd).chain(client).chain(scarce).chain(self.reached_limits(name)).collect()
     }
 

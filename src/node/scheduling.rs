@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftctl_kv::api::{Answer, ClientId, Request, RequestBody};
+use raftctl_kv::api::{Answer, ClientId, Request, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{WriteKind, author_of};
 use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
@@ -84,7 +84,11 @@ impl EventLoop {
         }
     }
 
-    fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, WireRequest { id, ask }: WireRequest) {
+    fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, request: WireRequest) {
+        if let Some(because) = self.old_volume_refusal().filter(|_| is_about_keys(&request)) {
+            return self.answer(client, Response { id: request.id, answer: Answer::Refused(because) });
+        }
+        let WireRequest { id, ask } = request;
         match ask {
             WireAsk::Plain(ask) => self.take_request(now, wall, client, Request { id, ask }),
             WireAsk::Query(query) => self.take_query(client, id, &query),
@@ -101,6 +105,7 @@ impl EventLoop {
             WireAsk::ListClients => self.list_clients(client, id),
             WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),
             WireAsk::Declare(change) => self.take_declaration_change(client, id, &change),
+            WireAsk::Keep(request) => self.take_keep_request(client, id, &request),
         }
     }
 }

@@ -420,7 +420,7 @@ async fn run_until_stopped(
     let mut facts = facts(&options, &file, &run_file, found.settings.election_timeout);
     let services =
         Services::start(&options.dir, &file, &mut facts, &log, (&membership, transport.local_node(), etcd)).await;
-    facts.backup = super::backup::start(&options, &file, &services.turn, &log)?;
+    let old_volume = super::backup::start(&options, &file, &found, &services.turn, &log, &mut facts)?;
     let (disk_space, oldest_state) = watch_disk(&mut journal, &found, &options.dir, &log)?;
     transport.report_room(!disk_space.is_low());
     log_start(&log, &found);
@@ -434,6 +434,7 @@ async fn run_until_stopped(
         program: start_program(&options, &log, &mut replica)?,
         memory: MemoryMonitor::new(replica.settings().0.max_pending_bytes),
         story: StoryRecorder::start(clock, options.supervision != Supervision::None, replica.core(), &options.dir),
+        old_volume,
         clock,
         replica,
         journal: JournalThread::spawn(journal).map_err(system("cannot start a thread"))?,
@@ -562,7 +563,12 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
     let (machine, log) = (event_loop.replica.machine(), Arc::clone(&event_loop.log));
     let core = event_loop.replica.core();
     let config = (core.config_index(), Arc::clone(core.config()));
-    let state = super::backup::FinalState { last: machine.applied(), digest: machine.map().sum(), config };
+    let state = super::backup::FinalState {
+        last: machine.applied(),
+        digest: machine.map().sum(),
+        key_count: machine.map().len() as u64,
+        config,
+    };
     let backup = event_loop.facts.backup.take().filter(|backup| backup.was_leader && matches!(ended, Ended::Stopped));
     let (services, transport, journal, worker, program) = event_loop.into_parts();
     let reason = match &ended {

@@ -303,6 +303,10 @@ impl EventLoop {
                 self.services.state_queries.waiting_count += 1;
                 let ask = RequestBody::clone(body);
                 self.wait_for_state(now, vec![query], ask);
+            } else if !matches!(query.kind, QueryKind::Status(_) | QueryKind::Config(_))
+                && self.old_volume_refusal().is_some()
+            {
+                query.refuse(StateQueryError::NoLeader);
             } else if !query.is_linearizable && query.needed(shown_to) <= applied {
                 ready.push(query);
             } else if self.services.state_queries.waiting_count >= STATE_QUERIES_MAX {

@@ -107,7 +107,8 @@ pub(crate) fn has_leader(pod: &Pod) -> bool {
 pub(crate) fn is_alive(pod: &Pod) -> bool {
     let directory = &pod.group.directory;
     let is_alone = || stored_state::read(directory).config.is_some_and(|(_, config)| config.members.len() == 1);
-    !is_damaged(pod) && NodeFile::read(directory).is_ok() && (has_leader(pod) || is_alone())
+    let is_behind = raftctl_storage::layout::behind_archive_file(directory).exists();
+    !is_behind && !is_damaged(pod) && NodeFile::read(directory).is_ok() && (has_leader(pod) || is_alone())
 }
 
 /// Whether this node cannot start with its data.

@@ -134,7 +134,11 @@ fn read_survivor(pod: &Pod, directory: &Path) -> Result<Survivor, String> {
         node: file.id.0,
         last: log.last,
         voter_sets: voter_sets(&log.config).into_iter().map(ids).collect(),
-        can_vote: directory == pod.group.directory && is_member(directory) && !is_damaged && !is_chosen,
+        can_vote: directory == pod.group.directory
+            && is_member(directory)
+            && !is_damaged
+            && !is_chosen
+            && !source.is_behind_archive(),
         is_damaged,
         has_ca_key: has_ca_key(directory),
     })

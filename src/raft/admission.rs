@@ -186,6 +186,14 @@ impl Trust {
             && self.revoked.is_sorted_by(|one, other| one.name < other.name)
     }
 
+    pub(super) fn revoke(&mut self, revoked: &Revoked) {
+        match self.revoked.binary_search_by(|one| one.name.cmp(&revoked.name)) {
+            // A leader whose clock is behind must not shorten a revocation.
+            Ok(at) => self.revoked[at].issued_until_s = self.revoked[at].issued_until_s.max(revoked.issued_until_s),
+            Err(at) => self.revoked.insert(at, revoked.clone()),
+        }
+    }
+
     /// Marks an invitation as used. The node that has used it may do so again.
     pub(super) fn take(&mut self, id: InvitationId, taken: Taken) -> Result<(), ChangeRefusal> {
         let invitation = self.invitations.iter_mut().find(|invitation| invitation.id == id);
@@ -217,13 +225,7 @@ pub(super) fn next_trust(config: &Config, change: &TrustChange) -> Result<Trust,
             if !RevocationSpace::admits(config, &revoked.name) {
                 return Err(ChangeRefusal::TooMuch);
             }
-            match trust.revoked.binary_search_by(|one| one.name.cmp(&revoked.name)) {
-                // A leader whose clock is behind must not shorten a revocation.
-                Ok(at) => {
-                    trust.revoked[at].issued_until_s = trust.revoked[at].issued_until_s.max(revoked.issued_until_s)
-                }
-                Err(at) => trust.revoked.insert(at, revoked.clone()),
-            }
+            trust.revoke(revoked);
         }
     }
     if trust.is_valid() { Ok(trust) } else { Err(ChangeRefusal::TooMuch) }

@@ -5,7 +5,9 @@
 
 use core::fmt;
 
-use super::admission::{Goal, InvitationId, PendingPromotion, Taken, TrustChange, next_trust};
+use super::admission::{
+    Goal, InvitationId, PendingPromotion, RevocationSpace, Revoked, Taken, TrustChange, next_trust,
+};
 use super::config::{Config, Extension, ID_MAX, MEMBERS_MAX, Member};
 use super::lineage::{Lineage, with_starts};
 use super::names::map_nodes;
@@ -85,6 +87,13 @@ pub enum Change {
     Trust(TrustChange),
     /// Replaces the text of `Extension::Declarations`.
     Declare(String),
+    /// Records that this cluster replaces others, and takes over their revocations.
+    Keep {
+        /// The new text of `Extension::Succession`.
+        succession: String,
+        /// Further revocations.
+        revoked: Vec<Revoked>,
+    },
 }
 
 impl Change {
@@ -230,6 +239,17 @@ map_nodes!(
     NotCaughtUp { id @node, missing }, NotHeard { id @node }, NotInvited { id }, TooMuch, HasWitness
 );
 
+fn with_succession(config: &Config, succession: &str, revoked: &[Revoked]) -> Result<Config, ChangeRefusal> {
+    let mut next = config.clone();
+    next.set_extension(Extension::Succession, succession);
+    revoked.iter().for_each(|one| next.trust.revoke(one));
+    if RevocationSpace::of(&next).is_restorable() && next.trust.is_valid() {
+        Ok(next)
+    } else {
+        Err(ChangeRefusal::TooMuch)
+    }
+}
+
 /// The configuration that follows `config`, whose entry is at `at`, after `change`; none when nothing changes.
 pub(super) fn next_config(config: &Config, at: Index, change: &Change) -> Result<Option<Config>, ChangeRefusal> {
     if config.is_joint() {
@@ -256,6 +276,7 @@ pub(super) fn next_config(config: &Config, at: Index, change: &Change) -> Result
             next.set_extension(Extension::Declarations, text);
             return unless_same(next);
         }
+        Change::Keep { succession, revoked } => return unless_same(with_succession(config, succession, revoked)?),
         Change::Promote { id } => {
             check_member(config, *id)?;
             learners.retain(|learner| learner != id);

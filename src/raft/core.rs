@@ -7,6 +7,7 @@ use core::mem;
 use core::time::Duration;
 use std::sync::Arc;
 
+use super::Candidacy;
 use super::config::Config;
 use super::durability::Durability;
 use super::effects::{Created, Effects, Fault, HardState, ReadOutcome, Refusal, Write};
@@ -226,6 +227,7 @@ pub struct Core {
     /// Whether this node may campaign although it has no vote: it has refused a candidate whose log is behind its own,
     /// and has heard no leader since (R123).
     pub(super) is_stand_in: bool,
+    pub(super) candidacy: Candidacy,
     pub(super) follower_reads: FollowerReads,
     pub(super) snapshots: Snapshots,
     pub(super) witness: Witness,
@@ -292,6 +294,7 @@ impl Core {
             timeout_now_cancelled: 0,
             verified_index: Index(0),
             is_stand_in: false,
+            candidacy: Candidacy::Allowed,
             // Multiplied, so that neighbouring seeds give numbers that are far apart.
             follower_reads: FollowerReads::numbered_from(setup.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)),
             snapshots: Snapshots::found(snapshot),

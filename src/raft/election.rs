@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
+use super::Candidacy;
 use super::core::Core;
 use super::durability::Durability;
 use super::event::{CampaignCause, Event, StepDownCause};
@@ -179,6 +180,7 @@ impl Core {
             && (self.is_stand_in || self.membership.may_campaign(self.id))
             && !self.is_installing()
             && !self.abstains()
+            && self.candidacy == Candidacy::Allowed
     }
 
     /// Restarts the election timer with a new random length (R12, R13).

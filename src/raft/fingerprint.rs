@@ -43,6 +43,7 @@ impl Core {
             ended_leader: _,
             verified_index,
             is_stand_in,
+            candidacy,
             follower_reads,
             snapshots,
             witness,
@@ -61,7 +62,7 @@ impl Core {
         assert!(is_drained, "the caller has taken all effects");
         (id, term, vote, commit, applied, apply_to, verified_index).hash(state);
         (log, membership, follower_reads, fault).hash(state);
-        (recovery, timeout_now_cancelled, is_stand_in, removed_at).hash(state);
+        (recovery, timeout_now_cancelled, is_stand_in, candidacy, removed_at).hash(state);
         snapshots.hash_behaviour(durability, state);
         durability.hash_behaviour(state);
         witness.hash_behaviour(state);

@@ -113,6 +113,7 @@ pub use log::NOOP_LENGTH_BYTES;
 pub use message::{Envelope, Message};
 pub use progress::PeerState;
 pub use reconfigure::ConfigLength;
+pub use recovering::Candidacy;
 pub use replication::PeerStatus;
 pub use rules::{Rule, Rules, UnknownRule};
 pub use settings::{Settings, SettingsRevision};

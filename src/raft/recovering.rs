@@ -32,6 +32,18 @@ use super::types::{Index, LogId, NodeId, Time};
 const INCARNATION_OF_NOTICE: u64 = 0;
 const INCARNATION_MIN: u64 = INCARNATION_OF_NOTICE + 1;
 
+/// What the caller knows about this node's log from a source outside the cluster, such as a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Candidacy {
+    /// Nothing speaks against it.
+    Allowed,
+    /// The caller is still finding out. The node votes, but does not campaign.
+    Postponed,
+    /// A committed entry follows the log. The node does not campaign, and votes only for a later log.
+    Behind,
+}
+
 /// The recovery of this node.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Recovery {
@@ -51,6 +63,15 @@ impl Core {
     pub fn begin_recovering(&mut self) {
         self.recovery = Some(Recovery { incarnation: self.draw_incarnation(), end: None, leader_end: None });
         self.events.push(Event::RecoveryStarted { last: self.last() });
+    }
+
+    /// Restricts the part of this node in elections, and ends its campaign. It does not affect a leader.
+    pub fn set_candidacy(&mut self, now: Time, candidacy: Candidacy) {
+        self.candidacy = candidacy;
+        if candidacy != Candidacy::Allowed && self.role.campaign().is_some() {
+            self.become_follower(now, self.term, None, StepDownCause::VotesLost);
+        }
+        self.check();
     }
 
     fn draw_incarnation(&mut self) -> u64 {
@@ -73,7 +94,8 @@ impl Core {
     /// Without this exception, a majority that has lost entries could not elect the leader that still has them.
     pub(super) fn abstains_from(&self, last: LogId) -> bool {
         let leader_end = self.recovery.and_then(|recovery| recovery.leader_end);
-        self.abstains() && leader_end.is_none_or(|leader_end| last < leader_end)
+        let is_behind_too = self.candidacy == Candidacy::Behind && last <= self.last();
+        is_behind_too || self.abstains() && leader_end.is_none_or(|leader_end| last < leader_end)
     }
 
     /// If this node recovers, tells the leader that entries are lost. Called for each message of the leader, until the

@@ -6,11 +6,13 @@
 //!
 //! `manual` recovers a cluster that has lost its majority, and is not managed over SSH. On hosts, the planner of
 //! `raftctl_cluster` does that, and `of_pod` on Kubernetes. Each of them, and each restore, asks the `replacer`.
+//! `keeping` lets a running cluster replace the other archives of its name.
 
 #![forbid(unsafe_code)]
 
 pub mod archives;
 pub mod earlier_state;
+pub mod keeping;
 pub mod keys;
 pub mod log_failures;
 pub mod manual;

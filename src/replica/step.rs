@@ -102,6 +102,11 @@ impl Replica {
         self.core.note_own_copy(now);
     }
 
+    /// As `Core::set_candidacy`.
+    pub fn set_candidacy(&mut self, now: Time, candidacy: raftctl_raft::Candidacy) {
+        self.core.set_candidacy(now, candidacy);
+    }
+
     /// Notes that a client asks for the program. If this node leads and does not run it, another node should lead.
     pub fn note_program_wanted(&mut self) {
         self.program.note_wanted(&self.core);
@@ -747,9 +752,9 @@ impl Replica {
     }
 
     /// # Errors
-    /// This node does not lead, or a member would ignore declared clients.
-    pub fn may_declare(&self) -> Result<(), Refused> {
-        self.members.may_declare(&self.core)
+    /// This node does not lead, or a member would ignore `what`, which needs this entry version.
+    pub fn may_record(&self, what: &str, version: u16) -> Result<(), Refused> {
+        self.members.may_record(what, version, &self.core)
     }
 
     /// Whether this leader has heard a member lately.

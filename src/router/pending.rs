@@ -66,6 +66,7 @@ impl<T> Pending<T> {
             WireAsk::ChangeSettings(_) => true,
             WireAsk::SetWitness(_)
             | WireAsk::Declare(_)
+            | WireAsk::Keep(_)
             | WireAsk::CheckWitness
             | WireAsk::ListClients
             | WireAsk::ShareClients(_)
@@ -120,6 +121,7 @@ impl<T> Pending<T> {
             WireAsk::Plain(RequestBody::Administer(Administration::Change(_) | Administration::Renew))
                 | WireAsk::SetWitness(_)
                 | WireAsk::Declare(_)
+                | WireAsk::Keep(_)
         );
         self.has_effect() || is_repeatable
     }

@@ -403,6 +403,38 @@ pub fn note_outdated(dir: &Path, because: &str) -> Result<(), FileError> {
     replace_small(outdated_file(dir), format!("{because}\n").as_bytes())
 }
 
+/// `DIR/behind-archive`: there while the node has no leader, and lacks writes that its own archive has.
+pub fn behind_archive_file(dir: &Path) -> PathBuf {
+    files::BEHIND_ARCHIVE.path_in(dir)
+}
+
+/// What `behind-archive` says.
+///
+/// # Errors
+/// It is there and cannot be read.
+pub fn behind_archive(dir: &Path) -> Result<Option<String>, FileError> {
+    read_note(&behind_archive_file(dir))
+}
+
+/// Writes `behind-archive`.
+///
+/// # Errors
+/// The note could not be written.
+pub fn note_behind_archive(dir: &Path, note: &str) -> Result<(), FileError> {
+    replace_small(behind_archive_file(dir), format!("{note}\n").as_bytes())
+}
+
+/// Removes `behind-archive`.
+///
+/// # Errors
+/// It is there and cannot be removed.
+pub fn end_behind_archive(dir: &Path) -> io::Result<()> {
+    match std::fs::remove_file(behind_archive_file(dir)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
 /// `DIR/removed`: there when the node's cluster has removed it. Its id never comes back.
 pub fn removed_file(dir: &Path) -> PathBuf {
     files::REMOVED.path_in(dir)

@@ -1,6 +1,6 @@
 //! `raftctl status`: shows the leader, the progress of all members, and problems.
 
-use raftctl_admin::status::check_dangers;
+use raftctl_admin::status::{check_chosen, check_dangers};
 use raftctl_diagnostic::{Exit, Failure};
 
 use crate::Context;
@@ -54,6 +54,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     }
     if arguments.check {
         check_dangers(&report)?;
+        check_chosen(&report)?;
     }
     if report.any_reachable() { Ok(Exit::Done) } else { Ok(Exit::Unavailable) }
 }

@@ -35,6 +35,9 @@ pub enum ProblemKind {
     BackupStalled,
     BackupDamaged,
     Other,
+    OtherArchive,
+    BehindArchive,
+    ArchivesUncompared,
 }
 
 impl Problem {
@@ -68,6 +71,9 @@ impl Problem {
             Code::WitnessUnusable => ProblemKind::WitnessUnusable,
             Code::BackupStalled => ProblemKind::BackupStalled,
             Code::BackupDamaged => ProblemKind::BackupDamaged,
+            Code::OtherArchive => ProblemKind::OtherArchive,
+            Code::BehindArchive => ProblemKind::BehindArchive,
+            Code::ArchivesUncompared => ProblemKind::ArchivesUncompared,
             _ => ProblemKind::Other,
         }
     }

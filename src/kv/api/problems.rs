@@ -50,7 +50,19 @@ pub const REPORTED: &[&str] = &[
     BACKUP_STALLED,
     BACKUP_DAMAGED,
     BACKUP_UNDELETED,
+    OTHER_ARCHIVE,
+    BEHIND_ARCHIVE,
+    ARCHIVES_UNCOMPARED,
 ];
+
+/// The code of a cluster whose archive a restore would not choose by itself.
+pub const OTHER_ARCHIVE: &str = Code::OtherArchive.as_str();
+
+/// The code of a node that has no leader, and lacks writes that its own archive has.
+pub const BEHIND_ARCHIVE: &str = Code::BehindArchive.as_str();
+
+/// The code of a leader that cannot read which other archives its store has.
+pub const ARCHIVES_UNCOMPARED: &str = Code::ArchivesUncompared.as_str();
 
 /// The code of nodes of a replaced cluster that have stopped by themselves.
 pub const RETIRED_NODES: &str = Code::Superseded.as_str();

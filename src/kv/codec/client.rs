@@ -119,6 +119,8 @@ pub enum WireAsk {
     ShareClients(Bytes),
     /// A change of the declared clients, as JSON. Answered like `ChangeSettings`.
     Declare(Bytes),
+    /// The marks and the revocations with which the cluster is kept, as JSON. Answered like `ChangeSettings`.
+    Keep(Bytes),
 }
 
 /// A response of any kind, as it travels from a node to a client.

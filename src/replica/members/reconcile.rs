@@ -12,8 +12,8 @@ use raftctl_kv::api::{AdministrationAnswer, Answer, ChangeProblem, HEARD_TIMEOUT
 use raftctl_raft::quorum::{is_pair_with, majority};
 use raftctl_raft::{
     ADDRESS_BYTES_MAX, CLIENT_URL_BYTES_MAX, Change, ChangeRefusal, Config, Core, ENTRY_VERSION_NEWEST,
-    ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_WITNESS, Extension, Index, Invitation, LogId, MEMBERS_MAX, Member,
-    NodeId, Rule, Time, TrustChange,
+    ENTRY_VERSION_OF_WITNESS, Extension, Index, Invitation, LogId, MEMBERS_MAX, Member, NodeId, Rule, Time,
+    TrustChange,
 };
 
 use super::Members;
@@ -340,13 +340,13 @@ impl Members {
     /// Checks whether the declared clients can change now.
     ///
     /// # Errors
-    /// This node does not lead, or a member would ignore them.
-    pub(crate) fn may_declare(&self, core: &Core) -> Result<(), Refused> {
+    /// This node does not lead, or a member would ignore `what`, which needs this entry version.
+    pub(crate) fn may_record(&self, what: &str, version: u16, core: &Core) -> Result<(), Refused> {
         if !core.is_leader() {
             return Err(Refused::NotLeader { leader: answers::hint(core.config(), core.leader()) });
         }
-        if core.config().entry_version < ENTRY_VERSION_OF_DECLARATIONS {
-            return Err(Refused::Invalid { because: self.too_old("declared clients", core) });
+        if core.config().entry_version < version {
+            return Err(Refused::Invalid { because: self.too_old(what, core) });
         }
         Ok(())
     }

@@ -355,6 +355,6 @@ fn reflects(config: &Config, change: &Change) -> bool {
         Change::Register(starts) => starts.iter().all(|(id, _)| config.is_member(*id)),
         Change::RaiseEntryVersion(version) => config.entry_version >= *version,
         Change::Declare(text) => config.extension(raftctl_raft::Extension::Declarations).unwrap_or_default() == text,
-        Change::Trust(_) | Change::Repeat => true,
+        Change::Trust(_) | Change::Repeat | Change::Keep { .. } => true,
     }
 }

@@ -136,6 +136,22 @@ impl Handover {
     }
 }
 
+/// What an admin asks a running cluster to record, so that a restore chooses it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct KeepRequest {
+    pub succession: Succession,
+    /// The revocations that the cluster lacks.
+    pub revoked: BTreeMap<String, i64>,
+}
+
+impl KeepRequest {
+    pub fn between(own: &Handover, mut kept: Handover) -> KeepRequest {
+        kept.revoked.retain(|name, until_s| own.revoked.get(name) != Some(until_s));
+        KeepRequest { succession: kept.succession.unwrap_or_default(), revoked: kept.revoked }
+    }
+}
+
 fn short_names(authorities: &[Vec<u8>]) -> Vec<String> {
     authorities.iter().filter_map(|der| Some(authority_text(&authority_hash(der).ok()?))).collect()
 }

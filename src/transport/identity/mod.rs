@@ -56,7 +56,7 @@ pub use external::External;
 pub(crate) use external::has_own_common_name;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};
 pub use files::{pem_of, read_certificates};
-pub use handover::Handover;
+pub use handover::{Handover, KeepRequest};
 pub(crate) use latest::SUCCESSOR_FILE;
 pub use marks::{BACKUPS, DECLARED};
 pub use names::{

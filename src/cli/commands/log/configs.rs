@@ -4,7 +4,7 @@ use raftctl_cluster::shared_settings::{Difference, Shared, differences};
 use raftctl_inspect::configs::ConfigChange;
 use raftctl_inspect::entry::EntryView;
 use raftctl_raft::WitnessId;
-use raftctl_transport::identity::Declarations;
+use raftctl_transport::identity::{Declarations, Succession};
 use serde::Serialize;
 
 /// An entry like `EntryView`, with its changes.
@@ -66,6 +66,10 @@ pub(super) fn changes(change: &ConfigChange) -> Vec<String> {
         count => parts.push(format!("{count} invitations were closed")),
     }
     parts.extend(change.revoked.iter().map(|name| format!("revokes the certificates of {name}")));
+    let succession = change.succession.as_deref().and_then(|json| serde_json::from_str::<Succession>(json).ok());
+    for mark in succession.iter().flat_map(|succession| &succession.marks) {
+        parts.push(format!("replaces {}-{} up to entry {}", mark.cluster, mark.cluster_id, mark.last.index));
+    }
     if change.has_other_authorities {
         parts.push("changes the trusted CAs".to_owned());
     }

@@ -87,6 +87,7 @@ pub(super) fn print(context: &Context, plan: &Plan) -> Result<(), Failure> {
     let mut table = Table::new(&["SURVIVOR", ">LAST", ">LAST TERM", ">COMMIT", "STATE", "ROLE"]);
     for scan in &plan.survivors {
         let state = match (&scan.damage, scan.recovering) {
+            _ if scan.is_behind_archive() => "older than its archive",
             (Some(_), _) if scan.term == 0 => "hard state damaged",
             (Some(_), _) => "damaged or unreadable after that",
             (None, true) => "recovering",

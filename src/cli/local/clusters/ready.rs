@@ -34,6 +34,7 @@ pub fn wait_until_ready(
                 .cause(problem.message)
                 .fix(problem.fix)
         }
+        NotReady::BehindArchive(problem) => Failure::from(&problem),
         NotReady::Lost { nodes, others_have_quorum } => lost_failure(cluster, &nodes, others_have_quorum),
         NotReady::TimedOut { nodes, ended, report } => {
             let ended = ended.map(|node| not_started(context, &node));

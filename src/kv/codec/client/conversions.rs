@@ -25,6 +25,7 @@ convert! { WireAsk = AskMessage {
     [change] (WireAsk::ChangeSettings(change)) = (AskMessage::ChangeSettings(change)),
     (WireAsk::SetWitness(address)) = (AskMessage::SetWitness(address)),
     (WireAsk::Declare(change)) = (AskMessage::Declare(change)),
+    (WireAsk::Keep(request)) = (AskMessage::Keep(request)),
     (WireAsk::CheckWitness) = (AskMessage::CheckWitness(Empty {})),
     (WireAsk::ProbeWitness { address, marker }) = (AskMessage::ProbeWitness(ProbeMessage { address, marker })),
     [wait] (WireAsk::Story(StoryRequest { after: StoryPlace { process, number }, detailed, wait }))

@@ -14,7 +14,7 @@ use crate::state_machine::{Current, TransactionOutcome};
 message! { Empty {} }
 
 message! { RequestMessage {
-    ask: (oneof(AskMessage), tags(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 40, 41, 42)) Option<AskMessage>,
+    ask: (oneof(AskMessage), tags(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 40, 41, 42, 43)) Option<AskMessage>,
 } }
 
 one_of! { AskMessage {
@@ -45,6 +45,7 @@ one_of! { AskMessage {
     ListClients: message<Empty> = 40,
     ShareClients: (bytes = "bytes") Bytes = 41,
     Declare: (bytes = "bytes") Bytes = 42,
+    Keep: (bytes = "bytes") Bytes = 43,
 } }
 
 message! { ProbeMessage {

@@ -19,6 +19,7 @@ impl WireAsk {
             WireAsk::CheckWitness => Vec::new(),
             WireAsk::ChangeSettings(_)
             | WireAsk::Declare(_)
+            | WireAsk::Keep(_)
             | WireAsk::SetWitness(_)
             | WireAsk::ProbeWitness { .. }
             | WireAsk::Story(_)

@@ -1,0 +1,97 @@
+//! Keeps a running cluster although other archives have writes that it lacks, so that a restore chooses its archive.
+
+use std::time::Duration;
+
+use raftctl_admin::errors::failure;
+use raftctl_archive::rules::lineage::{self, Family, FolderFacts};
+use raftctl_client::Client;
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_node::wall_ms;
+use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_OF_SUCCESSION, Index};
+use raftctl_transport::identity::{ClientRole, Handover, KeepRequest, LOCAL_ADMIN, Position};
+
+use crate::archives::name_of;
+
+pub const REQUEST: &str = "the request to keep the cluster";
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Keeping {
+    /// The word that approves this plan. It changes with each write to a folder in `given_up`.
+    pub approval: String,
+    /// The folders that a restore no longer chooses, each with the entry up to which it was replaced before.
+    pub given_up: Vec<(FolderFacts, u64)>,
+    /// The clients whose revocations this cluster takes over.
+    pub revoked: Vec<String>,
+    /// Those of them that are known as its admins.
+    pub revoked_admins: Vec<String>,
+    request: KeepRequest,
+}
+
+impl Keeping {
+    /// None if a restore chooses this cluster already.
+    pub fn plan(
+        folders: &[FolderFacts],
+        name: &str,
+        id: ClusterId,
+        config: &Config,
+        deployment: Option<&str>,
+    ) -> Result<Option<Keeping>, Failure> {
+        let archived = own_access(folders, name, id)?;
+        let rivals = lineage::rivals(folders, id);
+        if rivals.is_empty() {
+            return Ok(None);
+        }
+        if config.entry_version < ENTRY_VERSION_OF_SUCCESSION {
+            return Err(Failure::new(Code::InvalidRequest, format!("{name} cannot record this choice yet"))
+                .cause("a member runs raftctl 0.4.0 or older, or its upgrade is not finished")
+                .fix("upgrade all members, and finish the upgrade"));
+        }
+        let own = Handover::of_config(id, Index(0), config);
+        let kept = lineage::keep(folders, name, &own, wall_ms());
+        refuse_if_useless(folders, &kept)?;
+        let request = KeepRequest::between(&own, kept);
+        let revoked: Vec<String> = request.revoked.keys().cloned().collect();
+        let admins = || archived.known.iter().filter(|client| client.role == ClientRole::Admin.to_string());
+        let is_admin = |name: &&String| *name == LOCAL_ADMIN || admins().any(|admin| admin.name == **name);
+        let marks = lineage::succession_of(folders, id).unwrap_or_default().marks;
+        let marked = |id| marks.iter().filter(|mark| mark.cluster_id == id).map(|mark| mark.commit).max();
+        Ok(Some(Keeping {
+            approval: Family::of(folders, &[name]).approval(id, true, deployment),
+            given_up: rivals.into_iter().map(|rival| (rival.clone(), marked(rival.id).unwrap_or(0))).collect(),
+            revoked_admins: revoked.iter().filter(is_admin).cloned().collect(),
+            revoked,
+            request,
+        }))
+    }
+
+    /// Commits the marks and the revocations in one entry. It may be repeated.
+    pub async fn commit(&self, client: &mut Client) -> Result<(), Failure> {
+        client.keep(&self.request, TIMEOUT).await.map(drop).map_err(|error| failure(REQUEST, &error))
+    }
+}
+
+fn own_access<'a>(folders: &'a [FolderFacts], name: &str, id: ClusterId) -> Result<&'a Handover, Failure> {
+    let own = folders.iter().find(|folder| folder.id == id && folder.has_data);
+    own.and_then(|folder| folder.access.as_ref()).ok_or_else(|| {
+        Failure::new(Code::ArchiveUnreachable, format!("cannot read the archive of {name}"))
+            .cause(own.and_then(|folder| folder.problem.as_deref()).unwrap_or("the store has no data of this cluster"))
+            .fix(("check `backup.to` and `backup.key_file`, and see what the leader reports: ", raftctl("status")))
+    })
+}
+
+/// No mark covers a folder whose objects cannot even be listed.
+fn refuse_if_useless(folders: &[FolderFacts], kept: &Handover) -> Result<(), Failure> {
+    let mut after = folders.to_vec();
+    for own in after.iter_mut().filter(|folder| folder.id == kept.cluster_id) {
+        own.change = Position::new(u64::MAX, None, None);
+        own.access = Some(kept.clone());
+    }
+    let Some(rival) = lineage::rivals(&after, kept.cluster_id).pop() else { return Ok(()) };
+    Err(Failure::new(Code::ArchiveUnreachable, format!("cannot find the end of the archive {}", name_of(rival)))
+        .cause(rival.problem.as_deref().unwrap_or("it has several histories"))
+        .fix("make that folder readable, or move it out of the store"))
+}
