@@ -9,9 +9,10 @@ use raftctl_transport::identity::Handover;
 
 use crate::access::Access;
 use crate::folder::{Folder, FolderName};
+use crate::rules::end::End;
 use crate::rules::lineage::{self, FolderFacts};
-use crate::rules::names::{Name, Place};
-use crate::rules::{ArchiveError, Head, Objects as _, Result};
+use crate::rules::names::Name;
+use crate::rules::{ArchiveError, Head, Result};
 use crate::seal;
 
 pub const ACCESS: &str = "access";
@@ -65,27 +66,6 @@ impl Folder {
         self.store.remove_folder(&self.name.to_string())
     }
 
-    /// The newest log objects may be ten seconds ahead of the head.
-    fn add_end(&self, facts: &mut FolderFacts, head: &Head) -> Result<()> {
-        (facts.last, facts.until_ms) = (head.last, head.until_ms);
-        let (mut names, mut token) = self.list_from(Place::Log(head.last))?;
-        while let Some(next) = token {
-            let (more, next) = self.list(Some(&next))?;
-            names.extend(more);
-            token = next;
-        }
-        for log in names.iter().filter_map(Name::log) {
-            facts.last = facts.last.max(log.last);
-            facts.until_ms = facts.until_ms.max(log.until_ms);
-        }
-        facts.digest = head.state.filter(|(index, _)| *index == facts.last).map(|(_, digest)| digest);
-        facts.last_check = (facts.last == head.last).then_some(head.check);
-        facts.change = facts.end();
-        facts.interval_ms = head.interval_ms();
-        facts.is_split = names.iter().any(|name| matches!(name, Name::Split(_)));
-        Ok(())
-    }
-
     /// Fails only if the store does.
     pub fn facts(&self) -> Result<FolderFacts> {
         let mut facts = FolderFacts::new(&self.name.cluster, self.name.id);
@@ -93,7 +73,7 @@ impl Folder {
         match Head::read(self) {
             Ok(head) => {
                 facts.has_data = !head.spans.is_empty();
-                self.add_end(&mut facts, &head)?;
+                add_end(&mut facts, &End::read(self, &head)?, &head);
                 match self.handover() {
                     Ok(handover) => {
                         facts.origin = handover.as_ref().and_then(|handover| handover.origin.clone());
@@ -104,12 +84,31 @@ impl Folder {
             }
             Err(error) if error.is_unavailable() => return Err(error),
             Err(error) => {
-                facts.has_data = !self.store.list(&self.path_of(""), None)?.0.is_empty();
+                let listed = self.store.names(&self.path_of(""))?;
+                let names: Vec<Name> = listed.iter().filter_map(|name| Name::parse(name)).collect();
+                // A newer version may name its objects differently.
+                let is_newer = matches!(error, ArchiveError::Newer(_));
+                facts.has_data = is_newer || names.iter().any(|name| name.last() > 0);
+                if !is_newer {
+                    let unknown = Head::default();
+                    add_end(&mut facts, &End::of_names(&names, &unknown), &unknown);
+                }
                 facts.problem = Some(error.to_string());
             }
         }
         Ok(facts)
     }
+}
+
+fn add_end(facts: &mut FolderFacts, end: &End, head: &Head) {
+    facts.last = end.last.index;
+    facts.last_term = end.last.term;
+    facts.last_check = end.last.check;
+    facts.change = end.change;
+    facts.until_ms = end.until_ms;
+    facts.is_split = !end.splits.is_empty();
+    facts.digest = head.state.filter(|(index, _)| *index == facts.last).map(|(_, digest)| digest);
+    facts.interval_ms = head.interval_ms();
 }
 
 impl Access {
@@ -130,12 +129,19 @@ impl Access {
 
     /// Deletes the archives of this cluster's predecessors that have no state after `expiry_ms`, and returns their names.
     pub(crate) fn expire_predecessors(&self, id: ClusterId, expiry_ms: u64) -> Result<Vec<FolderName>> {
-        let remove = |facts: &FolderFacts| {
-            let name = FolderName { cluster: facts.cluster.clone(), id: facts.id };
-            self.open(name.clone())?.remove().map(|()| name)
-        };
-        let folders = self.folders()?;
-        let removed = lineage::expired(&folders, id, expiry_ms).into_iter().map(remove).collect::<Result<_>>()?;
+        let mut folders = self.folders()?;
+        let mut removed = Vec::new();
+        for _ in 0..folders.len() {
+            let Some(&oldest) = lineage::expired(&folders, id, expiry_ms).first() else { break };
+            let name = FolderName { cluster: oldest.cluster.clone(), id: oldest.id };
+            let folder = self.open(name.clone())?;
+            // An old machine may have returned while the other folders were read or deleted.
+            if folder.facts()? == *oldest {
+                folder.remove()?;
+                removed.push(name);
+            }
+            folders = self.folders()?;
+        }
         match lineage::earlier(&folders, id).into_iter().find_map(|old| Some((old, old.problem.as_ref()?))) {
             Some((old, problem)) => {
                 let cause = format!("{}-{} cannot expire: {problem}", old.cluster, old.id);

@@ -1,14 +1,16 @@
 //! Runs the archiver on a thread of a node, while that node leads.
 
 mod local_node;
+mod rivals;
 
+use std::sync::Arc;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
 use raftctl_kv::api::{Consistency, NodeStatus};
-use raftctl_node::{ArchiverReport, ArchiverSetup, FinalState, StateQueryError, wall_ms};
+use raftctl_node::{ArchiverReport, ArchiverSetup, FinalState, StartCheck, StateQueryError, wall_ms};
 use raftctl_observe::Level;
 use raftctl_raft::Term;
 use raftctl_storage::layout;
@@ -16,11 +18,13 @@ use raftctl_system::threads::Threads;
 use tokio::runtime::Runtime;
 
 use self::local_node::{LocalNode, NO_LEADER_FIX, OBJECT_BYTES};
+use self::rivals::RivalWatch;
 use crate::access::Access;
 use crate::background::{Background, Task};
 use crate::folder::{Folder, FolderName};
 use crate::rules::archiver::{Archiver, Committed, Policy};
 use crate::rules::catalog::gaps;
+use crate::rules::end::missing_change;
 use crate::rules::follower::Follower;
 use crate::rules::{ArchiveError, Head, Result};
 use crate::seal::Keys;
@@ -47,16 +51,51 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 /// Time that a verification may take in addition to twice its interval.
 const VERIFICATION_TIME: Duration = Duration::from_hours(1);
 
+/// Pauses after which a starting node asks its store again. Its first election waits meanwhile.
+const START_PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis(800)];
+
 const MERGE_COUNT: usize = 32;
 
 /// Starts the archiver. It ends after the node.
 pub fn start(mut setup: ArchiverSetup) -> io::Result<()> {
-    setup.start_check = None;
     static THREADS: Threads = Threads::new("backup", 4);
+    if let Some(check) = setup.start_check.take() {
+        check_start(&setup, check)?;
+    }
     let work = move || match runtime() {
         Ok(runtime) => run(&setup, &runtime),
         // The node reports a stalled backup when it hears nothing.
         Err(error) => setup.log.problem(Level::Error, BACKUP_STALLED, &format!("cannot start the backup: {error}")),
+    };
+    THREADS.call(work).map(drop)
+}
+
+/// Compares the log of the starting node with its archive. A store that hangs must not hold up the archiver's thread.
+fn check_start(setup: &ArchiverSetup, StartCheck { last, check, missing, .. }: StartCheck) -> io::Result<()> {
+    static THREADS: Threads = Threads::new("backup-start", 4);
+    // A node that is joining has no history yet.
+    if last.index.0 == 0 {
+        return Ok(());
+    }
+    let config = setup.config.clone();
+    let identity = layout::identity_dir(&setup.dir);
+    let name = FolderName { cluster: setup.file.cluster.clone(), id: setup.file.cluster_id };
+    let log = Arc::clone(&setup.log);
+    let work = move || {
+        let read = || missing_change(&Access::of(&config, Some(&identity))?.open(name.clone())?, last, check);
+        let mut result = read();
+        for pause in START_PAUSES {
+            if result.as_ref().is_err_and(ArchiveError::is_unavailable) {
+                std::thread::sleep(pause);
+                result = read();
+            }
+        }
+        match result {
+            // The node no longer listens once it has a leader.
+            Ok(Some(index)) => _ = missing.send(index),
+            Ok(None) | Err(ArchiveError::Missing(_)) => {}
+            Err(error) => log.line(Level::Warn, &format!("cannot compare the log with the archive: {error}")),
+        }
     };
     THREADS.call(work).map(drop)
 }
@@ -70,9 +109,10 @@ struct Session<'a> {
     archiver: Archiver,
     node: LocalNode<'a>,
     expiry: Expiry,
+    rivals: RivalWatch,
 }
 
-/// The deletion of the archives of predecessors, which follows each verification.
+/// The deletion of the archives of predecessors, which follows each successful verification.
 #[derive(Default)]
 struct Expiry {
     after_verification_ms: Option<u64>,
@@ -143,7 +183,7 @@ impl<'a> Service<'a> {
         let (setup, before) = (self.setup, self.setup.report.borrow().clone());
         let mut report = ArchiverReport::new(&before.facts.address);
         report.error = error.map(|error| (error.to_string(), error.fix().to_owned()));
-        if let Some(Session { archiver, expiry, .. }) = &self.session {
+        if let Some(Session { archiver, expiry, rivals, .. }) = &self.session {
             let (spans, head, facts) = (archiver.spans(), archiver.head(), &mut report.facts);
             facts.from_ms = spans.first().map(|span| span.from_ms);
             facts.until_ms = spans.last().map(|span| span.until_ms).filter(|until_ms| *until_ms > 0);
@@ -154,7 +194,9 @@ impl<'a> Service<'a> {
                 report.error.get_or_insert(("its verification is overdue".to_owned(), fix.to_owned()));
             }
             let age = archiver.seen_ms().map(|seen_ms| Duration::from_millis(wall_ms().abs_diff(seen_ms)));
-            report.seen_at = age.and_then(|age| Instant::now().checked_sub(age));
+            report.rivalry.clone_from(&rivals.problem);
+            // Until the leader has looked for rivals, it does not know what a restore would get.
+            report.seen_at = age.filter(|_| rivals.has_judged()).and_then(|age| Instant::now().checked_sub(age));
             report.damage.clone_from(&head.damage);
             report.undeleted = archiver.undeleted.as_ref().or(expiry.failure.as_ref()).map(ToString::to_string);
             report.current_at = if archiver.is_current() { began } else { before.current_at };
@@ -172,6 +214,10 @@ impl<'a> Service<'a> {
         }
         if let Some(damage) = report.damage.as_ref().filter(|_| report.damage != before.damage) {
             setup.log.problem(Level::Warn, BACKUP_DAMAGED, &format!("the archive is damaged: {damage}"));
+        }
+        let code_before = before.rivalry.map(|problem| problem.code);
+        if let Some(problem) = report.rivalry.as_ref().filter(|problem| Some(problem.code) != code_before) {
+            setup.log.problem(Level::Warn, problem.code, &format!("{}; {}", problem.message, problem.fix));
         }
         setup.report.send_replace(report);
     }
@@ -194,7 +240,8 @@ impl<'a> Service<'a> {
         self.probe = None;
         self.follower = Follower::default();
         let setup = self.setup;
-        let Session { access, folder, background, archiver, node, expiry, .. } = self.session(status.term, access)?;
+        let Session { access, folder, background, archiver, node, expiry, rivals, .. } =
+            self.session(status.term, access)?;
         let (began, read_ms) = (Instant::now(), wall_ms());
         let state = match runtime.block_on(turn.key_digest(Consistency::Linearizable)) {
             Ok(view) => Committed { last: view.at.0, digest: view.content.0, key_count: view.content.1, read_ms },
@@ -204,7 +251,11 @@ impl<'a> Service<'a> {
         let mut uploaded = archiver.upload(folder, node, state);
         // After the head, which creates the folder, and before the first snapshot, with which the folder can be restored.
         let config_index = status.content.config_index;
-        let handed = if uploaded.is_ok() { node.hand_over(folder, config_index, None) } else { Ok(()) };
+        let handed =
+            if uploaded.is_ok() { node.hand_over(folder, config_index, archiver.head(), None) } else { Ok(()) };
+        if handed.is_err() && archiver.head().spans.is_empty() {
+            return handed;
+        }
         while uploaded == Ok(true) && began.elapsed() < UPLOAD_TIME_MAX {
             uploaded = archiver.upload(folder, node, state);
         }
@@ -216,7 +267,12 @@ impl<'a> Service<'a> {
         while maintained == Ok(true) && Instant::now() < end {
             maintained = archiver.maintain(background, node, wall_ms());
         }
-        expiry.step(setup, access, archiver.head());
+        if uploaded.is_ok() && handed.is_ok() && !archiver.spans().is_empty() {
+            rivals.step(access, setup.file.cluster_id, config_index);
+            if archiver.is_current() && archiver.head().damage.is_none() {
+                expiry.step(setup, access, archiver.head());
+            }
+        }
         let maintained = if maintained == Err(ArchiveError::Pending) { Ok(false) } else { maintained };
         uploaded.and(maintained).and(handed)
     }
@@ -248,12 +304,12 @@ impl<'a> Service<'a> {
     }
 
     fn finish(&mut self, state: FinalState) -> Result<()> {
-        let FinalState { last, digest, config: (config_index, config), .. } = state;
+        let FinalState { last, digest, key_count, config: (config_index, config) } = state;
         let access = self.access()?;
         let Session { folder, archiver, node, .. } = self.session(Term(0), access)?;
         node.committed = last;
-        archiver.finish(folder, node, last, digest)?;
-        node.hand_over(folder, config_index, Some(config))
+        archiver.finish(folder, node, last, (digest, key_count))?;
+        node.hand_over(folder, config_index, archiver.head(), Some(config))
     }
 
     fn access(&mut self) -> Result<Access> {
@@ -293,7 +349,16 @@ impl<'a> Service<'a> {
         folder.store.sweep(&folder.name.to_string());
         let node = LocalNode::new(setup, runtime);
         let (background, expiry) = (Background::new(folder.clone()), Expiry::default());
-        Ok(self.session.insert(Session { term, access, archiver, folder, background, node, expiry }))
+        Ok(self.session.insert(Session {
+            term,
+            access,
+            archiver,
+            folder,
+            background,
+            node,
+            expiry,
+            rivals: RivalWatch::default(),
+        }))
     }
 }
 

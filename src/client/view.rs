@@ -526,8 +526,9 @@ impl ClusterView {
         problems.extend(self.digest_problem());
         problems.extend(self.version_problem(wording));
         // Commands name the first problem as the cause, and this one explains why there is no leader.
-        problems
-            .sort_by_key(|problem| core::cmp::Reverse((problem.severity, problem.code == problems::BEHIND_ARCHIVE)));
+        problems.sort_by_key(|problem| {
+            core::cmp::Reverse((problem.severity, problem.kind() == ProblemKind::BehindArchive))
+        });
         problems
     }
 

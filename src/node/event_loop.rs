@@ -185,7 +185,6 @@ impl EventLoop {
             }
             // After a pause of the process, a message may be there before the timer is looked at.
             self.note_lateness(deadline).await;
-            self.follow_old_volume();
             self.take_inputs(&mut arrived, &mut batching, done);
             self.take_contacts();
             if let Some(renewed) = renewed {
@@ -356,6 +355,7 @@ impl EventLoop {
     }
 
     fn take_inputs(&mut self, arrived: &mut Vec<TransportEvent>, batching: &mut Batching, done: Option<Input>) {
+        self.follow_old_volume();
         self.take_results(done);
         // A timer or another request may have begun this turn, while network events have to wait for the journal.
         let can_take = !self.journal.is_full();

@@ -136,7 +136,7 @@ impl EventLoop {
             self.log.line(Level::Warn, &format!("cannot record that the node lacks archived writes: {error}"));
         }
         if let Some(Problem { code, message, fix, .. }) = self.old_volume_problem(None) {
-            self.log.problem(Level::Error, code, &format!("{message}; {}", fix.replace('\n', "; ")));
+            self.log.problem(Level::Error, code, &format!("{message}; {fix}"));
         }
     }
 
@@ -149,9 +149,9 @@ impl EventLoop {
     pub(crate) fn old_volume_problem(&self, name: Option<&str>) -> Option<Problem> {
         let cause = self.old_volume.as_ref().filter(|volume| volume.is_reported)?.cause()?;
         let message = format!("{} serves nothing: {cause}", name.unwrap_or("this node"));
-        let fix = "start the members that have these writes\n\
-                   if all volumes are older copies, restore the archive: raftctl cluster up FILE --fresh --restore ADDRESS\n\
-                   on Kubernetes, approve the recovery that the pods propose in their logs\n\
+        let fix = "start the members that have these writes; \
+                   if all volumes are older copies, restore the archive: raftctl cluster up FILE --fresh --restore ADDRESS; \
+                   on Kubernetes, approve the recovery that the pods propose in their logs; \
                    for other containers, or to keep the older state: raftctl explain E0759";
         Some(Problem::new(BEHIND_ARCHIVE, Severity::Error, name, message, fix))
     }

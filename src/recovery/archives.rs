@@ -221,13 +221,14 @@ impl Archive {
         let folders = self.access.folders().map_err(unusable)?;
         let (root, _) = self.shown.rsplit_once('/').unwrap_or_default();
         let key = ArchiveKey { cluster: Some(self.cluster()), is_own: true, ..ArchiveKey::default() };
-        let chosen = choose_folder(&folders, &self.store_address, key)?;
+        let keep = || ("if the running cluster is the right one: ", raftctl("snapshot keep-cluster").with("FILE"));
+        let chosen = choose_folder(&folders, &self.store_address, key).map_err(|failure| failure.fix(keep()))?;
         if chosen.id == self.folder.name.id {
             return Ok(());
         }
         Err(Failure::new(Code::SeveralArchives, format!("a restore from {root} would choose another cluster"))
             .cause(describe_folder(chosen, &self.store_address))
-            .fix("if that is not the cluster in use, move its folder out of the store"))
+            .fix(keep()))
     }
 
     /// Fails if the object `access` is there, but cannot be read. A restore without it would forget revocations.

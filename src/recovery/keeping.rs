@@ -3,17 +3,28 @@
 use std::time::Duration;
 
 use raftctl_admin::errors::failure;
+use raftctl_archive::access::Access;
+use raftctl_archive::rules::changes::Record;
+use raftctl_archive::rules::end::newest_writes;
 use raftctl_archive::rules::lineage::{self, Family, FolderFacts};
 use raftctl_client::Client;
+use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::entry::{describe, time_text};
+use raftctl_kv::codec::RECORD_HEADER_BYTES;
+use raftctl_kv::codec::entry::decode_entry;
 use raftctl_node::wall_ms;
 use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_OF_SUCCESSION, Index};
+use raftctl_storage::layout::BackupConfig;
 use raftctl_transport::identity::{ClientRole, Handover, KeepRequest, LOCAL_ADMIN, Position};
 
-use crate::archives::name_of;
+use crate::archives::{folder_address, name_of};
 
 pub const REQUEST: &str = "the request to keep the cluster";
+
+/// Maximum number of writes that are shown of one archive.
+const WRITES_MAX: usize = 10;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -29,6 +40,21 @@ pub struct Keeping {
     /// Those of them that are known as its admins.
     pub revoked_admins: Vec<String>,
     request: KeepRequest,
+}
+
+/// What an archive has, and the kept cluster lacks.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Loss {
+    pub address: String,
+    /// The index of its last change.
+    pub change: u64,
+    /// Its newest writes, each with its index and its time.
+    pub writes: Vec<String>,
+    /// Why the archive cannot be read.
+    pub problem: Option<String>,
+    /// The command that saves its state in a file.
+    pub save: String,
 }
 
 impl Keeping {
@@ -68,10 +94,32 @@ impl Keeping {
         }))
     }
 
+    /// Reads the newest writes of the folders that are given up.
+    pub fn losses(&self, section: &BackupConfig) -> Vec<Loss> {
+        let key = section.key_file.as_ref().map(|file| format!(" --key-file {}", quoted(file))).unwrap_or_default();
+        let loss = |(facts, marked): &(FolderFacts, u64)| {
+            let address = folder_address(facts, section.to.as_deref().unwrap_or_default());
+            let change = facts.change.index;
+            let folder = Access::of(section, None).and_then(|access| access.open(name_of(facts)));
+            let writes =
+                folder.and_then(|folder| newest_writes(&folder, (*marked, change), WRITES_MAX, describe_write));
+            let problem = facts.problem.clone().or(writes.as_ref().err().map(ToString::to_string));
+            let save = format!("raftctl snapshot save {}.snap --from {}{key}", name_of(facts), quoted(&address));
+            Loss { address, change, writes: writes.unwrap_or_default(), problem, save }
+        };
+        self.given_up.iter().map(loss).collect()
+    }
+
     /// Commits the marks and the revocations in one entry. It may be repeated.
     pub async fn commit(&self, client: &mut Client) -> Result<(), Failure> {
         client.keep(&self.request, TIMEOUT).await.map(drop).map_err(|error| failure(REQUEST, &error))
     }
+}
+
+fn describe_write((header, record): &Record<'_>) -> String {
+    let entry = decode_entry(header.kind, &record[RECORD_HEADER_BYTES..]);
+    let text = entry.map_or_else(|error| error.to_string(), |entry| describe(&entry, true));
+    format!("{} {} {text}", header.id.index.0, time_text(header.wall_ms).unwrap_or_default())
 }
 
 fn own_access<'a>(folders: &'a [FolderFacts], name: &str, id: ClusterId) -> Result<&'a Handover, Failure> {

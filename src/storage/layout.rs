@@ -429,7 +429,7 @@ pub fn note_behind_archive(dir: &Path, note: &str) -> Result<(), FileError> {
 /// # Errors
 /// It is there and cannot be removed.
 pub fn end_behind_archive(dir: &Path) -> io::Result<()> {
-    match std::fs::remove_file(behind_archive_file(dir)) {
+    match RealDisk.remove(&behind_archive_file(dir)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result,
     }

@@ -12,9 +12,10 @@ use std::collections::VecDeque;
 use super::audit::{Audit, Finding, OwnObjects};
 use super::catalog::{Catalog, Span};
 use super::chain::{Chain, Point, records};
+use super::changes::{Changes, Record};
 use super::names::{Log, Name, Snapshot, Split};
 use super::verification::Verification;
-use super::{ArchiveError, FormerKey, HEAD_INTERVAL_MS, Head, Objects, Result};
+use super::{ArchiveError, FormerKey, HEAD_INTERVAL_MS, HEARTBEAT_MS, Head, Objects, Result};
 
 /// Time without new entries after which a cluster counts as idle.
 const IDLE_AFTER_MS: u64 = 600_000;
@@ -45,6 +46,8 @@ pub trait Node {
     fn has_entry(&mut self, point: Point) -> Result<Option<bool>>;
     /// Opens the newest snapshot if it covers `at_least`. Otherwise, with `take`, the node begins to take one.
     fn open_snapshot(&mut self, at_least: u64, take: bool) -> Result<Option<Snapshot>>;
+    /// The last entry and the configuration of the snapshot that was opened last, which counts as a change.
+    fn snapshot_changes(&self) -> Changes;
     /// A part of the snapshot that was opened last.
     fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>>;
     fn close_snapshot(&mut self);
@@ -226,7 +229,9 @@ impl Archiver {
         let active_ms = self.last_upload_ms.max(*self.began_ms.get_or_insert(read_ms));
         let is_changed = self.published.as_ref() != Some(&self.head);
         let interval_ms = if is_changed { HEAD_INTERVAL_MS } else { self.head.interval_ms() };
+        let has_first_keys = self.head.key_count == Some(0) && key_count > 0 && self.head.last == last;
         if self.has_news()
+            || has_first_keys
             || read_ms.abs_diff(self.published_ms) >= interval_ms
             || self.unpublished_bytes >= HEAD_OBJECTS * self.policy.object_bytes
         {
@@ -246,7 +251,13 @@ impl Archiver {
     }
 
     /// Uploads the rest for a node that has stopped after the entry `last`. Another one may lead by now.
-    pub fn finish(&mut self, objects: &impl Objects, node: &mut impl Node, last: u64, digest: u64) -> Result<()> {
+    pub fn finish(
+        &mut self,
+        objects: &impl Objects,
+        node: &mut impl Node,
+        last: u64,
+        (digest, key_count): (u64, u64),
+    ) -> Result<()> {
         self.committed = last;
         if self.head_read_ms.is_none() && !self.reads_older_head(objects, node, last)? {
             return Ok(());
@@ -254,6 +265,7 @@ impl Archiver {
         while self.append(objects, node, None)? {}
         if self.head.last == last && self.reads_older_head(objects, node, last)? {
             self.head.state = Some((last, digest));
+            self.head.key_count = Some(key_count);
             self.publish(objects)?;
         }
         Ok(())
@@ -369,6 +381,7 @@ impl Archiver {
         if let Some((id, until_ms)) = self.replaced_key.take() {
             self.head.former_keys.push(FormerKey { id, until_ms, last: self.head.last });
         }
+        self.head.heartbeat_ms = Some(HEARTBEAT_MS);
         objects.put(Name::Head, &serde_json::to_vec(&self.head).expect("a head is plain data"))?;
         (self.published, self.unpublished_bytes) = (Some(self.head.clone()), 0);
         self.expects_head = true;
@@ -385,10 +398,11 @@ impl Archiver {
             (self.has_gap, self.requested) = (true, None);
             return Ok(false);
         };
-        let mut headers = records(&content, first).map(|(header, _)| header);
+        let records: Vec<Record<'_>> = records(&content, first).collect();
+        let mut headers = records.iter().map(|(header, _)| header);
         let oldest = headers.next().filter(|header| header.link == self.head.check);
         let oldest = oldest.ok_or(ArchiveError::Diverged(self.head.last))?;
-        let newest = headers.last().unwrap_or(oldest);
+        let newest = headers.next_back().unwrap_or(oldest);
         let (last, bytes) = (newest.id.index.0, content.len() as u64);
         // The next entry may be of the same millisecond.
         let written_ms = newest.wall_ms.saturating_sub(1).min(read_ms.unwrap_or(u64::MAX));
@@ -397,6 +411,9 @@ impl Archiver {
         if let Some(&(from, _)) = self.head.spans.iter().find(|(from, to)| *from <= last && *to + 1 >= first) {
             self.head.promise(from, last);
         }
+        let unknown = Changes::unknown_until(self.head.end());
+        self.head.changes.get_or_insert(unknown).extend(&records);
+        self.head.last_term = Some(newest.id.term.0);
         (self.head.last, self.head.check, self.head.until_ms) = (last, newest.check, until_ms);
         self.unpublished_bytes += bytes;
         Ok(true)
@@ -524,6 +541,8 @@ impl Archiver {
         let Some((next, _)) = records(&content, last + 1).next() else { return Ok(()) };
         self.head.last = last;
         self.head.check = next.link;
+        self.head.last_term = None;
+        self.head.changes = None;
         self.head.until_ms = 0;
         Ok(())
     }
@@ -628,6 +647,9 @@ impl Archiver {
         if core::mem::take(&mut self.has_gap) {
             // Entries are uploaded from now on, because the log may not last until the snapshot is complete.
             (self.head.last, self.head.check, self.head.until_ms) = (snapshot.last, snapshot.check, 0);
+            let changes = node.snapshot_changes();
+            self.head.last_term = changes.last.term;
+            self.head.changes = Some(changes);
         }
         Ok(Some(snapshot))
     }

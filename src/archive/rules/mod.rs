@@ -4,6 +4,8 @@ pub mod archiver;
 mod audit;
 pub mod catalog;
 pub mod chain;
+pub mod changes;
+pub mod end;
 pub mod follower;
 pub mod histories;
 pub mod lineage;
@@ -14,9 +16,11 @@ mod tests;
 mod times;
 mod verification;
 
+use raftctl_transport::identity::Position;
 use serde::{Deserialize, Serialize};
 
 use self::chain::Point;
+use self::changes::Changes;
 use self::histories::Fork;
 use self::names::{Name, Place, Snapshot};
 
@@ -77,7 +81,10 @@ pub trait Objects {
 }
 
 /// Interval at which an idle cluster confirms that its archive is complete.
-const HEARTBEAT_MS: u64 = 60_000;
+const HEARTBEAT_MS: u64 = 30_000;
+
+/// That interval for a head that does not record it.
+const FORMER_HEARTBEAT_MS: u64 = 60_000;
 
 /// Interval at which a busy cluster replaces the head. Some stores keep each version of it.
 const HEAD_INTERVAL_MS: u64 = 10_000;
@@ -116,6 +123,12 @@ pub struct Head {
     /// The backup keys that older objects still need.
     #[serde(default)]
     pub former_keys: Vec<FormerKey>,
+    /// The term of the entry `last`. Version 0.4.0 drops this field and the next two when it replaces the head.
+    pub last_term: Option<u64>,
+    /// The last change up to the entry `last`.
+    pub changes: Option<Changes>,
+    /// Time within which the leader of an idle cluster replaces this head.
+    pub heartbeat_ms: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,7 +149,11 @@ impl FormerKey {
 impl Head {
     /// Time within which a running leader replaces this head.
     pub fn interval_ms(&self) -> u64 {
-        if self.is_busy { HEAD_INTERVAL_MS } else { HEARTBEAT_MS }
+        if self.is_busy { HEAD_INTERVAL_MS } else { self.heartbeat_ms.unwrap_or(FORMER_HEARTBEAT_MS) }
+    }
+
+    fn end(&self) -> Position {
+        Position::new(self.last, self.last_term, Some(self.check))
     }
 
     /// Adds states to `spans`.
@@ -204,8 +221,8 @@ impl ArchiveError {
                  lost it for good"
             }
             Self::Diverged(_) => {
-                "stop any copy of this cluster; then move the cluster's folder out of the store, or give `backup.to` a \
-                 new address"
+                "stop any copy of this cluster; if this cluster runs on older copies of its volumes, restore the archive; \
+                 only if this cluster has the right history, give `backup.to` a new address"
             }
             Self::NoHistory(_) => "omit --history; if the archive has several histories, the error lists them",
             _ => "check the store, or use another backup",

@@ -3,6 +3,7 @@
 //!
 //! `RAFTCTL_ARCHIVE_SEEDS` sets their number.
 
+mod ends;
 mod surroundings;
 
 use std::cell::{Cell, RefCell};
@@ -10,11 +11,13 @@ use std::collections::BTreeMap;
 
 use bytes::BytesMut;
 use raftctl_kv::codec::record::{Kind, append_record};
-use raftctl_raft::LogId;
+use raftctl_raft::{Config, LogId};
+use raftctl_transport::identity::Position;
 
 use super::archiver::{Archiver, Committed, Node, Policy};
 use super::catalog::{Span, gaps};
 use super::chain::Point;
+use super::changes::{Changes, access_digest};
 use super::follower::Follower;
 use super::names::{Name, Place, Snapshot};
 use super::restore::{Reader, Sink, Wanted};
@@ -193,6 +196,8 @@ struct Cluster {
     ahead_ms: i64,
     /// Whether its snapshots differ from its state.
     is_faulty: bool,
+    elections: u64,
+    config: Config,
 }
 
 impl Cluster {
@@ -205,10 +210,20 @@ impl Cluster {
     }
 
     fn write(&mut self) {
+        self.append(Kind::Noop, |_| {});
+    }
+
+    fn append(&mut self, kind: Kind, payload: impl FnOnce(&mut BytesMut)) {
         self.now_ms += 1;
         let (mut record, link) = (BytesMut::new(), self.log.last().map_or(0, |entry| entry.1));
-        let check =
-            append_record(&mut record, link, Kind::Noop, LogId::new(self.last() + 1, 1), self.clock_ms(), |_| {});
+        let check = append_record(
+            &mut record,
+            link,
+            kind,
+            LogId::new(self.last() + 1, self.elections + 1),
+            self.clock_ms(),
+            payload,
+        );
         self.log.push((self.now_ms, check, record.to_vec()));
     }
 
@@ -237,6 +252,11 @@ impl Node for Cluster {
     fn open_snapshot(&mut self, _: u64, _: bool) -> Result<Option<Snapshot>> {
         let (last, check) = (self.last(), self.log.last().unwrap().1);
         Ok(Some(Snapshot { last, since_ms: self.clock_ms(), check, digest: 0, bytes: 2, parts: 2 }))
+    }
+
+    fn snapshot_changes(&self) -> Changes {
+        let last = Position::new(self.last(), Some(self.elections + 1), self.log.last().map(|entry| entry.1));
+        Changes { last, access: Some(access_digest(&self.config)) }
     }
 
     fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>> {
@@ -313,7 +333,7 @@ fn simulate(seed: u64) {
             0 => *uploader = None,
             9 => {
                 let last = cluster.last();
-                _ = uploader.take().map(|mut archiver: Archiver| archiver.finish(&store, &mut cluster, last, 0));
+                _ = uploader.take().map(|mut archiver: Archiver| archiver.finish(&store, &mut cluster, last, (0, 0)));
             }
             1 | 2 => store.failing_percent = [0, 0, 20, 100][store.below(4) as usize],
             3 if is_compacted => cluster.compacted = cluster.last(),
@@ -399,7 +419,7 @@ fn a_replaced_key_is_remembered_by_a_leader_that_stops_and_the_next_one_uploads_
     let mut stopping = Archiver::new(DEFAULTS, true, cluster.now_ms);
     stopping.replaced_key = Some(("old".to_owned(), cluster.now_ms));
     let last = cluster.last();
-    stopping.finish(&store, &mut cluster, last, 0).unwrap();
+    stopping.finish(&store, &mut cluster, last, (0, 0)).unwrap();
 
     let mut next = Archiver::new(DEFAULTS, true, cluster.now_ms);
     run(&mut next, &mut cluster);
@@ -408,10 +428,10 @@ fn a_replaced_key_is_remembered_by_a_leader_that_stops_and_the_next_one_uploads_
 }
 
 #[test]
-fn an_idle_cluster_makes_at_most_8000_requests_a_day() {
+fn an_idle_cluster_makes_at_most_9500_requests_a_day() {
     let requests = run_steadily(DEFAULTS, 1_023, 86_400).requests.get();
     println!("{requests} requests");
-    assert!((7_000..=8_000).contains(&requests), "{requests}");
+    assert!((8_500..=9_500).contains(&requests), "{requests}");
 }
 
 #[test]

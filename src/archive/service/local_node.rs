@@ -14,7 +14,7 @@ use raftctl_raft::{Config, ENTRY_VERSION_OF_DECLARATIONS, Index, SnapshotMeta};
 use raftctl_storage::log_tail::LogTail;
 use raftctl_storage::snapshot_file::comparison::Comparison;
 use raftctl_storage::{layout, snapshot_file};
-use raftctl_transport::identity::Handover;
+use raftctl_transport::identity::{Handover, Position};
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
@@ -22,8 +22,9 @@ use crate::background::Task;
 use crate::folder::Folder;
 use crate::rules::archiver::Node;
 use crate::rules::chain::{Point, records};
+use crate::rules::changes::{Changes, access_digest};
 use crate::rules::names::Snapshot;
-use crate::rules::{ArchiveError, Result};
+use crate::rules::{ArchiveError, Head, Result};
 use crate::store::unusable;
 
 pub(super) const OBJECT_BYTES: u64 = 4 << 20;
@@ -39,8 +40,8 @@ const READ_PAUSE: Duration = Duration::from_millis(100);
 /// Interval at which the leader writes the object `access` although nothing has changed, in case the store has lost it.
 const HANDOVER_INTERVAL: Duration = Duration::from_mins(10);
 
-/// The index of the configuration, and the time of the last change in the identity directory.
-type HandoverSources = (Index, Option<SystemTime>);
+/// The index of the configuration, and the times of the last change in the identity directory and of the last damage.
+type HandoverSources = (Index, Option<SystemTime>, u64);
 
 /// The last entry of a snapshot, and its check, which takes seconds for a large one.
 type Opening = (u64, Task<(File, SnapshotMeta)>);
@@ -55,8 +56,8 @@ pub(super) struct LocalNode<'a> {
     /// The request for a snapshot, which ends with whether one was taken.
     request: Option<JoinHandle<bool>>,
     opening: Option<Opening>,
-    /// The open snapshot, and its size.
-    snapshot: Option<(File, u64)>,
+    /// The open snapshot.
+    snapshot: Option<(File, SnapshotMeta)>,
     comparison: Option<Comparison>,
     /// When the object `access` was written, and from which sources.
     handed_over: Option<(Instant, HandoverSources)>,
@@ -83,10 +84,11 @@ impl<'a> LocalNode<'a> {
         &mut self,
         folder: &Folder,
         config_index: Index,
+        head: &Head,
         stopped: Option<Arc<Config>>,
     ) -> Result<()> {
         let directory = layout::identity_dir(&self.setup.dir);
-        let sources = (config_index, fs::metadata(&directory).and_then(|facts| facts.modified()).ok());
+        let sources = (config_index, fs::metadata(&directory).and_then(|facts| facts.modified()).ok(), head.damage_ms);
         if self.handed_over.is_some_and(|(at, known)| known == sources && at.elapsed() < HANDOVER_INTERVAL) {
             return Ok(());
         }
@@ -190,13 +192,18 @@ impl Node for LocalNode<'_> {
             opened => opened?,
         };
         let (bytes, parts) = (meta.size_bytes, meta.size_bytes.div_ceil(OBJECT_BYTES));
-        self.snapshot = Some((file, bytes));
+        let (_, meta) = self.snapshot.insert((file, meta));
         Ok(Some(Snapshot { last, since_ms: wall_ms(), check: meta.link, digest: meta.digest, bytes, parts }))
     }
 
+    fn snapshot_changes(&self) -> Changes {
+        let (_, meta) = self.snapshot.as_ref().expect("the archiver has opened a snapshot");
+        Changes { last: Position::of(meta.last, Some(meta.link)), access: Some(access_digest(&meta.config)) }
+    }
+
     fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>> {
-        let (file, bytes) = self.snapshot.as_ref().expect("the archiver has opened a snapshot");
-        let mut content = vec![0; (bytes - part * OBJECT_BYTES).min(OBJECT_BYTES) as usize];
+        let (file, meta) = self.snapshot.as_ref().expect("the archiver has opened a snapshot");
+        let mut content = vec![0; (meta.size_bytes - part * OBJECT_BYTES).min(OBJECT_BYTES) as usize];
         file.read_exact_at(&mut content, part * OBJECT_BYTES).map_err(unusable(&self.data_dir))?;
         Ok(content)
     }

@@ -13,7 +13,7 @@ use raftctl::inspect::export::{Importer, Line};
 use raftctl::inspect::log::Source;
 use raftctl::raft::{Config, Extension, LogId, Rules, SettingsRevision};
 use raftctl::storage::{Journal, JournalOptions, SyncMode, layout};
-use raftctl::transport::identity::{Declarations, Origin};
+use raftctl::transport::identity::{Declarations, Origin, Succession};
 use serde_json::{Value, json};
 
 use crate::common::{Ran, copy, raftctl};
@@ -110,6 +110,7 @@ fn what_is_found(dir: &Path) -> Value {
         "declarations": declarations,
         "revocations": revocations,
         "origin": Origin::of(&snapshot.meta.config),
+        "succession": found.entries.configs.last().and_then(|(_, config)| Succession::of(config)),
         "state": before["state"],
         "export": before["export"],
         "segments": before["segments"],

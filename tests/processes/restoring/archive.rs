@@ -1,5 +1,7 @@
 //! The continuous backup of local clusters, in a directory.
 
+mod old_nodes;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 

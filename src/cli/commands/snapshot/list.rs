@@ -110,7 +110,10 @@ impl Listed {
         let overview = read.as_ref().ok();
         let spans = overview.map_or(&[][..], |overview| &overview.spans);
         let head = overview.and_then(|overview| overview.head.as_ref());
-        let keys = head.and_then(|head| head.key_count);
+        let counted = head.and_then(|head| head.key_count);
+        // The head may be older than the first writes.
+        let is_current = head.and_then(|head| head.state).is_some_and(|(index, _)| index >= folder.change.index);
+        let keys = counted.filter(|count| *count > 0 || is_current);
         let problems = [
             folder.problem.clone(),
             read.as_ref().err().map(ToString::to_string),
@@ -123,7 +126,7 @@ impl Listed {
             origin: match &folder.origin {
                 Some(origin) if origin.predecessors.is_empty() => Some("copy"),
                 Some(_) => Some("successor"),
-                None => keys.map(|_| "new"),
+                None => counted.map(|_| "new"),
             },
             source: folder.origin.as_ref().map(|origin| origin.source.to_string()),
             from: spans.first().and_then(|span| time_text(span.from_ms)),

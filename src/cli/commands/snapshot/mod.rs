@@ -1,10 +1,11 @@
-//! `raftctl snapshot`: saves, shows, checks and restores backups. Only `save` and `check` need a cluster.
+//! `raftctl snapshot`: saves, shows, checks and restores backups. Only `save`, `check` and `keep-cluster` need a cluster.
 
 mod archive;
 mod check;
 mod earlier;
 mod from;
 mod keep;
+mod keep_cluster;
 mod list;
 mod restore;
 mod save;
@@ -61,6 +62,8 @@ pub enum Command {
     List(list::ListArgs),
     /// Check that the continuous backup can restore the writes up to now
     Check(check::CheckArgs),
+    /// Keep the running cluster although another archive has writes that it lacks
+    KeepCluster(keep_cluster::KeepClusterArgs),
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -193,6 +196,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Show(arguments) => show(context, &arguments),
         Command::Verify(arguments) => verify(context, &arguments),
         Command::List(arguments) => list::run(context, &arguments),
+        Command::KeepCluster(arguments) => keep_cluster::run(context, &arguments),
         Command::Check(arguments) => check::run(context, &arguments),
     }
 }

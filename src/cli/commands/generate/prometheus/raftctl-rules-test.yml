@@ -200,7 +200,7 @@ tests:
               summary: '{{ x }} "y" does not accept writes'
               description: "A majority of its voters is down or cut off, or the leader's disk is full. See: raftctl status --cluster {{ x }} \"y\""
 
-  - name: One backup stalls, and another keeps up but is damaged
+  - name: One backup stalls, and another keeps up but is damaged and contested
     interval: 1m
     input_series:
       - {series: 'raftctl_backup_enabled{cluster="shop"}', values: "1x20"}
@@ -208,9 +208,11 @@ tests:
       - {series: 'raftctl_backup_enabled{cluster="web"}', values: "1x20"}
       - {series: 'raftctl_backup_complete_timestamp_seconds{cluster="web"}', values: "0+60x20"}
       - {series: 'raftctl_problem{cluster="web",code="E0756"}', values: "1x20"}
+      - {series: 'raftctl_problem{cluster="web",code="E0758"}', values: "1x20"}
     promql_expr_test:
       - expr: 'count(ALERTS{alertstate="firing",alertname=~"RaftctlBackup.*"}) by (alertname, cluster)'
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="RaftctlBackupStalled",cluster="shop"}', value: 1}
           - {labels: '{alertname="RaftctlBackupDamaged",cluster="web"}', value: 1}
+          - {labels: '{alertname="RaftctlBackupContested",cluster="web"}', value: 1}

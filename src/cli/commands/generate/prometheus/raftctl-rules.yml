@@ -81,6 +81,14 @@ groups:
           summary: "The archive of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} is damaged"
           description: "Some earlier states cannot be restored. For the cause, see: raftctl status --cluster {{ $labels.cluster }}"
 
+      - alert: RaftctlBackupContested
+        expr: max(raftctl_problem{code="E0758"}) by (cluster, namespace) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Another archive competes with that of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }}"
+          description: "A restore would not choose this cluster by itself. For the ways out, see: raftctl status --cluster {{ $labels.cluster }}"
+
       - alert: RaftctlWorksAlone
         expr: raftctl_works_alone > 0
         for: 5m
@@ -166,7 +174,7 @@ groups:
 
       # The omitted codes have their own alerts.
       - alert: RaftctlProblem
-        expr: raftctl_problem{code!="E0623",code!="E0701",code!="E0702",code!="E0707",code!="E0709",code!="E0713",code!="E0718",code!="E0737",code!="E0751",code!="E0756"} > 0
+        expr: raftctl_problem{code!="E0623",code!="E0701",code!="E0702",code!="E0707",code!="E0709",code!="E0713",code!="E0718",code!="E0737",code!="E0751",code!="E0756",code!="E0758"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -1,0 +1,86 @@
+//! Nodes that return beside a newer archive: that of their own cluster, or that of its successor.
+
+use super::*;
+
+const UP: &str = "raftctl cluster up -d demo.yaml";
+const RESTORE: &str = "raftctl cluster up -d demo.yaml --fresh --restore store --yes";
+const KEEP: &str = "raftctl snapshot keep-cluster demo.yaml";
+
+/// A stopped cluster with the directories that it had before `meanwhile`, and before a write of the key `price`.
+fn rolled_back(nodes: usize, meanwhile: &str) -> Site {
+    let site = Site::up(nodes, "");
+    site.ok(&format!("raftctl cluster down && cp -a $RAFTCTL_HOME/demo image && {meanwhile}"));
+    site.write("price new");
+    site.ok("raftctl cluster down && rm -r $RAFTCTL_HOME/demo && mv image $RAFTCTL_HOME/demo");
+    site
+}
+
+#[test]
+fn older_volumes_serve_nothing_until_the_archive_is_restored() {
+    let site = rolled_back(3, UP);
+    let before = content(&site.path("store"));
+    site.fails(UP, &["E0759", "--restore"]);
+    for request in ["put a 1", "get first", "get first --consistency stale", "status --check"] {
+        site.fails(&format!("raftctl {request} --timeout 2s"), &["its archive has writes"]);
+    }
+    assert!(content(&site.path("store")) == before);
+    site.ok(RESTORE);
+    assert_eq!(site.ok("raftctl get price"), "new\n");
+}
+
+#[test]
+fn an_older_volume_stays_stopped_without_its_store_and_can_be_recovered() {
+    let site = rolled_back(1, UP);
+    site.fails(UP, &["E0759"]);
+    site.ok("raftctl cluster down && mv store away");
+    site.fails("raftctl cluster up -d", &["E0759"]);
+    site.ok("raftctl cluster down && mv away store");
+    site.ok("raftctl recover plan $RAFTCTL_HOME/demo/nodes/n1 --out plan.json | grep 'older than its archive'");
+    let apply = "raftctl recover apply plan.json --data-dir $RAFTCTL_HOME/demo/nodes/n1 --yes";
+    site.fails(apply, &["--prefer"]);
+    site.ok(&format!("{apply} --prefer archive && raftctl cluster up -d --name demo-recovered"));
+    assert_eq!(site.ok("raftctl get price --cluster demo-recovered"), "new\n");
+}
+
+#[test]
+fn a_follower_that_lags_waits_only_for_its_leader() {
+    let site = Site::up(3, "");
+    site.ok("raftctl cluster stop n3");
+    site.write("price new");
+    site.ok("raftctl cluster stop n1 n2 && raftctl cluster start n3");
+    let note = site.home.0.path().join("demo/nodes/n3/behind-archive");
+    wait_until("n3 notices", || note.exists());
+    site.ok("mv store away && raftctl cluster start n1");
+    assert_eq!(site.ok("raftctl get price"), "new\n");
+    wait_until("n3 follows", || !note.exists());
+}
+
+#[test]
+fn a_replaced_cluster_reports_that_until_it_is_kept() {
+    let site = rolled_back(1, &format!("{RESTORE} && raftctl cert revoke thief"));
+    site.ok(UP);
+    site.wait_for_problem("E0758");
+    site.ok("raftctl status --wait healthy && raftctl metrics | grep E0758");
+    site.fails("raftctl snapshot check demo.yaml", &["E0446", "keep-cluster"]);
+    let shown = site.ok(&format!("{KEEP} --dry-run"));
+    assert!(shown.contains(" put ") && shown.contains("revokes thief"), "{shown}");
+    site.ok(shown.lines().find_map(|line| line.strip_prefix("  to save its keys: ")).unwrap());
+    site.fails(KEEP, &["--yes"]);
+    site.ok("raftctl cert issue --role client --name app --out app");
+    site.fails(&format!("{KEEP} --yes --identity app"), &["E0304"]);
+    for is_changed in [true, false] {
+        let kept: Value = serde_json::from_str(&site.ok(&format!("{KEEP} --yes -o json"))).unwrap();
+        assert_eq!(kept["changed"], is_changed);
+    }
+    site.ok("raftctl status --check && raftctl snapshot check demo.yaml");
+    let log = site.ok("raftctl log show n1");
+    assert!(log.contains("replaces demo-") && log.contains("certificates of thief"), "{log}");
+}
+
+#[test]
+fn the_stored_sample_with_marks_leads_to_the_kept_cluster() {
+    let site = Site::new(1, "");
+    let sample = format!("{}/tests/formats/archive-1-kept --key-file key", env!("CARGO_MANIFEST_DIR"));
+    let shown = site.ok(&format!("raftctl snapshot verify {sample} && raftctl snapshot show {sample} --items"));
+    assert!(shown.contains("green") && !shown.contains("blue"), "{shown}");
+}
