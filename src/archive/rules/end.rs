@@ -1,5 +1,6 @@
 //! Reads where an archive ends, with a bounded number of downloads, and judges whether a node's log is behind it.
 
+use raftctl_kv::codec::Kind;
 use raftctl_raft::LogId;
 use raftctl_transport::identity::Position;
 
@@ -132,10 +133,13 @@ impl Piece {
 fn read_back(objects: &impl Objects, names: &[Name], after: u64, mut last: u64, writes: usize) -> Result<Vec<Piece>> {
     let mut pieces = Vec::new();
     let mut found = 0;
-    while last > after && found < writes && pieces.len() < READS_MAX {
+    // Only an earlier configuration shows whether one after the last write is a change.
+    let mut needs_config = false;
+    while last > after && (found < writes || needs_config) && pieces.len() < READS_MAX {
         let Some(log) = logs_with(names, last).min_by_key(|log| log.first) else { break };
         let Some(content) = content_of(objects, log)? else { break };
         let piece = Piece { content, first: log.first.max(after + 1), last };
+        needs_config |= found == 0 && piece.records().any(|(header, _)| header.kind == Kind::Config);
         found += piece.records().filter(is_write).take(writes).count();
         last = piece.first - 1;
         pieces.insert(0, piece);

@@ -96,7 +96,12 @@ fn show(context: &Context, keeping: &Keeping, losses: &[Loss]) -> Result<(), Fai
     for Loss { address, change, writes, problem, save, .. } in losses {
         lines.push(format!("gives up {address}, with changes up to entry {change}"));
         lines.extend(problem.iter().map(|problem| format!("  its writes and revocations may be unread: {problem}")));
-        lines.extend((!writes.is_empty()).then(|| "  its newest writes:".to_owned()));
+        let heading = if writes.is_empty() {
+            "any writes are in its snapshots or in older entries"
+        } else {
+            "its newest writes:"
+        };
+        lines.push(format!("  {heading}"));
         lines.extend(writes.iter().map(|write| format!("    {write}")));
         lines.push(format!("  to save its keys: {save}"));
     }

@@ -20,7 +20,10 @@ fn older_volumes_serve_nothing_until_the_archive_is_restored() {
     let site = rolled_back(3, UP);
     let before = content(&site.path("store"));
     site.fails(UP, &["E0759", "--restore"]);
-    for request in ["put a 1", "get first", "get first --consistency stale", "status --check"] {
+    for request in ["put a 1", "get first"] {
+        site.fails(&format!("raftctl {request} --timeout 1s"), &["status --wait writable"]);
+    }
+    for request in ["get first --consistency stale", "status --wait writable"] {
         site.fails(&format!("raftctl {request} --timeout 2s"), &["its archive has writes"]);
     }
     assert!(content(&site.path("store")) == before);
