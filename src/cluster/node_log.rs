@@ -9,7 +9,7 @@ use raftctl_inspect::moment::{FindError, Numbering, Target};
 use raftctl_inspect::outline::Outline;
 use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::stopped_nodes::{FoundState, StoppedNodes};
-use raftctl_inspect::survivor::{Survivor, TERM_RUNS_MAX};
+use raftctl_inspect::survivor::{Survivor, TERM_RUNS_MAX, recoverable};
 use raftctl_kv::codec::Kind;
 use raftctl_raft::{ClusterId, Config, Index, LogId, WitnessId};
 use raftctl_storage::disk::RealDisk;
@@ -55,14 +55,29 @@ pub fn read(directory: &Path) -> Result<Log, Failure> {
 pub fn of_survivor(directory: &Path, survivor: &Survivor) -> Log {
     let Survivor { scan, file, loaded, .. } = survivor;
     let is_intact = scan.damage.is_none() && !scan.recovering;
-    // In a log that cannot be read again, the last entry counts as a write.
-    let last = loaded.meta.last;
-    let last_write = summarize(&Source::at(directory), last).map_or(last, |summary| summary.last_write);
     Log {
         damage: scan.damage.clone(),
-        last_write,
+        last_write: last_write(directory, loaded.meta.last),
         ..describe(directory, file, &loaded.meta.config, scan.into(), is_intact)
     }
+}
+
+/// `of_survivor` for a node that may still run. It needs no memory for a second state.
+pub fn of_pod(directory: &Path) -> Result<Log, Failure> {
+    let file = NodeFile::read(directory).map_err(failed(&format!("cannot read {}", directory.display())))?;
+    let source = Source::at(directory);
+    let log = recoverable(&source).map_err(failed("cannot read the log"))?;
+    let is_intact = !log.is_damaged && !source.is_recovering();
+    Ok(Log {
+        damage: log.is_damaged.then(|| "its log is damaged".to_owned()),
+        last_write: last_write(directory, log.last),
+        ..describe(directory, &file, &log.config, log.outline, is_intact)
+    })
+}
+
+/// In a log that cannot be read again, the last entry counts as a write.
+fn last_write(directory: &Path, last: LogId) -> LogId {
+    summarize(&Source::at(directory), last).map_or(last, |summary| summary.last_write)
 }
 
 fn describe(directory: &Path, file: &NodeFile, config: &Config, outline: Outline, is_intact: bool) -> Log {

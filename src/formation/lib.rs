@@ -5,8 +5,6 @@
 
 #![forbid(unsafe_code)]
 
-pub mod recovery;
-
 use raftctl_raft::{Config, Goal, NodeId};
 use serde::{Deserialize, Serialize};
 

@@ -16,6 +16,7 @@ use raftctl_storage::snapshot_file::{self, Loaded};
 use serde::{Deserialize, Serialize};
 
 use super::log::{Progress, Source};
+use super::outline::Outline;
 use super::replay::{Begin, Builds, Replay, ReplayError};
 
 /// Maximum number of runs of entries of one term in a scan. Older ones are left out.
@@ -160,6 +161,7 @@ pub struct Recoverable {
     pub last: LogId,
     pub config: Arc<Config>,
     pub is_damaged: bool,
+    pub outline: Outline,
 }
 
 /// Needs no memory for the state, and the node may be running.
@@ -168,7 +170,15 @@ pub struct Recoverable {
 /// Not even the beginning of the log can be used.
 pub fn recoverable(source: &Source) -> Result<Recoverable, ReplayError> {
     let (replay, found, damage) = apply_furthest(Builds::Position, source, &|_| {})?;
-    Ok(Recoverable { last: replay.at(), config: found.config, is_damaged: damage.is_some() })
+    let is_intact = damage.is_none() && !source.is_recovering();
+    let mut outline = Outline {
+        terms: found.newest_terms(),
+        commit: source.newest_commit().0,
+        last_check: Some(format!("{:08x}", replay.check())),
+        node_term: source.hard_state().filter(|_| is_intact).map(|slot| slot.hard_state.term.0),
+    };
+    outline.push(replay.at());
+    Ok(Recoverable { last: replay.at(), config: found.config, is_damaged: damage.is_some(), outline })
 }
 
 /// A replay at its end, what it has passed, and the damage that ended it.

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
-use raftctl_cluster::place;
+use raftctl_cluster::{atomic_file, place};
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::stored_state;
 use raftctl_raft::ClusterId;
-use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::layout::{self, NodeFile, files};
 
 use crate::group::Group;
 use crate::{Event, Pod};
@@ -23,6 +23,21 @@ pub fn set_aside_if_unusable(pod: &Pod) -> Result<(), Failure> {
         pod.report(Event::DataSetAside { node: name, why: &why });
     }
     Ok(())
+}
+
+/// Records where a node is about to run. Every start calls this, because a directory may have left Kubernetes.
+pub fn record_deployment(directory: &Path, deployment: Option<&str>) -> Result<(), Failure> {
+    let path = files::DEPLOYMENT.path_in(&layout::identity_dir(directory));
+    let content = deployment.map(|deployment| format!("{deployment}\n").into_bytes());
+    // The second start of a node that runs is going to be refused.
+    if fs::read(&path).ok() == content || layout::is_locked(directory).unwrap_or(false) {
+        return Ok(());
+    }
+    let saved = match content {
+        Some(content) => atomic_file::write_private(&path, &content),
+        None => fs::remove_file(&path),
+    };
+    saved.map_err(|error| unusable(&path, &error).also("the archive may name the wrong deployment"))
 }
 
 /// Deletes what the state directory of a pod has of its former node. That directory outlives a restart of the

@@ -1,15 +1,15 @@
 //! Gets a pod its data, by joining the cluster of its peers or by creating it.
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::takeover::Takeover;
 use raftctl_cluster::waiting::{CONFLICT_FIX, Waiting};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-pub use raftctl_formation::recovery::Plan;
 use raftctl_formation::{Decision, Formation, Presence};
 use raftctl_kv::codec::token::Token;
 use raftctl_node::wall_ms;
@@ -17,7 +17,9 @@ use raftctl_storage::layout;
 use raftctl_transport::identity::Handover;
 
 use crate::answers::IdlePresence;
+use crate::backoff::Backoff;
 use crate::directory::{clear_former, forget_cluster, former, is_member, set_aside, why_unusable};
+use crate::founding::{Founder, claims_in_the_way};
 use crate::group::{Group, Question, Reply, ask};
 use crate::lost_majority::recover_if_chosen;
 use crate::{Event, Pod, describe};
@@ -30,22 +32,10 @@ pub const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The ways to fill the directory of a node.
 pub trait DataSource {
-    /// Looks for an archive of the cluster, and reads it if it is to be restored.
-    ///
-    /// # Errors
-    /// No cluster may be created now.
-    fn prepare(&self) -> Result<(), Failure>;
-
-    /// Creates a cluster whose only member is this node, with the data that `prepare` has read.
-    fn create(&self) -> Result<(), Failure>;
-
-    /// Creates such a cluster from the survivor in `directory`. `handovers` are those of its peers.
-    fn recover(&self, directory: &Path, plan: &Plan, handovers: &[Handover]) -> Result<(), Failure>;
+    /// Creates a cluster whose only member is this node.
+    fn create(&self, backup: Option<&Backup>, takeover: &Takeover) -> Result<(), Failure>;
 
     fn join(&self, token: &Token) -> Result<(), Failure>;
-
-    /// Whether the cluster file has other, valid content than at the start.
-    fn has_new_settings(&self) -> bool;
 
     /// Says why none of these is possible yet.
     fn report_wait(&self, reason: &str, advice: Option<Advice>);
@@ -74,29 +64,37 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
         set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
     }
     let without_data = || if aside.exists() { Presence::Former } else { Presence::Empty { nonce: rand::random() } };
-    let is_founder = may_create && !aside.exists() && group.founder().as_ref() == Some(&group.name);
+    let may_found = may_create || group.restores_automatically();
+    let is_founder = may_found && !aside.exists() && group.founder().as_ref() == Some(&group.name);
     idle.set(without_data());
     let mut formation = Formation::default();
+    let mut founder = Founder::new(may_create);
+    let mut recoveries = Backoff::default();
     let began = Instant::now();
-    let mut reported: Option<(String, Instant)> = None;
+    let mut reminder = Reminder::default();
     let mut note = WaitingNote::new(pod);
     while !has_joined(&group.directory) {
         // Kubernetes does not replace a pod while its peers are not ready, and the new file may end their wait.
-        if group.set.is_some() && source.has_new_settings() {
+        if group.has_new_settings() {
             return Err(waiting("the cluster file has changed", "the container restarts to read it".to_owned()));
         }
         let mut has_other_cluster = true;
         let mut asked_ms = wall_ms();
         let reason = match next_step(group, &mut formation, is_founder)? {
             Step::Again => continue,
-            Step::Create => {
-                let Err(reason) = source.prepare() else {
+            Step::Create { claims } => match founder.prepare(pod, &claims, || confirm_empty(group, &claims)) {
+                Ok((backup, verdict)) => {
                     drop(note);
-                    return source.create();
-                };
-                has_other_cluster = false;
-                reason
-            }
+                    pod.report(Event::Decided(&verdict));
+                    source.create(backup.as_ref(), &verdict.takeover)?;
+                    pod.report(Event::Founded { group, is_restored: backup.is_some() });
+                    break;
+                }
+                Err(reason) => {
+                    has_other_cluster = false;
+                    with_newer_settings(group, reason)
+                }
+            },
             Step::Join(token) => {
                 idle.set(Presence::Joining);
                 note.write("A peer has admitted it", true, asked_ms);
@@ -106,10 +104,10 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
                 waiting("It could not join", format!("{}; {}", failure.what, failure.cause.unwrap_or_default()))
             }
             Step::Wait(reason) => {
-                let reason = match recover_if_chosen(pod, source) {
+                let reason = match recover_if_chosen(pod, source, &mut recoveries) {
                     Ok(true) => break,
                     Ok(false) => reason,
-                    Err(failure) => failure,
+                    Err(failure) => with_newer_settings(group, failure),
                 };
                 has_other_cluster = false;
                 note.handovers = handovers(group)?;
@@ -121,21 +119,64 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
                 reason
             }
         };
-        let mut text = describe(&reason);
-        if let Some(why) = why_unusable(group, &aside) {
-            text.push_str(&format!(". Its data in {} {why}", aside.display()));
-        } else if aside.exists() {
-            text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
-        }
+        let text = describe_wait(group, &reason);
         note.fix = reason.fix.is_some().then(|| reason.fix_text());
         note.write(&text, has_other_cluster, asked_ms);
-        if reported.as_ref().is_none_or(|(before, at)| *before != text || at.elapsed() > REMINDER_INTERVAL) {
-            source.report_wait(text.trim_end_matches(": "), reason.fix);
-            reported = Some((text, Instant::now()));
-        }
+        reminder.report(source, &text, reason);
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
     }
     Ok(())
+}
+
+/// Fails unless this node and all its peers are still without data.
+fn confirm_empty(group: &Group, claims: &[String]) -> Result<(), Failure> {
+    let mut formation = Formation::default();
+    loop {
+        match next_step(group, &mut formation, true)? {
+            Step::Again => {}
+            Step::Create { claims: present } if present == claims && !has_joined(&group.directory) => return Ok(()),
+            _ => return Err(waiting("It has created no cluster", "a node may have got data meanwhile".to_owned())),
+        }
+    }
+}
+
+/// Only some settings reach a pod that Kubernetes does not replace.
+pub(crate) fn with_newer_settings(group: &Group, reason: Failure) -> Failure {
+    match &group.set {
+        Some(set) if matches!(set.has_present_settings(&group.name), Ok(false)) => reason.or_try(format!(
+            "this pod is older than the settings of its StatefulSet; if those have no effect within two minutes, run:\n  \
+             kubectl delete --namespace {} pod/{}",
+            set.namespace, group.name
+        )),
+        _ => reason,
+    }
+}
+
+fn describe_wait(group: &Group, reason: &Failure) -> String {
+    let aside = former(&group.directory);
+    let mut text = describe(reason);
+    if let Some(why) = why_unusable(group, &aside) {
+        text.push_str(&format!(". Its data in {} {why}", aside.display()));
+    } else if aside.exists() {
+        text.push_str(&format!(". Its data as a former member is in {}, and may be the newest", aside.display()));
+    }
+    text
+}
+
+/// Logs why the node waits, when the reason or the advice changes, and at an interval.
+#[derive(Default)]
+struct Reminder {
+    reported: Option<(String, Instant)>,
+}
+
+impl Reminder {
+    fn report(&mut self, source: &dyn DataSource, text: &str, reason: Failure) {
+        let whole = format!("{text}\n{}", reason.fix_text());
+        if self.reported.as_ref().is_none_or(|(before, at)| *before != whole || at.elapsed() > REMINDER_INTERVAL) {
+            source.report_wait(text.trim_end_matches(": "), reason.fix);
+            self.reported = Some((whole, Instant::now()));
+        }
+    }
 }
 
 /// Tells commands in this container why the node waits.
@@ -188,7 +229,10 @@ impl<'a> WaitingNote<'a> {
 
 enum Step {
     Again,
-    Create,
+    /// All peers are empty, except that only the volume claims are left of these.
+    Create {
+        claims: Vec<String>,
+    },
     Join(Token),
     Wait(Failure),
     /// It waits, but a peer has a cluster that works or was restored. A restore here would add another one.
@@ -202,11 +246,18 @@ fn waiting(what: &str, cause: String) -> Failure {
 }
 
 fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Result<Step, Failure> {
-    let others = match group.others() {
+    let mut others = match group.others() {
         Ok(others) => others,
         Err(error) => return Ok(Step::WaitForPeerList(waiting("It does not know its peers", error.to_string()))),
     };
-    let replies = ask(group, &others, &Question::Presence)?;
+    let mut replies = ask(group, &others, &Question::Presence)?;
+    let mut claims = Vec::new();
+    for at in (0..others.len()).rev() {
+        if matches!(replies[at], Reply::Refused(_)) && group.is_only_claim(&others[at].0) {
+            replies.remove(at);
+            claims.insert(0, others.remove(at).0);
+        }
+    }
     let presence = |reply: &Reply| if let Reply::Presence(presence) = reply { Some(presence.clone()) } else { None };
     let answers: Vec<Option<Presence>> = replies.iter().map(presence).collect();
     let described = |those: &[usize]| {
@@ -221,7 +272,11 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
     let explained =
         |failure: Failure| Step::Wait(failure.fix(("if this lasts: ", raftctl("explain").with(Code::WaitsForPeers))));
     Ok(match formation.decide(is_founder, &answers) {
-        Decision::Create => Step::Create,
+        // Only an archive can show that the data in a claim is outdated.
+        Decision::Create if claims.is_empty() || group.restores_automatically() => Step::Create { claims },
+        Decision::Create | Decision::WaitForFounder if !claims.is_empty() && !group.restores_automatically() => {
+            Step::Wait(claims_in_the_way(group, &claims))
+        }
         Decision::Confirm => Step::Again,
         Decision::Join(members) => token_of(group, &members.iter().map(|at| others[*at].clone()).collect::<Vec<_>>())?,
         Decision::WaitForSilent(those) => {

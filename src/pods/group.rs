@@ -5,11 +5,12 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftctl_cluster::spec::{MemberRole, NODES_MAX, Spec};
+use raftctl_cluster::plan::volumes::Volume;
+use raftctl_cluster::replacing::evidence::Caller;
+use raftctl_cluster::spec::{self, MemberRole, NODES_MAX, RestorePolicy, Spec};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_formation::recovery::Volume;
 use raftctl_formation::{Presence, ordinal};
-use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::layout::{self, BackupConfig, NodeFile};
 use raftctl_transport::identity::Authority;
 use raftctl_transport::identity::Handover;
 use serde::{Deserialize, Serialize};
@@ -82,6 +83,8 @@ pub struct Group {
     /// The cluster file, with an entry for this node.
     pub file: Option<Spec>,
     pub file_path: Option<PathBuf>,
+    /// The content of that path at the start, if it is a regular file.
+    pub file_at_start: Option<Vec<u8>>,
     pub listen: SocketAddr,
     pub advertise: String,
     pub secret: Secret,
@@ -110,6 +113,45 @@ impl Group {
     /// The file, unless this node is a learner and stays one. Such a node would apply it much later, when a user promotes it.
     pub fn file_to_apply(&self) -> Option<&Spec> {
         self.file.as_ref().filter(|_| self.was_voter || self.role(&self.name) == MemberRole::Voter)
+    }
+
+    /// Whether the cluster file of a StatefulSet has other, valid content than at the start.
+    pub(crate) fn has_new_settings(&self) -> bool {
+        let (Some(_), Some(path), Some(before)) = (&self.set, &self.file_path, &self.file_at_start) else {
+            return false;
+        };
+        std::fs::read(path).is_ok_and(|now| now != *before)
+            && spec::read(&spec::Source::File(path.clone()), None, &[]).is_ok()
+    }
+
+    pub(crate) fn backup(&self) -> BackupConfig {
+        self.file.as_ref().map(Spec::backup).unwrap_or_default()
+    }
+
+    pub(crate) fn restores_automatically(&self) -> bool {
+        self.file.as_ref().is_some_and(|file| file.looks_for_archive() && file.restore == RestorePolicy::Auto)
+    }
+
+    pub(crate) fn program(&self) -> Option<&str> {
+        Some(&self.file.as_ref()?.common.program.as_ref()?.command)
+    }
+
+    pub fn deployment(&self) -> Option<String> {
+        self.set.as_ref().map(StatefulSet::deployment)
+    }
+
+    /// This pod, with what the operator has approved.
+    pub(crate) fn caller(&self) -> Result<Caller, Failure> {
+        let unknown = |error| Failure::new(Code::WaitsForPeers, "cannot read the StatefulSet").because(&error);
+        let approvals = self.set.as_ref().map(StatefulSet::archive_approvals).transpose().map_err(unknown)?;
+        Ok(Caller::Pod { deployment: self.deployment(), approvals: approvals.unwrap_or_default() })
+    }
+
+    /// Whether this peer was scaled away, so that only its volume claim is left; false if that is unknown.
+    pub(crate) fn is_only_claim(&self, peer: &str) -> bool {
+        let Some(set) = &self.set else { return false };
+        set.recent_replicas().is_ok_and(|replicas| ordinal(&set.name, peer) >= Some(replicas))
+            && matches!(set.address_of(peer), Ok(None))
     }
 
     /// The only node that creates a cluster: the first voter by name.

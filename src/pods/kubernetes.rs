@@ -13,6 +13,7 @@ use hyper::{Request, StatusCode, header};
 use raftctl_formation::ordinal;
 use raftctl_objects::http::send_within;
 use raftctl_objects::tls::TlsFiles;
+use raftctl_recovery::of_pod::ARCHIVE_ANNOTATION;
 use raftctl_transport::host_names;
 use serde_json::Value;
 
@@ -21,10 +22,8 @@ use crate::pod_template::PodTemplate;
 /// Port of a pod: UDP for Raft, and TCP for its peers' questions.
 pub const POD_PORT: u16 = 7101;
 
-/// The annotations of the StatefulSet with the id of an approved recovery plan. The chart has its own, because Helm 4
-/// cannot overwrite one that a person has set.
+/// The annotation of the StatefulSet with the id of an approved recovery plan.
 pub(crate) const RECOVERY_ANNOTATION: &str = "raftctl/recover";
-const CHART_RECOVERY_ANNOTATION: &str = "raftctl/recover-helm";
 
 /// Directory in which Kubernetes mounts the files of the service account.
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -63,6 +62,7 @@ pub struct StatefulSet {
 struct SetState {
     replicas: usize,
     approved_plans: Vec<String>,
+    archive_approvals: Vec<String>,
     template: PodTemplate,
 }
 
@@ -117,6 +117,11 @@ impl StatefulSet {
         parts.map(|(start, suffix)| format!("{start}-client{suffix}{domain}")).collect()
     }
 
+    /// `NAMESPACE/STATEFULSET`
+    pub fn deployment(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
+
     pub fn pod(&self, ordinal: usize) -> String {
         format!("{}-{ordinal}", self.name)
     }
@@ -169,6 +174,11 @@ impl StatefulSet {
         Ok(self.recent()?.approved_plans)
     }
 
+    /// The words with which an operator keeps the cluster or chooses an archive. They may be some seconds old.
+    pub(crate) fn archive_approvals(&self) -> io::Result<Vec<String>> {
+        Ok(self.recent()?.archive_approvals)
+    }
+
     pub(crate) fn template(&self) -> io::Result<PodTemplate> {
         Ok(self.read()?.template)
     }
@@ -210,10 +220,15 @@ impl StatefulSet {
         }
         let replicas = set["spec"]["replicas"].as_u64().and_then(|count| count.try_into().ok());
         let replicas = replicas.ok_or_else(|| io::Error::other("the StatefulSet has no `replicas`"))?;
-        let annotation = |key| Some(set["metadata"]["annotations"][key].as_str()?.trim().to_owned());
-        let approved_plans =
-            [RECOVERY_ANNOTATION, CHART_RECOVERY_ANNOTATION].into_iter().filter_map(annotation).collect();
-        Ok(SetState { replicas, approved_plans, template: PodTemplate::of(&set) })
+        let annotation = |key: &str| Some(set["metadata"]["annotations"][key].as_str()?.trim().to_owned());
+        // The chart has its own annotations, because Helm 4 cannot overwrite one that a person has set.
+        let approvals = |key: &str| annotation(key).into_iter().chain(annotation(&format!("{key}-helm"))).collect();
+        Ok(SetState {
+            replicas,
+            approved_plans: approvals(RECOVERY_ANNOTATION),
+            archive_approvals: approvals(ARCHIVE_ANNOTATION),
+            template: PodTemplate::of(&set),
+        })
     }
 
     /// Whether the namespace is being deleted; false if that is unknown. Its pods go before all other objects.

@@ -10,12 +10,14 @@
 mod admin;
 pub mod answers;
 mod backend;
+mod backoff;
 pub mod channel;
 pub mod client_secrets;
 mod declared_clients;
 pub mod directory;
 pub mod duties;
 pub mod forming;
+mod founding;
 pub mod group;
 pub mod kubernetes;
 mod lost_majority;
@@ -32,9 +34,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftctl_admin::LocalFacts;
+use raftctl_cluster::make::Backup;
+use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::shared_settings::Difference;
 use raftctl_cluster::spec::MemberRole;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_recovery::Frontend;
+use raftctl_recovery::replacer::Verdict;
 use rustix::process::{Signal, getpid, kill_process};
 
 use crate::client_secrets::ClientSecrets;
@@ -56,6 +62,8 @@ pub trait Process: Send + Sync {
 
     /// What this machine knows about its nodes of the cluster.
     fn local_facts(&self) -> LocalFacts;
+
+    fn frontend(&self) -> Box<dyn Frontend>;
 }
 
 /// Something that belongs in the log of a pod.
@@ -89,6 +97,25 @@ pub enum Event<'a> {
     /// The node stops for good, because the plan with this id was approved.
     StopsForRecovery {
         plan: &'a str,
+    },
+    /// The container restarts, because its new cluster file may allow the recovery.
+    RestartsForSettings,
+    /// A new cluster is about to be created.
+    Decided(&'a Verdict),
+    /// What a recovery is about to do with the witness.
+    ClosesWitnesses(&'a [Question]),
+    WitnessLeftOpen {
+        address: &'a str,
+        cause: &'a str,
+    },
+    Founded {
+        group: &'a Group,
+        is_restored: bool,
+    },
+    Recovered {
+        group: &'a Group,
+        backup: &'a Backup,
+        is_from_archive: bool,
     },
     SecretFilled {
         name: &'a str,

@@ -1,8 +1,8 @@
 //! Recovers the cluster of a StatefulSet, once an annotation on that approves the plan.
 //!
 //! Kubernetes rolls out no change while pods are not ready, so the approval cannot be a part of the pods. The chosen
-//! node stops for good. Its container restarts, sets the data aside, and creates the new cluster from it in `forming`.
-//! An interrupted recovery therefore continues at the next start.
+//! node stops for good, unless the decision refuses. Its container restarts, sets the data aside, decides again, and
+//! creates the new cluster in `forming`. An interrupted recovery therefore continues at the next start.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,19 +10,23 @@ use std::time::{Duration, Instant};
 
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::plan::volumes::{NoPlan, Plan, PodVolume, Survivor, Volume, chosen_pod, is_replaced};
 use raftctl_cluster::plan::witness::voter_sets;
+use raftctl_cluster::replacing;
+use raftctl_cluster::replacing::evidence::Caller;
 use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::{Code, Failure, with_sources};
-use raftctl_formation::recovery::{NoPlan, Plan, PodVolume, Survivor, Volume, chosen_pod, is_replaced};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::stored_state;
 use raftctl_inspect::survivor::recoverable;
+use raftctl_recovery::of_pod::{Allowed, Beginning, Request};
 use raftctl_storage::layout::{self, NodeFile};
-use raftctl_transport::identity::Origin;
+use raftctl_transport::identity::{Origin, Succession};
 
 use crate::admin::{has_leader, is_alive, is_damaged};
+use crate::backoff::Backoff;
 use crate::directory::{former, is_member, why_unusable};
-use crate::forming::{DataSource, handovers};
+use crate::forming::{DataSource, handovers, with_newer_settings};
 use crate::group::{Question, Reply, ask, has_ca_key};
 use crate::kubernetes::{RECOVERY_ANNOTATION, StatefulSet};
 use crate::{Event, Pod, stop_process};
@@ -30,25 +34,28 @@ use crate::{Event, Pod, stop_process};
 /// Time without a leader after which a pod compares the volumes. An election or a restart needs no plan.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Pause after a recovery that has failed. An attempt may download the whole archive.
-const RETRY_PAUSE: Duration = Duration::from_secs(10);
-
 /// The content of `superseded` in the directory of the chosen node.
 const NOTE_OF_CHOSEN: &str = "an approved recovery continues from this node";
 
 /// Set before this pod checks its plan for the last time. Peers then make no plan, even if the approval changes.
 static IS_RECOVERING: AtomicBool = AtomicBool::new(false);
 
+/// The attempts at a recovery, by the approvals of plans and of archives.
+type Attempts = Backoff<(Vec<String>, Caller)>;
+
 #[derive(Default)]
 pub(crate) struct MajorityWatch {
     leaderless_since: Option<Instant>,
+    has_proposed: bool,
+    allowed: Option<Allowed>,
+    attempts: Attempts,
 }
 
 impl MajorityWatch {
     /// Stops a node whose cluster is replaced. Fails with the plan while that waits for its approval.
     pub fn check(&mut self, pod: &Pod, set: &StatefulSet) -> Result<(), Failure> {
         if has_leader(pod) {
-            self.leaderless_since = None;
+            *self = MajorityWatch::default();
             return Ok(());
         }
         if self.leaderless_since.get_or_insert_with(Instant::now).elapsed() < PATIENCE {
@@ -66,49 +73,135 @@ impl MajorityWatch {
         if let Some(id) = approved.iter().find(|id| is_replaced(&cluster, id, &pods)) {
             return retire(pod, id, &format!("the recovery {id} has replaced its cluster"));
         }
+        let is_own = |plan: &Plan| plan.pod == pod.group.name && has_joined(directory);
         match Plan::make(&pods) {
-            Ok(plan) if !approved.contains(&plan.id()) => {
-                Err(proposal(&plan, &pods, set, pod.group.file.as_ref(), &approved))
+            Ok(plan) if is_own(&plan) && pod.group.has_new_settings() => {
+                pod.report(Event::RestartsForSettings);
+                stop_process()
             }
-            Ok(plan) if plan.pod == pod.group.name && has_joined(directory) => retire(pod, &plan.id(), NOTE_OF_CHOSEN),
+            Ok(plan) if !approved.contains(&plan.id()) => {
+                let proposal = proposal(&plan, &pods, set, pod.group.file.as_ref(), &approved);
+                // The wait for life must not delay the proposal, and can pass while the operator reads that.
+                if std::mem::replace(&mut self.has_proposed, true) && is_own(&plan) && self.allowed.is_none() {
+                    self.decide(pod, &plan, &approved).map_err(|refusal| with_refusal(proposal.clone(), &refusal))?;
+                }
+                Err(proposal)
+            }
+            Ok(plan) if is_own(&plan) => {
+                let waits = Failure::new(Code::WaitsForPeers, format!("the recovery {} waits", plan.id()))
+                    .cause("this node stays a member of its cluster");
+                self.decide(pod, &plan, &approved).map_err(|refusal| with_refusal(waits, &refusal))?;
+                // The majority may have returned during the wait for life.
+                if approved_plan(pod, set, volume(pod))?.is_some_and(|present| is_same(&present, &plan)) {
+                    retire(pod, &plan.id(), NOTE_OF_CHOSEN)?;
+                }
+                Ok(())
+            }
             Err(NoPlan::SeveralClusters) => Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery")
                 .cause("the pods have the data of different clusters; see docs/emergencies/lost-quorum-containers.md")),
             _ => Ok(()),
         }
     }
+
+    /// Asks the decision while the node of this pod is still a member.
+    fn decide(&mut self, pod: &Pod, plan: &Plan, approved: &[String]) -> Result<(), Failure> {
+        let decided = self.attempts.attempt((approved.to_vec(), pod.group.caller()?), |_| {
+            request(pod, &pod.group.directory, plan)?.decide(&*pod.process.frontend(), self.allowed.take())
+        });
+        self.allowed = Some(decided.map_err(|refusal| with_newer_settings(&pod.group, refusal))?);
+        Ok(())
+    }
+}
+
+/// The log shows no advice for the failure of a duty, so that becomes a part of the cause.
+fn with_refusal(failure: Failure, refusal: &Failure) -> Failure {
+    let before = failure.cause.clone().unwrap_or_default();
+    let cause = format!("{before}\nthe recovery is refused ({}): {refusal}\n{}", refusal.code, refusal.fix_text());
+    failure.cause(cause.trim_end())
+}
+
+fn request<'a>(pod: &'a Pod, directory: &'a Path, plan: &'a Plan) -> Result<Request<'a>, Failure> {
+    let group = &pod.group;
+    Ok(Request {
+        cluster: &group.cluster,
+        directory,
+        caller: group.caller()?,
+        archive: group.backup(),
+        program: group.program(),
+        has_silent_pods: plan.has_silent_pods,
+        peers: &plan.peers,
+        handovers: handovers(group)?,
+    })
+}
+
+/// The present plan, if it is approved and has chosen this pod.
+fn approved_plan(pod: &Pod, set: &StatefulSet, own: Volume) -> Result<Option<Plan>, Failure> {
+    let plan = Plan::make(&with_peers(pod, own)?).ok();
+    let approved = set.approved_plans().map_err(unknown)?;
+    Ok(plan.filter(|plan| plan.is_approved_for(&pod.group.name, &approved)))
+}
+
+/// Whether the decision about one plan also holds for the `present` one.
+fn is_same(present: &Plan, decided: &Plan) -> bool {
+    present.id() == decided.id() && (decided.has_silent_pods || !present.has_silent_pods)
 }
 
 /// For a pod without a member. Creates the new cluster if the approved plan has chosen this pod, and returns whether.
-pub(crate) fn recover_if_chosen(pod: &Pod, source: &dyn DataSource) -> Result<bool, Failure> {
+pub(crate) fn recover_if_chosen(pod: &Pod, source: &dyn DataSource, attempts: &mut Attempts) -> Result<bool, Failure> {
     let aside = former(&pod.group.directory);
     let Some(set) = pod.group.set.as_ref().filter(|_| aside.exists()) else { return Ok(false) };
     let approved = set.approved_plans().map_err(unknown)?;
     if approved.iter().all(|id| chosen_pod(id, &cluster_in(&aside)) != Some(&pod.group.name)) {
         return Ok(false);
     }
-    let own = volume(pod);
-    let is_approved = |plan: &Plan| plan.is_approved_for(&pod.group.name, &approved);
-    let approved_plan = || Ok(Plan::make(&with_peers(pod, own.clone())?).ok().filter(is_approved));
-    // An outdated approval must not keep the peers from making their plan.
-    if approved_plan()?.is_none() {
-        return Ok(false);
-    }
-    IS_RECOVERING.store(true, Ordering::SeqCst);
-    let result = approved_plan()
-        .and_then(|plan| plan.map(|plan| source.recover(&aside, &plan, &handovers(&pod.group)?)).transpose());
-    IS_RECOVERING.store(false, Ordering::SeqCst);
-    result.map(|created| created.is_some()).inspect_err(|_| std::thread::sleep(RETRY_PAUSE))
+    attempts.attempt((approved, pod.group.caller()?), |attempt| {
+        let own = volume(pod);
+        let present_plan = || approved_plan(pod, set, own.clone());
+        // An outdated approval must not keep the peers from making their plan.
+        let Some(plan) = present_plan()? else { return Ok(false) };
+        let frontend = &*pod.process.frontend();
+        let request = request(pod, &aside, &plan)?;
+        let allowed = request.decide(frontend, None)?;
+        attempt.has_downloaded = true;
+        let beginning = request.read(frontend, allowed)?;
+        IS_RECOVERING.store(true, Ordering::SeqCst);
+        let result =
+            present_plan().and_then(|present| match present {
+                Some(present) if is_same(&present, &plan) => create(pod, source, &request, &beginning),
+                _ => Err(Failure::new(Code::WaitsForPeers, "It has created no cluster")
+                    .cause("the plan has changed meanwhile")),
+            });
+        IS_RECOVERING.store(false, Ordering::SeqCst);
+        result.map(|()| true)
+    })
+}
+
+fn create(pod: &Pod, source: &dyn DataSource, request: &Request<'_>, beginning: &Beginning) -> Result<(), Failure> {
+    let Beginning { backup, verdict, consequences } = beginning;
+    pod.report(Event::Decided(verdict));
+    pod.report(Event::ClosesWitnesses(&consequences.questions));
+    // Once the new node exists, a restart would not come back here.
+    let report = |address: &str, cause: &str| pod.report(Event::WitnessLeftOpen { address, cause });
+    request.close_witnesses(&*pod.process.frontend(), consequences, report)?;
+    source.create(Some(backup), &verdict.takeover)?;
+    let is_from_archive = matches!(verdict.source, replacing::Source::Archive(_));
+    pod.report(Event::Recovered { group: &pod.group, backup, is_from_archive });
+    Ok(())
 }
 
 /// What this pod has: the data of its node, or else that of its former node.
 pub(crate) fn volume(pod: &Pod) -> Volume {
     let directory = &pod.group.directory;
     if IS_RECOVERING.load(Ordering::SeqCst) {
-        return Volume::Working { source: None };
+        return Volume::Working { source: None, replaced: Vec::new() };
     }
     if is_alive(pod) {
-        let origin = stored_state::read(directory).config.and_then(|(_, config)| Origin::of(&config));
-        return Volume::Working { source: origin.map(|origin| origin.source.to_string()) };
+        let (_, config) = stored_state::read(directory).config.unwrap_or_default();
+        let marks = Succession::of(&config).unwrap_or_default().marks;
+        return Volume::Working {
+            source: Origin::of(&config).map(|origin| origin.source.to_string()),
+            replaced: marks.iter().map(|mark| mark.cluster_id.to_string()).collect(),
+        };
     }
     let has_files = |place: &&Path| layout::data_dir(place).exists();
     match [directory.as_path(), &former(directory)].into_iter().find(has_files) {
@@ -137,6 +230,7 @@ fn read_survivor(pod: &Pod, directory: &Path) -> Result<Survivor, String> {
         can_vote: directory == pod.group.directory && is_member(directory) && !is_damaged && !is_chosen,
         is_damaged,
         has_ca_key: has_ca_key(directory),
+        outline: Some(log.outline),
     })
 }
 
@@ -173,6 +267,8 @@ fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, file: Option<&Sp
     let has_archive = file.is_some_and(|file| file.common.backup.to.is_some());
     let archive = if has_archive { ", or from the continuous backup if that is newer" } else { "" };
     lines.push(format!("a recovery continues from {}{archive}; all later writes are lost", plan.pod));
+    let fork = |other| format!("{other} has another history than {}; its own writes stay only on its volume", plan.pod);
+    lines.extend(plan.forked.iter().map(fork));
     if file.is_some_and(|file| file.witness.is_some()) {
         lines.push("the witness may have let a missing pod accept writes alone".to_owned());
         lines.push("a recovery closes the witness, so give `witness` a new address afterwards".to_owned());

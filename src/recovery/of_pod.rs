@@ -7,6 +7,7 @@ use raftctl_cluster::make::Backup;
 use raftctl_cluster::node_log;
 use raftctl_cluster::plan::remains::Remains;
 use raftctl_cluster::plan::replacement::{Consequences, NewData, Replacement};
+use raftctl_cluster::plan::volumes::PeerLog;
 use raftctl_cluster::replacing::evidence::{Caller, Found, OldNodes, Preference, Start};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source;
@@ -17,15 +18,27 @@ use crate::Frontend;
 use crate::manual::{close_witnesses, complete_calls, read_state, read_witnesses};
 use crate::replacer::{Replacer, Verdict, read_handover};
 
+/// The annotation of a StatefulSet with which an operator keeps its cluster, or chooses an archive.
+pub const ARCHIVE_ANNOTATION: &str = "raftctl/archive";
+
+#[derive(Clone)]
 pub struct Request<'a> {
-    /// The directory of the survivor, whose node has stopped.
+    pub cluster: &'a str,
+    /// The directory of the chosen survivor.
     pub directory: &'a Path,
-    pub caller: &'a Caller,
-    pub archive: &'a BackupConfig,
+    pub caller: Caller,
+    pub archive: BackupConfig,
     pub program: Option<&'a str>,
     pub has_silent_pods: bool,
+    pub peers: &'a [PeerLog],
     /// What the peers know about the clients. The survivor may be a learner, which has no CA key.
-    pub handovers: &'a [Handover],
+    pub handovers: Vec<Handover>,
+}
+
+/// A decision that allows the recovery.
+pub struct Allowed {
+    replacer: Replacer,
+    consequences: Consequences,
 }
 
 pub struct Beginning {
@@ -36,47 +49,58 @@ pub struct Beginning {
 }
 
 impl Request<'_> {
-    /// Changes nothing, but may run the user's program.
-    pub fn read(&self, frontend: &dyn Frontend) -> Result<Beginning, Failure> {
-        let source = Source::at(self.directory);
-        let mut survivor = read_state(frontend, &source)?;
-        let log = node_log::of_survivor(self.directory, &survivor);
-        let remains = Remains { witnesses: read_witnesses(frontend, &log), logs: vec![log], unreadable: Vec::new() };
+    /// Changes nothing, and the node may still run. The time since an `earlier` decision counts as a wait for life.
+    pub fn decide(&self, frontend: &dyn Frontend, earlier: Option<Allowed>) -> Result<Allowed, Failure> {
+        let log = node_log::of_pod(self.directory)?;
+        let remains = Remains {
+            witnesses: read_witnesses(frontend, &log),
+            logs: [log.clone()].into_iter().chain(self.peers.iter().map(|peer| peer.beside(&log))).collect(),
+            unreadable: Vec::new(),
+        };
         let recovery = Replacement {
-            old_id: Some(survivor.cluster_id),
+            old_id: Some(log.cluster_id),
             remains: Some(&remains),
-            data: NewData::Survivor(remains.logs[0].as_source()),
+            data: NewData::Survivor(log.as_source()),
             ..Replacement::new(LifeEvent::Recover, Placement::Pods)
         };
         let consequences = recovery.consequences();
-        let cluster = &survivor.file.cluster;
-        let start = Start::Recovery { cluster: cluster.clone(), prefers: Some(Preference::Archive) };
-        let mut replacer = Replacer::new(cluster, start, self.archive.clone());
+        let start = Start::Recovery { cluster: self.cluster.to_owned(), prefers: Some(Preference::Archive) };
+        let mut replacer = match earlier {
+            Some(earlier) => earlier.replacer,
+            None => Replacer::new(self.cluster, start, self.archive.clone()),
+        };
         replacer.intent.caller = self.caller.clone();
         replacer.delivered = Some(layout::identity_dir(self.directory));
+        let of_peers = self.handovers.iter().cloned().map(Found::Present);
         let nodes = OldNodes {
             remains,
-            handovers: self
-                .handovers
-                .iter()
-                .cloned()
-                .map(Found::Present)
-                .chain([read_handover(self.directory)])
-                .collect(),
-            ended: Some(survivor.cluster_id),
+            handovers: of_peers.chain([read_handover(self.directory)]).collect(),
+            ended: Some(log.cluster_id),
             may_be_copies: false,
             are_all_seen: !self.has_silent_pods,
             has_old_binary: false,
         };
         replacer.decide(frontend, nodes, None)?;
-        let archived = replacer.download(frontend, self.program)?;
-        if archived.is_none()
-            && let Some(lost_calls) = complete_calls(frontend, &source, self.program, &mut survivor)?
-        {
+        Ok(Allowed { replacer, consequences })
+    }
+
+    /// Reads the chosen data, and decides again. The node must have stopped. This may run the user's program.
+    pub fn read(&self, frontend: &dyn Frontend, allowed: Allowed) -> Result<Beginning, Failure> {
+        let Allowed { replacer, consequences } = allowed;
+        let backup = match replacer.download(frontend, self.program)? {
+            Some(archived) => archived,
+            None => self.read_survivor(frontend)?,
+        };
+        Ok(Beginning { backup, verdict: replacer.decide_again(frontend, None)?, consequences })
+    }
+
+    fn read_survivor(&self, frontend: &dyn Frontend) -> Result<Backup, Failure> {
+        let source = Source::at(self.directory);
+        let mut survivor = read_state(frontend, &source)?;
+        if let Some(lost_calls) = complete_calls(frontend, &source, self.program, &mut survivor)? {
             frontend.alert(&lost_calls);
         }
-        let backup = archived.unwrap_or_else(|| Backup::new(survivor.cluster_id, survivor.loaded));
-        Ok(Beginning { backup, verdict: replacer.decide_again(frontend, None)?, consequences })
+        Ok(Backup::new(survivor.cluster_id, survivor.loaded))
     }
 
     /// Fails if a silent pod could begin to accept writes alone.
@@ -95,6 +119,21 @@ impl Request<'_> {
     }
 }
 
+/// Says how to approve each of these `options`, a purpose with its word, and which of the caller's words match none.
+pub fn describe_options(caller: &Caller, options: &[(String, String)]) -> String {
+    let Caller::Pod { deployment: Some(deployment), approvals } = caller else { return String::new() };
+    let (namespace, set) = deployment.split_once('/').unwrap_or_default();
+    let stale = approvals.iter().filter(|approval| options.iter().all(|(_, word)| word != *approval));
+    let stale = stale.map(|word| format!("{word:?} is set, but has no effect: it is not one of the present choices"));
+    let option = |(purpose, word): &(String, String)| {
+        format!(
+            "{purpose}, set the chart's value `archive: {word}`, or run:\n  \
+             kubectl annotate --overwrite --namespace {namespace} statefulset/{set} {ARCHIVE_ANNOTATION}={word}"
+        )
+    };
+    stale.chain(options.iter().map(option)).collect::<Vec<_>>().join("\n")
+}
+
 #[cfg(test)]
 mod tests {
     use raftctl_cluster::plan::finding::Question;
@@ -110,20 +149,36 @@ mod tests {
         std::fs::remove_file(layout::identity_dir(&nodes[0]).join("ca-key.pem")).unwrap();
         test(Request {
             directory: &nodes[0],
-            caller: &Caller::Pod { deployment: None, approvals: Vec::new() },
-            archive: &BackupConfig::default(),
+            cluster: "db",
+            peers: &[],
+            caller: Caller::Pod { deployment: None, approvals: Vec::new() },
+            archive: BackupConfig::default(),
             program: None,
             has_silent_pods: false,
-            handovers: &[handover_in(&nodes[1]).unwrap().unwrap()],
+            handovers: vec![handover_in(&nodes[1]).unwrap().unwrap()],
         });
     }
 
     #[test]
     fn a_peer_with_the_ca_key_lets_any_survivor_begin_a_successor() {
-        let makes_successor =
-            |request: &Request<'_>| request.read(&TestFrontend::default()).unwrap().verdict.takeover.is_successor();
+        let makes_successor = |request: &Request<'_>| {
+            let frontend = TestFrontend::default();
+            let allowed = request.decide(&frontend, None).unwrap();
+            request.read(&frontend, allowed).unwrap().verdict.takeover.is_successor()
+        };
         with_survivor_without_key(|request| {
-            assert!(makes_successor(&request) && !makes_successor(&Request { handovers: &[], ..request }));
+            assert!(
+                makes_successor(&request) && !makes_successor(&Request { handovers: Vec::new(), ..request.clone() })
+            );
+        });
+    }
+
+    #[test]
+    fn the_log_of_a_running_pod_has_the_outline_of_the_state_that_it_recovers() {
+        with_survivor_without_key(|request| {
+            let survivor = read_state(&TestFrontend::default(), &Source::at(request.directory)).unwrap();
+            let stopped = node_log::of_survivor(request.directory, &survivor);
+            assert_eq!(node_log::of_pod(request.directory).unwrap().outline, stopped.outline);
         });
     }
 
@@ -137,7 +192,7 @@ mod tests {
             ] {
                 let consequences = Consequences { questions: vec![question], ..Consequences::default() };
                 let is_refused = |has_silent_pods| {
-                    let request = Request { has_silent_pods, ..request };
+                    let request = Request { has_silent_pods, ..request.clone() };
                     request.close_witnesses(&TestFrontend::default(), &consequences, |_, _| {}).is_err()
                 };
                 assert_eq!([false, true].map(is_refused), [false, is_danger]);

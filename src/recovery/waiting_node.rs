@@ -72,7 +72,8 @@ impl FirstNode<'_> {
             .cause(cause)
             .fix(
                 "one restore is enough, and the other nodes join\n\
-                to restore another backup, save the data of that cluster, apply --no-create, and only then delete that data",
+                to restore another backup, save the data of that cluster, apply --no-create without `backup.restore: auto`, \
+                and only then delete that data",
             ))
     }
 }

@@ -39,11 +39,15 @@ existingSecret: ""
 # have: `backup-key` for the encryption key, and `backup-credentials` for the credentials of the store.
 backupSecret: ""
 
-# Never create an empty cluster: wait for a backup, or for members with data.
+# Never create an empty cluster: wait for a backup, or for members with data. `backup.restore: auto` still restores.
 noCreate: false
 
 # After the loss of a majority, the ID of the recovery plan in the pods' log. It restarts nothing, and may stay set.
 recover: ""
+
+# If the pods ask which archive is production's, the word in their log. It keeps the running cluster, or chooses the
+# archive to restore. It restarts nothing, applies only to the state that the log has shown, and may stay set.
+archive: ""
 
 # Set this together with --force-conflicts of Helm 4, because a chart cannot see that option.
 forceConflicts: false

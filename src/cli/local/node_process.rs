@@ -47,8 +47,16 @@ pub fn save(context: &Context, said: &Said<'_>) -> Result<(), Failure> {
 
 /// Runs the node in `dir` until it is told to stop. `speaks`: the newest version of log entries that it supports.
 pub fn run(context: &Context, dir: PathBuf, supervision: Supervision, speaks: u16) -> Result<Exit, Failure> {
+    save_deployment(context, &dir, None);
     let options = options(context, dir, supervision, speaks)?;
     run_with(context, &options).map_err(|error| failure(&error, &options))
+}
+
+/// A failure is only a warning, because a node must also start on a full disk.
+pub fn save_deployment(context: &Context, dir: &Path, deployment: Option<&str>) {
+    if let Err(failure) = raftctl_pods::directory::record_deployment(dir, deployment) {
+        context.printer.warning(failure);
+    }
 }
 
 /// The first half of `run`, for a caller that adds options or handles errors itself.

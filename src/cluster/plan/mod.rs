@@ -32,6 +32,7 @@ pub mod safety;
 pub mod site;
 pub mod steps;
 pub mod survey;
+pub mod volumes;
 pub mod witness;
 
 use raftctl_inspect::outline::Outline;

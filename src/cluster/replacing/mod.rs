@@ -292,6 +292,12 @@ impl<'a> Situation<'a> {
             _ => folder.problem.is_none() || is_approved,
         };
         replaced.into_iter().for_each(|family| family.mark(&mut succession, now_ms, is_given_up));
+        // The other survivors join a cluster that marks theirs, which may have no folder.
+        if let Some(id) = self.survivor().filter(|_| replaced.is_some()).map(|log| log.cluster_id)
+            && succession.marks.iter().all(|mark| mark.cluster_id != id)
+        {
+            self.own_mark(Source::Survivor(id)).into_iter().for_each(|mark| succession.add(mark));
+        }
         Some(succession).filter(|succession| source != Source::Empty || !succession.marks.is_empty())
     }
 }

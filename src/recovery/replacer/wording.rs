@@ -9,6 +9,7 @@ use raftctl_raft::ClusterId;
 
 use super::Replacer;
 use crate::archives::{describe_folder, folder_address, name_of};
+use crate::of_pod::describe_options;
 
 impl Replacer {
     pub(super) fn refusal(&self, danger: &Danger, decision: &Decision) -> Failure {
@@ -168,9 +169,9 @@ impl Replacer {
                 Source::Archive(id) => name_of(&self.folder(*id)).to_string(),
                 _ => "the cluster of these pods".to_owned(),
             };
-            format!("to continue {data} here as production, set the chart's value `archive: {word}`")
+            (format!("to continue {data} here as production"), word.clone())
         };
-        decision.options.iter().map(line).collect::<Vec<_>>().join("\n")
+        describe_options(&self.intent.caller, &decision.options.iter().map(line).collect::<Vec<_>>())
     }
 
     /// The address of the store with this folder.

@@ -62,6 +62,7 @@ known_files! {
     BACKUP_SEEN: Node "backup-seen", "backup-seen", "the address of an archive that the node has seen";
 
     HOST_NAMES: Identity "names", "host-names", "more host names for the node's certificate";
+    DEPLOYMENT: Identity "deployment", "deployment", "the namespace and the StatefulSet of the node's pod";
     CLIENTS: Identity "clients.json", "known-clients", "the clients that the node knows; it grants nothing";
     SPARE_CA: Identity "spare-ca.json", "spare-ca", "the spare CA, with a private key that is not shown";
     EXTERNAL_CA: Identity "external-ca", "external-ca", "a note that the admin keeps the CA key offline";

@@ -17,7 +17,7 @@ use super::names::ClientRole;
 use super::origin::Origin;
 use super::spare::SpareCa;
 use super::succession::Succession;
-use super::{AUTHORITY_KEY_FILE, IdentityError, KNOWN_CLIENTS_FILE, as_text};
+use super::{AUTHORITY_KEY_FILE, DEPLOYMENT_FILE, IdentityError, KNOWN_CLIENTS_FILE, as_text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -69,7 +69,7 @@ impl Handover {
     /// The handover of the node with this configuration and this identity directory.
     ///
     /// # Errors
-    /// The node has a CA key or a list of clients that cannot be read.
+    /// The node has a CA key, a list of clients or a deployment that cannot be read.
     pub fn of_node(
         directory: &Path,
         cluster_id: ClusterId,
@@ -77,6 +77,7 @@ impl Handover {
         config: &Config,
     ) -> Result<Handover, IdentityError> {
         let mut handover = Handover::of_config(cluster_id, index, config);
+        handover.deployment = read_deployment(directory)?;
         let rules = ClientRules::of(config);
         let known = read_known_clients(directory)?;
         handover.known = known.current(jiff::Timestamp::now().as_second()).filter_map(|one| rules.known(one)).collect();
@@ -142,6 +143,15 @@ fn short_names(authorities: &[Vec<u8>]) -> Vec<String> {
 
 fn is_issuer(authorities: &[Vec<u8>], client: &KnownClient) -> bool {
     short_names(authorities).contains(&client.issuer)
+}
+
+fn read_deployment(directory: &Path) -> Result<Option<String>, IdentityError> {
+    let path = directory.join(DEPLOYMENT_FILE);
+    match std::fs::read(&path) {
+        Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).trim().to_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(source) => Err(IdentityError::Read { path, source }),
+    }
 }
 
 fn read_known_clients(directory: &Path) -> Result<KnownClients, IdentityError> {

@@ -86,6 +86,7 @@ const CERTIFICATE_FILE: &str = "cert.pem";
 const KEY_FILE: &str = "key.pem";
 const RESET_KEY_FILE: &str = "reset.key";
 const SPARE_CA_FILE: &str = "spare-ca.json";
+const DEPLOYMENT_FILE: &str = "deployment";
 const KNOWN_CLIENTS_FILE: &str = "clients.json";
 
 /// The names of a certificate and its key in a TLS Secret of Kubernetes, as cert-manager writes it.

@@ -135,10 +135,14 @@ fn pods_get_the_whole_cluster_file_and_restart_only_for_its_settings() {
     let pod = |file: &str, values| objects(&template(file, values))["StatefulSet/demo"]["spec"]["template"].clone();
     let plain = pod(PLAIN, "");
     assert_eq!(plain, pod(&PLAIN.replace('3', "5"), ""));
-    // A pod must not get the file of another template, except that one without data must see `backup.restore`.
+    // A pod must not get the file of another template, except for what a waiting one asks for.
     assert_ne!(config_map(&plain), config_map(&pod(&file, "")));
     assert_ne!(config_map(&plain), config_map(&pod(PLAIN, "image=x:2")));
     assert_eq!(config_map(&plain), config_map(&pod(PLAIN, "config.backup.restore=auto")));
+    let with_store = pod(PLAIN, "config.backup.to=/a,backupSecret=key");
+    assert_eq!(config_map(&plain), config_map(&with_store));
+    assert_ne!(config_map(&plain), config_map(&pod(PLAIN, "config.backup.to=/$STORE,backupSecret=key")));
+    assert_eq!(plain, pod(PLAIN, "archive=keep-3fa85f64-0123abcd"));
     let recovering = objects(&template(PLAIN, "recover=demo-2.3f.3.12"));
     assert_eq!(recovering["StatefulSet/demo"]["metadata"]["annotations"]["raftctl/recover-helm"], "demo-2.3f.3.12");
     assert_eq!(pod_of(&recovering), &plain);

@@ -58,8 +58,13 @@
       {{- $restarting = $settings -}}
     {{- end -}}
   {{- end -}}
-  {{- /* Kubernetes does not replace pods that wait for data, so `backup.restore` changes within their ConfigMap. */ -}}
-  {{- $version := list (include "raftctl.image" .) (omit $restarting "backup") (omit ($settings.backup | default dict) "restore") -}}
+  {{- /*
+  Kubernetes does not replace pods that wait for data, so `backup.to` and `backup.restore` change within their ConfigMap.
+  A new variable does not, because an old pod may lack it.
+  */ -}}
+  {{- $backup := $settings.backup | default dict -}}
+  {{- $variables := regexFindAll "\\$\\{?\\w+" (toString $backup.to) -1 -}}
+  {{- $version := list (include "raftctl.image" .) (omit $restarting "backup") (omit $backup "to" "restore") $variables -}}
 
   {{- /* The Service has one port for all pods, so the first address decides. */ -}}
   {{- $etcdPort := 0 -}}

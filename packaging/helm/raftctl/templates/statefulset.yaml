@@ -12,6 +12,9 @@
   {{- /* People set raftctl/recover, and Helm 4 could not overwrite that afterwards. The pods read both. */}}
   {{- $_ := set $annotations "raftctl/recover-helm" . }}
 {{- end }}
+{{- with .Values.archive }}
+  {{- $_ := set $annotations "raftctl/archive-helm" . }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "raftctl.metadata" (dict "root" . "name" $name "annotations" $annotations) }}

@@ -19,6 +19,8 @@ fn invalid(what: String) -> Failure {
 
 /// This node and its peers, and the node's settings with its addresses.
 pub(super) fn parse(context: &Context, arguments: &Args, secret: &Path) -> Result<(Group, NodeFlags), Failure> {
+    let regular_file = arguments.config.as_deref().filter(|path| path.is_file());
+    let file_at_start = regular_file.and_then(|path| std::fs::read(path).ok());
     let mut file = match node_settings::read_file(arguments.config.as_deref()) {
         // Kubernetes stops a pod whose hook fails, and the file may be for a newer version by now.
         Err(_) if arguments.pre_stop => None,
@@ -71,6 +73,7 @@ pub(super) fn parse(context: &Context, arguments: &Args, secret: &Path) -> Resul
         directory,
         file,
         file_path: arguments.config.clone(),
+        file_at_start,
         listen: settings.listen,
         advertise: settings.advertise,
         secret,

@@ -1,6 +1,5 @@
 //! `node --secret`: starts what `raftctl_pods` does for a node, prints its events, and runs the node.
 
-use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +9,6 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::place;
-use raftctl_cluster::replacing::Source;
-use raftctl_cluster::replacing::evidence::{Caller, OldNodes, Start};
-use raftctl_cluster::spec::{RestorePolicy, Spec};
 use raftctl_cluster::takeover::Takeover;
 use raftctl_cluster::waiting::DAMAGE_FIX;
 use raftctl_diagnostic::advice::Advice;
@@ -21,13 +17,11 @@ use raftctl_kv::codec::token::Token;
 use raftctl_node::Supervision;
 use raftctl_pods::directory::{restrict_keys, set_aside_if_unusable};
 use raftctl_pods::duties::Duties;
-use raftctl_pods::forming::{self, DataSource, Plan, REMINDER_INTERVAL, WaitingNote};
+use raftctl_pods::forming::{self, DataSource, REMINDER_INTERVAL, WaitingNote};
 use raftctl_pods::group::Group;
 use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop, release_test};
-use raftctl_recovery::of_pod;
-use raftctl_recovery::replacer::Replacer;
+use raftctl_recovery::Frontend;
 use raftctl_storage::layout::{self, NodeFile};
-use raftctl_transport::identity::Handover;
 use rustix::process::Signal;
 
 use super::{Args, group};
@@ -39,7 +33,7 @@ use crate::connection::{admin, admin_events, remote};
 use crate::local::clusters::findings::print_verdict;
 use crate::local::clusters::losses::{warn_of_open_witness, warn_of_witnesses};
 use crate::local::file_access::access_advice;
-use crate::local::node_process::{self, remember_in, save_other_hosts};
+use crate::local::node_process::{self, remember_in, save_deployment, save_other_hosts};
 use crate::processes::signals::Signals;
 use crate::targets::new_cluster::{SingleNode, make_single_node};
 use crate::targets::node_settings::{self, NodeFlags};
@@ -50,8 +44,6 @@ use crate::text::words::counted;
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) fn run(context: &Context, arguments: &Args, secret: &Path, speaks: u16) -> Result<Exit, Failure> {
-    let regular_file = arguments.config.as_deref().filter(|path| path.is_file());
-    let file_at_start = regular_file.and_then(|path| Some((path, std::fs::read(path).ok()?)));
     let (group, flags) = group::parse(context, arguments, secret)?;
     let global = context.global.for_cluster(&group.cluster, &context.environment);
     let process = CommandProcess { global, environment: context.environment.clone() };
@@ -69,13 +61,12 @@ pub(super) fn run(context: &Context, arguments: &Args, secret: &Path, speaks: u1
         pre_stop::wait(&pod, async || remote::open(&selected, None).await);
         return Ok(Exit::Done);
     }
-    let node =
-        NewNode { context, group: &pod.group, flags: &flags, speaks, file_at_start, restored: RefCell::default() };
+    let node = NewNode { context, group: &pod.group, flags: &flags, speaks };
     run_node(&pod, &node, !arguments.no_create)
 }
 
 fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit, Failure> {
-    let NewNode { context, group, flags, speaks, .. } = *node;
+    let NewNode { context, group, flags, speaks } = *node;
     let directory = &group.directory;
     let duties = Duties::start(pod)?;
     // A file that cannot be examined must count neither as missing nor as damaged.
@@ -99,6 +90,7 @@ fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit
     })?;
     remember_in(context, directory, group.file.as_ref(), Some(&group.name), flags)?;
     save_other_hosts(directory, other_hosts)?;
+    save_deployment(context, directory, group.deployment().as_deref());
     if let Err(failure) = record(context, group) {
         context.printer.warning(format_args!("commands here will not find this node: {}", failure.what));
     }
@@ -144,25 +136,10 @@ struct NewNode<'a> {
     flags: &'a NodeFlags,
     /// The newest version of log entries that the node supports.
     speaks: u16,
-    /// The path and the content of the cluster file.
-    file_at_start: Option<(&'a Path, Vec<u8>)>,
-    /// The state of the archive if the cluster is to begin with it, and what the cluster replaces.
-    restored: RefCell<(Option<Backup>, Takeover)>,
 }
 
-impl NewNode<'_> {
-    fn caller(&self) -> Caller {
-        Caller::Pod {
-            deployment: self.group.set.as_ref().map(|set| format!("{}/{}", set.namespace, set.name)),
-            approvals: Vec::new(),
-        }
-    }
-
-    fn program(&self) -> Option<&str> {
-        Some(&self.group.file.as_ref()?.common.program.as_ref()?.command)
-    }
-
-    fn create_with(&self, backup: Option<&Backup>, takeover: &Takeover) -> Result<(), Failure> {
+impl DataSource for NewNode<'_> {
+    fn create(&self, backup: Option<&Backup>, takeover: &Takeover) -> Result<(), Failure> {
         let Group { cluster, name, directory, file, .. } = self.group;
         let settings = &node_settings::of_node_in(self.context, self.flags, file.as_ref(), Some(name), None)?;
         // The values that the file sets are applied once the node runs.
@@ -184,61 +161,6 @@ impl NewNode<'_> {
         };
         make_single_node(self.context, &first).map(drop)
     }
-}
-
-impl DataSource for NewNode<'_> {
-    fn prepare(&self) -> Result<(), Failure> {
-        let Group { cluster, directory, file, .. } = self.group;
-        let mut replacer = Replacer::of_file(cluster, file.as_ref(), false);
-        if file.as_ref().is_some_and(|file| file.restore == RestorePolicy::Auto) {
-            replacer.intent.start = Start::Automatic;
-        }
-        replacer.intent.caller = self.caller();
-        replacer.delivered = Some(layout::identity_dir(directory));
-        replacer.decide(self.context, OldNodes::untouched(Vec::new()), None)?;
-        let backup = replacer.download(self.context, self.program())?;
-        let verdict = replacer.decide_again(self.context, None)?;
-        print_verdict(self.context, &verdict);
-        self.restored.replace((backup, verdict.takeover));
-        Ok(())
-    }
-
-    fn create(&self) -> Result<(), Failure> {
-        let Group { cluster, name, .. } = self.group;
-        let (backup, takeover) = self.restored.take();
-        self.create_with(backup.as_ref(), &takeover)?;
-        let verb = if backup.is_some() { "restored" } else { "created" };
-        self.context.printer.note(format_args!("no peer has a cluster, so {name} has {verb} {cluster}"));
-        Ok(())
-    }
-
-    fn recover(&self, directory: &Path, plan: &Plan, handovers: &[Handover]) -> Result<(), Failure> {
-        let Group { cluster, name, file, .. } = self.group;
-        let context = self.context;
-        let request = of_pod::Request {
-            directory,
-            caller: &self.caller(),
-            archive: &file.as_ref().map(Spec::backup).unwrap_or_default(),
-            program: self.program(),
-            has_silent_pods: plan.has_silent_pods,
-            handovers,
-        };
-        let of_pod::Beginning { backup, verdict, consequences } = request.read(context)?;
-        print_verdict(context, &verdict);
-        warn_of_witnesses(context, &consequences.questions).iter().for_each(|step| context.printer.note(step));
-        // Once the new node exists, a restart would not come back here.
-        request
-            .close_witnesses(context, &consequences, |address, cause| warn_of_open_witness(context, address, cause))?;
-        self.create_with(Some(&backup), &verdict.takeover)?;
-        let source =
-            if matches!(verdict.source, Source::Archive(_)) { "the continuous backup" } else { "its own data" };
-        let keys = counted(backup.loaded.image.map().len(), "key");
-        let last = backup.loaded.meta.last.index;
-        context
-            .printer
-            .note(format_args!("{name} has recovered {cluster} from {source}, with {keys} as of entry {last}"));
-        Ok(())
-    }
 
     fn join(&self, token: &Token) -> Result<(), Failure> {
         let group = self.group;
@@ -252,11 +174,6 @@ impl DataSource for NewNode<'_> {
         new_member::prepare(self.context, token, &place, JOIN_TIMEOUT)?;
         self.context.printer.note(format_args!("{} has joined {}", group.name, group.cluster));
         Ok(())
-    }
-
-    fn has_new_settings(&self) -> bool {
-        let Some((path, before)) = &self.file_at_start else { return false };
-        std::fs::read(path).is_ok_and(|now| now != *before) && node_settings::read_file(Some(path)).is_ok()
     }
 
     fn report_wait(&self, reason: &str, advice: Option<Advice>) {
@@ -308,11 +225,34 @@ impl Process for CommandProcess {
             Event::StopsForRecovery { plan } => {
                 printer.warning(format_args!("the recovery {plan} is approved, so this node stops for good"))
             }
+            Event::RestartsForSettings => {
+                printer.note("the cluster file has changed; the container restarts to read it")
+            }
+            Event::Decided(verdict) => print_verdict(&context, verdict),
+            Event::ClosesWitnesses(questions) => {
+                warn_of_witnesses(&context, questions).iter().for_each(|step| printer.note(step))
+            }
+            Event::WitnessLeftOpen { address, cause } => warn_of_open_witness(&context, address, cause),
+            Event::Founded { group: Group { cluster, name, .. }, is_restored } => {
+                let verb = if is_restored { "restored" } else { "created" };
+                printer.note(format_args!("no peer has a cluster, so {name} has {verb} {cluster}"));
+            }
+            Event::Recovered { group: Group { cluster, name, .. }, backup, is_from_archive } => {
+                let source = if is_from_archive { "the continuous backup" } else { "its own data" };
+                let keys = counted(backup.loaded.image.map().len(), "key");
+                let last = backup.loaded.meta.last.index;
+                printer
+                    .note(format_args!("{name} has recovered {cluster} from {source}, with {keys} as of entry {last}"));
+            }
             Event::SecretFilled { name, reason } => printer.note(format_args!("filling the Secret {name}: {reason}")),
             Event::RemovalLearned => {
                 printer.warning("a peer reports that this node was removed from the cluster, so it stops")
             }
         }
+    }
+
+    fn frontend(&self) -> Box<dyn Frontend> {
+        Box::new(self.context())
     }
 
     fn local_facts(&self) -> LocalFacts {

@@ -7,7 +7,7 @@ use raftctl_cluster::plan::readiness::PORT_MIN;
 use raftctl_cluster::plan::releases::{Phase, former_binary, phase};
 use raftctl_cluster::plan::site::{Node, Route, Site};
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::site::no_node;
 use raftctl_storage::layout::superseded_file;
@@ -320,10 +320,16 @@ raftctl("cluster status").with("FILE"),
             Some(route) => (format!("{route}: {}", self.why_empty(route)), "and their disks"),
             None => ("this machine has a context for it".to_owned(), "or choose another name"),
         };
-        let fix = format!(
-            "check the hosts in the file, {check}\n\
-             to give it up and create a new one, add --fresh, and --restore BACKUP if you have one"
-        );
+        let store = if let Some(Goal::File(goal)) = self.goal { goal.description.spec.backup().to } else { None };
+        let has_backup = matches!(self.goal, Some(Goal::File(goal)) if goal.backup.is_some());
+        let replace: Advice = match store.filter(|_| !has_backup) {
+            Some(store) => {
+                let restore = same_command().with_flag("--fresh").with("--restore", store);
+                ("to give it up and restore its archive: ", restore).into()
+            }
+            None => "to give it up and create a new one, add --fresh, and --restore BACKUP if you have one".into(),
+        };
+        let fix = (format!("check the hosts in the file, {check}\n"), replace);
         let failure =
             conflict(format!("no host has a node of {}, but it has existed", self.hosts.cluster)).cause(cause).fix(fix);
         let Some(site) = self.hosts.sites.iter().find(|site| site.any_node().is_some()) else { return failure };

@@ -6,7 +6,9 @@ stringData: {backup-key: {{ quote .Values.backupKey }} }
 # For each write, it prints the outcome, the time and a hash of its certificate.
 apiVersion: v1
 kind: Pod
-metadata: {name: web}
+metadata:
+  name: web
+  namespace: {{ .Values.raftctl.clientSecrets.web.namespace | default .Release.Namespace }}
 spec:
   terminationGracePeriodSeconds: 5
   containers:
@@ -22,7 +24,7 @@ spec:
             echo $outcome $now $(md5sum </identity/tls.crt)
           done
       env:
-        - {name: ETCDCTL_ENDPOINTS, value: "https://{{ .Release.Name }}-raftctl-client:2379"}
+        - {name: ETCDCTL_ENDPOINTS, value: "https://{{ .Release.Name }}-raftctl-client.{{ .Release.Namespace }}:2379"}
         - {name: ETCDCTL_CACERT, value: /identity/ca.crt}
         - {name: ETCDCTL_CERT, value: /identity/tls.crt}
         - {name: ETCDCTL_KEY, value: /identity/tls.key}

@@ -3,11 +3,13 @@
 //! An operator approves a plan by its id. The id names one pod, so only that pod creates a cluster. It also names the
 //! last entry of that pod's log, so the approval ends with the next entry, and may stay in version control.
 
-use core::cmp::Reverse;
-
-use raftctl_raft::LogId;
+use raftctl_inspect::outline::{Outline, best_survivor};
 use raftctl_raft::quorum::majority;
+use raftctl_raft::{LogId, NodeId};
 use serde::{Deserialize, Serialize};
+
+use super::remains::Log;
+use super::site::Route;
 
 /// Number of digits of a cluster's id in the id of a plan.
 const CLUSTER_DIGITS: usize = 8;
@@ -21,6 +23,9 @@ pub enum Volume {
     /// A cluster that works, or that is being created. `source` is the id of the cluster whose data it began with.
     Working {
         source: Option<String>,
+        /// The ids of the clusters that it has marks for. Pods of 0.4.0 send none.
+        #[serde(default)]
+        replaced: Vec<String>,
     },
     Survivor(Survivor),
     /// Data from which no cluster may continue, and the reason.
@@ -39,6 +44,9 @@ pub struct Survivor {
     pub is_damaged: bool,
     /// Without the key, the new cluster would lock out the clients.
     pub has_ca_key: bool,
+    /// Pods of 0.4.0 send none.
+    #[serde(default)]
+    pub outline: Option<Outline>,
 }
 
 /// The name of a pod, and its volume; none if the pod does not answer.
@@ -51,6 +59,39 @@ pub struct Plan {
     pub survivor: Survivor,
     /// Whether a pod does not answer. The old cluster may then still run behind a partition.
     pub has_silent_pods: bool,
+    pub peers: Vec<PeerLog>,
+    /// The pods whose logs have another history than the chosen one.
+    pub forked: Vec<String>,
+}
+
+/// The log of a survivor that was not chosen, as far as the ranking has seen it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PeerLog {
+    pod: String,
+    node: NodeId,
+    outline: Outline,
+    is_damaged: bool,
+}
+
+impl PeerLog {
+    /// This log as evidence beside the `chosen` one. It gets no vote, so that it cannot win a tie against that.
+    pub fn beside(&self, chosen: &Log) -> Log {
+        Log {
+            route: Route::here(&self.pod),
+            node: self.node,
+            outline: self.outline.clone(),
+            last_write: self.outline.last(),
+            can_vote: false,
+            damage: self.is_damaged.then(|| "its log is damaged".to_owned()),
+            ..chosen.clone()
+        }
+    }
+}
+
+impl Survivor {
+    fn known_outline(&self) -> Outline {
+        self.outline.clone().unwrap_or_else(|| Outline::ending_at(self.last))
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,9 +114,21 @@ impl Plan {
                 _ => {}
             }
         }
-        // The rank must not depend on `can_vote`, because the chosen node gives up its vote before it continues.
-        let best = survivors.iter().max_by_key(|(pod, log)| (log.last, log.has_ca_key, Reverse(*pod)));
-        let &(pod, best) = best.ok_or(NoPlan::NoSurvivor)?;
+        survivors.sort_by_key(|(pod, _)| *pod);
+        // A pod of 0.4.0 compares only the last entries, and all must choose the same survivor.
+        let has_old_pod = survivors.iter().any(|(_, log)| log.outline.is_none());
+        let ranked = |(pod, log): &(&String, &Survivor)| PeerLog {
+            pod: pod.to_string(),
+            node: NodeId(log.node),
+            outline: if has_old_pod { Outline::ending_at(log.last) } else { log.known_outline() },
+            is_damaged: log.is_damaged,
+        };
+        let mut peers: Vec<PeerLog> = survivors.iter().map(ranked).collect();
+        // The CA key decides between equal logs. A vote cannot, because the chosen node gives that up before it continues.
+        let has_ca_key = survivors.iter().map(|(_, log)| log.has_ca_key);
+        let at = best_survivor(peers.iter().map(|log| &log.outline).zip(has_ca_key)).ok_or(NoPlan::NoSurvivor)?;
+        peers.remove(at);
+        let (pod, best) = survivors[at];
         if survivors.iter().any(|(_, other)| other.cluster != best.cluster) {
             return Err(NoPlan::SeveralClusters);
         }
@@ -85,7 +138,9 @@ impl Plan {
             return Err(NoPlan::MajoritySurvives);
         }
         let has_silent_pods = pods.iter().any(|(_, volume)| volume.is_none());
-        Ok(Plan { pod: pod.clone(), survivor: best.clone(), has_silent_pods })
+        let forked = survivors.iter().filter(|(_, log)| log.known_outline().is_forked_from(&best.known_outline()));
+        let forked = forked.map(|(pod, _)| pod.to_string()).collect();
+        Ok(Plan { pod: pod.clone(), survivor: best.clone(), has_silent_pods, peers, forked })
     }
 
     /// Whether this pod may create the new cluster. It may have begun with an earlier plan that is still approved.
@@ -109,19 +164,70 @@ pub fn chosen_pod<'a>(id: &'a str, cluster: &str) -> Option<&'a str> {
 
 /// Whether the approved plan has replaced this cluster, so that its remaining nodes must join the new one.
 pub fn is_replaced(cluster: &str, approved: &str, pods: &[PodVolume]) -> bool {
-    let successor = Some(Volume::Working { source: Some(cluster.to_owned()) });
-    chosen_pod(approved, cluster).is_some() && pods.iter().any(|(_, volume)| *volume == successor)
+    let is_successor = |(_, volume): &PodVolume| match volume {
+        Some(Volume::Working { source, replaced }) => source.iter().chain(replaced).any(|old| old == cluster),
+        _ => false,
+    };
+    chosen_pod(approved, cluster).is_some() && pods.iter().any(is_successor)
 }
 
 #[cfg(test)]
 mod tests {
+    use core::cmp::Reverse;
+
     use super::*;
 
     const CLUSTER: &str = "0123456789abcdef";
 
     fn survivor(node: u64, last: LogId, can_vote: bool) -> Survivor {
         let voter_sets = vec![vec![0, 1, 2]];
-        Survivor { cluster: CLUSTER.to_owned(), node, last, voter_sets, can_vote, is_damaged: false, has_ca_key: true }
+        Survivor {
+            cluster: CLUSTER.to_owned(),
+            node,
+            last,
+            voter_sets,
+            can_vote,
+            is_damaged: false,
+            has_ca_key: true,
+            outline: None,
+        }
+    }
+
+    /// A survivor whose entries have these terms.
+    fn with_terms(node: u64, terms: &[u64], commit: u64) -> Survivor {
+        let mut outline = Outline::default();
+        terms.iter().zip(1..).for_each(|(term, index)| outline.push(LogId::new(index, *term)));
+        outline.commit = commit;
+        Survivor { outline: Some(outline.clone()), ..survivor(node, outline.last(), false) }
+    }
+
+    fn plan_of(logs: &[Survivor]) -> Plan {
+        Plan::make(&pods(logs.iter().cloned().map(Volume::Survivor).map(Some))).unwrap()
+    }
+
+    #[test]
+    fn within_one_history_old_and_new_pods_choose_the_same_survivor() {
+        let histories: [(&[u64], u64); 4] = [(&[1, 1, 1, 1], 1), (&[1, 2], 1), (&[1, 1, 3], 1), (&[1, 1, 3], 3)];
+        for number in 0..16_usize.pow(3) {
+            let logs = [0, 1, 2].map(|node| {
+                let digit = (number >> (4 * node)) % 16;
+                let (terms, commit) = histories[digit / 4];
+                let log = with_terms(node, terms, commit);
+                Survivor { has_ca_key: digit & 1 == 0, outline: log.outline.filter(|_| digit & 2 == 0), ..log }
+            });
+            let of_old_pod = logs.iter().max_by_key(|log| (log.last, log.has_ca_key, Reverse(log.node)));
+            let plan = plan_of(&logs);
+            assert_eq!((Some(&plan.survivor), plan.forked.len()), (of_old_pod, 0), "{logs:?}");
+        }
+    }
+
+    #[test]
+    fn a_fork_is_named_and_an_entry_that_cannot_be_committed_does_not_count() {
+        assert_eq!(plan_of(&[with_terms(0, &[1, 2, 2], 3), with_terms(1, &[1, 3], 2)]).forked, ["db-0"]);
+        let mut logs = vec![with_terms(0, &[1, 2, 2], 3), with_terms(1, &[1, 3], 1)];
+        assert_eq!(plan_of(&logs).pod, "db-0");
+        logs.push(survivor(2, LogId::new(1, 1), false));
+        assert_eq!(plan_of(&logs).pod, "db-1", "a pod of 0.4.0 chooses that one");
     }
 
     fn pods(volumes: impl IntoIterator<Item = Option<Volume>>) -> Vec<PodVolume> {
@@ -129,7 +235,7 @@ mod tests {
     }
 
     fn states_of(node: u64) -> Vec<Option<Volume>> {
-        let mut states = vec![None, Some(Volume::Empty), Some(Volume::Working { source: None })];
+        let mut states = vec![None, Some(Volume::Empty), Some(Volume::Working { source: None, replaced: Vec::new() })];
         for last in [LogId::new(9, 1), LogId::new(5, 2), LogId::new(6, 2)] {
             states.extend([true, false].map(|can_vote| Some(Volume::Survivor(survivor(node, last, can_vote)))));
         }
@@ -172,7 +278,11 @@ mod tests {
 
     #[test]
     fn a_node_retires_only_for_an_approved_successor_of_its_own_cluster() {
-        let made_from = |source: &str| pods([Some(Volume::Working { source: Some(source.to_owned()) })]);
+        let made_from =
+            |source: &str| pods([Some(Volume::Working { source: Some(source.to_owned()), replaced: Vec::new() })]);
+        let from_other_archive =
+            Volume::Working { source: Some("other".to_owned()), replaced: vec![CLUSTER.to_owned()] };
+        assert!(is_replaced(CLUSTER, "db-0.01234567.3.7", &pods([Some(from_other_archive)])));
         assert!(is_replaced(CLUSTER, "db-0.01234567.3.7", &made_from(CLUSTER)));
         assert!(!is_replaced(CLUSTER, "db-0.01234567.3.7", &made_from("other")));
         for approved in ["", "true", "db-0.", "db-0.76543210.3.7"] {
