@@ -1,8 +1,8 @@
 //! What a pod does beside its node, on several threads.
 //!
 //! One reconciles the cluster. One asks other nodes, which may be slow. One looks only at files, so that neither a peer
-//! nor the Kubernetes API delays a new secret or a new CA. In a StatefulSet, one watches for a lost majority, and one
-//! fills the Secrets of clients.
+//! nor the Kubernetes API delays a new secret or a new CA. In a StatefulSet, one watches for a lost majority, one for
+//! other archives, and one fills the Secrets of clients.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,6 +19,7 @@ use raftctl_transport::identity::{Authority, Identity, Revocations};
 
 use crate::admin::{Session, as_admin};
 use crate::client_secrets::SecretKeeper;
+use crate::keeping::ArchiveWatch;
 use crate::lost_majority::MajorityWatch;
 use crate::peer_watch::PeerWatch;
 use crate::schedule::{self, Duty, Outcome};
@@ -66,6 +67,11 @@ impl Duties {
             let mut keeper = SecretKeeper::default();
             let check = move |pod: &Pod| keeper.check(pod, &set).map(|()| Outcome::Open);
             schedule::start(&self.pod, vec![Duty::every(SECRETS_INTERVAL, check)])?;
+        }
+        if self.pod.group.set.is_some() && self.pod.group.backup().to.is_some() {
+            let mut watch = ArchiveWatch::default();
+            let check = move |pod: &Pod| watch.check(pod).map(|()| Outcome::Open);
+            schedule::start(&self.pod, vec![Duty::every(LONG_INTERVAL, check)])?;
         }
         Ok(self.fingerprint)
     }

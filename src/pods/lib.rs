@@ -19,6 +19,7 @@ pub mod duties;
 pub mod forming;
 mod founding;
 pub mod group;
+mod keeping;
 pub mod kubernetes;
 mod lost_majority;
 mod peer_watch;
@@ -116,6 +117,10 @@ pub enum Event<'a> {
         group: &'a Group,
         backup: &'a Backup,
         is_from_archive: bool,
+    },
+    /// The leader has kept its cluster in place of other archives.
+    Kept {
+        approval: &'a str,
     },
     SecretFilled {
         name: &'a str,

@@ -398,7 +398,7 @@ pub(crate) fn folder_address(folder: &FolderFacts, store: &str) -> String {
     format!("{root}/{}{options}", name_of(folder))
 }
 
-pub(crate) fn describe_folder(folder: &FolderFacts, store: &str) -> String {
+pub fn describe_folder(folder: &FolderFacts, store: &str) -> String {
     let address = quoted(&folder_address(folder, store));
     if let Some(problem) = &folder.problem {
         return format!("{address}: {problem}");

@@ -244,6 +244,9 @@ impl Process for CommandProcess {
                 printer
                     .note(format_args!("{name} has recovered {cluster} from {source}, with {keys} as of entry {last}"));
             }
+            Event::Kept { approval } => {
+                printer.note(format_args!("{approval} is approved, so a restore now chooses this cluster"))
+            }
             Event::SecretFilled { name, reason } => printer.note(format_args!("filling the Secret {name}: {reason}")),
             Event::RemovalLearned => {
                 printer.warning("a peer reports that this node was removed from the cluster, so it stops")

@@ -65,7 +65,8 @@ fn an_application_outlives_its_namespace_its_majority_and_its_certificate() {
     let reader = &mut reader;
     bed.ok("image", &["etcdctl:bed", "etcdctl"]);
     reader.ok(&format!(
-        "set -e; unset XDG_CONFIG_HOME XDG_STATE_HOME; install -d -m 777 -o 200000 -g 200000 '{}/root/archive'
+        "set -e; unset XDG_CONFIG_HOME XDG_STATE_HOME; STORE='{}/root/archive'
+        install -d -m 777 -o 200000 -g 200000 $STORE
         cp -r '{PROJECT}/tests/beds/parent-chart' shop; cp -r '{PROJECT}/packaging/helm' shop/charts
         echo \"backupKey: '$(openssl rand -hex 32)'\" >key.yaml
         cp $KUBECONFIG kubeconfig; KUBECONFIG=kubeconfig; kubectl config set-context bed --namespace shop; set +e",
@@ -128,7 +129,8 @@ fn keep_production_beside_an_empty_preview(reader: &mut Reader) {
     // The annotation makes the kubelet deliver the new file now.
     reader.ok(&format!("{PREVIEW},raftctl.config.backup.restore=never && kubectl annotate pod {PREVIEW_POD} at=now"));
     wait_until("the preview runs", || !reader.ok(&format!("sleep 3; {CERTIFICATE} preview")).is_empty());
-    reader.ok("helm test -n preview shop && helm uninstall -n preview shop");
+    wait_until("it has the fourth archive", || reader.ok("sleep 1; ls $STORE/*/head | wc -l") == "4");
+    reader.ok("helm uninstall -n preview shop");
     reader.ok("kubectl delete -n preview pvc --all && kubectl wait -n preview --for=delete pod/web --timeout=2m");
     reader.ok(&format!("{PRODUCTION},raftctl.archive=keep-00000000-00000000"));
     wait_for_log(reader, PRODUCTION_PODS, "is set, but has no effect");
