@@ -14,7 +14,6 @@ use raftctl_cluster::plan::volumes::{NoPlan, Plan, PodVolume, Survivor, Volume, 
 use raftctl_cluster::plan::witness::voter_sets;
 use raftctl_cluster::replacing;
 use raftctl_cluster::replacing::evidence::Caller;
-use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::{Code, Failure, with_sources};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::stored_state;
@@ -27,7 +26,7 @@ use crate::admin::{has_leader, is_alive, is_damaged};
 use crate::backoff::Backoff;
 use crate::directory::{former, is_member, why_unusable};
 use crate::forming::{DataSource, handovers, with_newer_settings};
-use crate::group::{Question, Reply, ask, has_ca_key};
+use crate::group::{Group, Question, Reply, ask, has_ca_key};
 use crate::kubernetes::{RECOVERY_ANNOTATION, StatefulSet};
 use crate::{Event, Pod, stop_process};
 
@@ -80,7 +79,7 @@ impl MajorityWatch {
                 stop_process()
             }
             Ok(plan) if !approved.contains(&plan.id()) => {
-                let proposal = proposal(&plan, &pods, set, pod.group.file.as_ref(), &approved);
+                let proposal = proposal(&plan, &pods, set, &pod.group, &approved);
                 // The wait for life must not delay the proposal, and can pass while the operator reads that.
                 if std::mem::replace(&mut self.has_proposed, true) && is_own(&plan) && self.allowed.is_none() {
                     self.decide(pod, &plan, &approved).map_err(|refusal| with_refusal(proposal.clone(), &refusal))?;
@@ -264,10 +263,14 @@ fn retire(pod: &Pod, plan: &str, note: &str) -> Result<(), Failure> {
     stop_process()
 }
 
-fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, file: Option<&Spec>, approved: &[String]) -> Failure {
+fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, group: &Group, approved: &[String]) -> Failure {
     let id = plan.id();
     let mut lines = vec!["if you can, bring back the missing pods or volumes".to_owned()];
     lines.extend(pods.iter().map(|(name, volume)| format!("  {name}: {}", describe(volume.as_ref()))));
+    if layout::behind_archive_file(&group.directory).exists() {
+        lines.push(format!("{} cannot lead, because it lacks writes that its archive has", group.name));
+    }
+    let file = group.file.as_ref();
     let has_archive = file.is_some_and(|file| file.common.backup.to.is_some());
     let archive = if has_archive { ", or from the continuous backup if that is newer" } else { "" };
     lines.push(format!("a recovery continues from {}{archive}; all later writes are lost", plan.pod));
