@@ -126,3 +126,23 @@ pub fn restrict_keys(directory: &Path) -> std::io::Result<()> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use raftctl_raft::{Config, Index};
+    use raftctl_transport::identity::Handover;
+
+    use super::*;
+
+    #[test]
+    fn a_node_publishes_only_the_deployment_of_its_last_start() {
+        let directory = tempfile::tempdir().unwrap();
+        let identity = layout::identity_dir(directory.path());
+        fs::create_dir(&identity).unwrap();
+        for deployment in [None, Some("prod/db"), Some("moved/db"), None] {
+            record_deployment(directory.path(), deployment).unwrap();
+            let handover = Handover::of_node(&identity, ClusterId(1), Index(0), &Config::default()).unwrap();
+            assert_eq!(handover.deployment.as_deref(), deployment);
+        }
+    }
+}

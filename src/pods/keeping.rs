@@ -2,7 +2,7 @@
 
 use raftctl_cluster::replacing::evidence::Caller;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::problems::OTHER_ARCHIVE;
+use raftctl_kv::api::ProblemKind;
 use raftctl_recovery::archives::{describe_folder, folders_in};
 use raftctl_recovery::keeping::Keeping;
 use raftctl_recovery::of_pod::describe_options;
@@ -31,7 +31,7 @@ impl ArchiveWatch {
         }
         let facts = session.request(async |admin| admin.client().facts()).remove(&own).unwrap_or_default();
         drop(session);
-        let report = facts.problems.iter().find(|problem| problem.code == OTHER_ARCHIVE);
+        let report = facts.problems.iter().find(|problem| problem.kind() == ProblemKind::OtherArchive);
         let caller = pod.group.caller()?;
         let present = Some((caller.clone(), report.map(|problem| problem.message.clone())));
         // A word that was left in git needs no look at the store, but a new one does not wait for the node's next look.

@@ -72,7 +72,7 @@ pub enum Event<'a> {
     Admin(raftctl_admin::Event),
     /// A duty has failed, and is tried again. Reported once, until the failure changes.
     DutyFailed(&'a Failure),
-    /// Commands in the container cannot learn why the node waits.
+    /// A note in the state directory is missing, such as the one that tells commands why the node waits.
     NoteNotWritten(&'a Failure),
     DataSetAside {
         node: &'a str,

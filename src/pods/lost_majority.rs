@@ -4,7 +4,7 @@
 //! node stops for good, unless the decision refuses. Its container restarts, sets the data aside, decides again, and
 //! creates the new cluster in `forming`. An interrupted recovery therefore continues at the next start.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,7 @@ use raftctl_diagnostic::{Code, Failure, with_sources};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::stored_state;
 use raftctl_inspect::survivor::recoverable;
-use raftctl_recovery::of_pod::{Allowed, Beginning, Request};
+use raftctl_recovery::of_pod::{Beginning, Request};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{Origin, Succession};
 
@@ -46,7 +46,7 @@ type Attempts = Backoff<(Vec<String>, Caller)>;
 pub(crate) struct MajorityWatch {
     leaderless_since: Option<Instant>,
     has_proposed: bool,
-    allowed: Option<Allowed>,
+    was_allowed: bool,
     attempts: Attempts,
 }
 
@@ -81,7 +81,7 @@ impl MajorityWatch {
             Ok(plan) if !approved.contains(&plan.id()) => {
                 let proposal = proposal(&plan, &pods, set, &pod.group, &approved);
                 // The wait for life must not delay the proposal, and can pass while the operator reads that.
-                if std::mem::replace(&mut self.has_proposed, true) && is_own(&plan) && self.allowed.is_none() {
+                if std::mem::replace(&mut self.has_proposed, true) && is_own(&plan) && !self.was_allowed {
                     self.decide(pod, &plan, &approved).map_err(|refusal| with_refusal(proposal.clone(), &refusal))?;
                 }
                 Err(proposal)
@@ -105,11 +105,22 @@ impl MajorityWatch {
     /// Asks the decision while the node of this pod is still a member.
     fn decide(&mut self, pod: &Pod, plan: &Plan, approved: &[String]) -> Result<(), Failure> {
         let decided = self.attempts.attempt((approved.to_vec(), pod.group.caller()?), |_| {
-            request(pod, &pod.group.directory, plan)?.decide(&*pod.process.frontend(), self.allowed.take())
+            request(pod, &pod.group.directory, plan)?.decide(&*pod.process.frontend())
         });
-        self.allowed = Some(decided.map_err(|refusal| with_newer_settings(&pod.group, refusal))?);
+        self.was_allowed = decided.is_ok();
+        let allowed = decided.map_err(|refusal| with_newer_settings(&pod.group, refusal))?;
+        if let Some(path) = quiet_folders_file(pod)
+            && let Err(error) = std::fs::write(&path, allowed.quiet_folders())
+        {
+            pod.report(Event::NoteNotWritten(&unusable(&path, &error)));
+        }
         Ok(())
     }
+}
+
+/// It outlives the restart of the container. Without it, the next decision only waits for life again.
+fn quiet_folders_file(pod: &Pod) -> Option<PathBuf> {
+    pod.home.as_ref().ok().map(|home| home.join(".quiet-archives"))
 }
 
 /// The log shows no advice for the failure of a duty, so that becomes a part of the cause.
@@ -130,6 +141,7 @@ fn request<'a>(pod: &'a Pod, directory: &'a Path, plan: &'a Plan) -> Result<Requ
         has_silent_pods: plan.has_silent_pods,
         peers: &plan.peers,
         handovers: handovers(group)?,
+        quiet_folders: quiet_folders_file(pod).and_then(|path| std::fs::read_to_string(path).ok()).unwrap_or_default(),
     })
 }
 
@@ -160,7 +172,7 @@ pub(crate) fn recover_if_chosen(pod: &Pod, source: &dyn DataSource, attempts: &m
         let Some(plan) = present_plan()? else { return Ok(false) };
         let frontend = &*pod.process.frontend();
         let request = request(pod, &aside, &plan)?;
-        let allowed = request.decide(frontend, None)?;
+        let allowed = request.decide(frontend)?;
         attempt.has_downloaded = true;
         let beginning = request.read(frontend, allowed)?;
         IS_RECOVERING.store(true, Ordering::SeqCst);

@@ -33,12 +33,21 @@ pub struct Request<'a> {
     pub peers: &'a [PeerLog],
     /// What the peers know about the clients. The survivor may be a learner, which has no CA key.
     pub handovers: Vec<Handover>,
+    /// `Allowed::quiet_folders` of an earlier decision, or nothing.
+    pub quiet_folders: String,
 }
 
 /// A decision that allows the recovery.
 pub struct Allowed {
     replacer: Replacer,
     consequences: Consequences,
+}
+
+impl Allowed {
+    /// The result of the wait for life. It has no secret, and may be stored.
+    pub fn quiet_folders(&self) -> String {
+        self.replacer.quiet_folders()
+    }
 }
 
 pub struct Beginning {
@@ -49,8 +58,8 @@ pub struct Beginning {
 }
 
 impl Request<'_> {
-    /// Changes nothing, and the node may still run. The time since an `earlier` decision counts as a wait for life.
-    pub fn decide(&self, frontend: &dyn Frontend, earlier: Option<Allowed>) -> Result<Allowed, Failure> {
+    /// Changes nothing, and the node may still run.
+    pub fn decide(&self, frontend: &dyn Frontend) -> Result<Allowed, Failure> {
         let log = node_log::of_pod(self.directory)?;
         let remains = Remains {
             witnesses: read_witnesses(frontend, &log),
@@ -65,10 +74,8 @@ impl Request<'_> {
         };
         let consequences = recovery.consequences();
         let start = Start::Recovery { cluster: self.cluster.to_owned(), prefers: Some(Preference::Archive) };
-        let mut replacer = match earlier {
-            Some(earlier) => earlier.replacer,
-            None => Replacer::new(self.cluster, start, self.archive.clone()),
-        };
+        let mut replacer = Replacer::new(self.cluster, start, self.archive.clone());
+        replacer.recall_quiet_folders(&self.quiet_folders);
         replacer.intent.caller = self.caller.clone();
         replacer.delivered = Some(layout::identity_dir(self.directory));
         let of_peers = self.handovers.iter().cloned().map(Found::Present);
@@ -151,6 +158,7 @@ mod tests {
             directory: &nodes[0],
             cluster: "db",
             peers: &[],
+            quiet_folders: String::new(),
             caller: Caller::Pod { deployment: None, approvals: Vec::new() },
             archive: BackupConfig::default(),
             program: None,
@@ -163,7 +171,7 @@ mod tests {
     fn a_peer_with_the_ca_key_lets_any_survivor_begin_a_successor() {
         let makes_successor = |request: &Request<'_>| {
             let frontend = TestFrontend::default();
-            let allowed = request.decide(&frontend, None).unwrap();
+            let allowed = request.decide(&frontend).unwrap();
             request.read(&frontend, allowed).unwrap().verdict.takeover.is_successor()
         };
         with_survivor_without_key(|request| {

@@ -29,6 +29,8 @@ pub(super) struct WatchedStore {
     read: Option<(Vec<FolderFacts>, Instant)>,
     /// Why the last read has failed.
     failure: Option<Failure>,
+    /// What `Replacer::quiet_folders` has returned in an earlier process.
+    quiet: Vec<String>,
 }
 
 #[derive(Clone)]
@@ -76,6 +78,9 @@ impl WatchedStore {
         let (folders, since) = self.read.as_ref()?;
         // A leader would have taken back the purge.
         let folder = folders.iter().find(|folder| folder.id == id && !folder.is_deleted)?;
+        if self.quiet.contains(&extent(folder)) {
+            return None;
+        }
         let is_beginning = folder.until_ms == 0 && folder.problem.is_none();
         let is_recent = wall_ms().saturating_sub(folder.until_ms) < ENDED_AFTER_MS;
         (is_beginning || is_recent).then(|| *since + Duration::from_millis(folder.interval_ms + DELAY_MAX_MS))
@@ -124,7 +129,27 @@ impl Voters {
     }
 }
 
+/// A text that changes with each write of a leader to this folder.
+fn extent(folder: &FolderFacts) -> String {
+    format!("{} {} {} {}", folder.id, folder.has_data, folder.last, folder.until_ms)
+}
+
 impl Replacer {
+    /// The folders that have not grown during a whole wait for life, one on each line.
+    pub(crate) fn quiet_folders(&self) -> String {
+        let gathered = self.gathered.borrow();
+        // A sign of life ends the wait for all folders.
+        let has_waited = gathered.life.values().all(Option::is_none);
+        let folders = gathered.own_store.read.iter().flat_map(|(folders, _)| folders);
+        let quiet = folders.filter(|one| has_waited && one.problem.is_none() && gathered.life.contains_key(&one.id));
+        quiet.map(extent).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Saves a second wait for those of `quiet_folders` that are still unchanged.
+    pub(crate) fn recall_quiet_folders(&mut self, lines: &str) {
+        self.gathered.get_mut().own_store.quiet = lines.lines().map(str::to_owned).collect();
+    }
+
     /// Notes for each of these clusters whether it runs.
     pub(super) fn look_for_life(&self, ids: &[ClusterId], old: &OldNodes, lister: Lister<'_>) -> Result<(), Failure> {
         for id in ids {
