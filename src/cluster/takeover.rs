@@ -178,9 +178,19 @@ impl Takeover {
         Ok(Founding { authority, origin, revoked, declarations: handover.declarations, known: handover.known })
     }
 
-    fn merged(&self, of_data: &Handover) -> Handover {
+    pub(crate) fn merged(&self, of_data: &Handover) -> Handover {
         let mut handover = self.handover.clone().unwrap_or_else(|| of_data.clone());
-        handover.merge(of_data);
+        if of_data.cluster_id == handover.cluster_id {
+            // The log of an archive may have the end of a CA rotation before its object `access` has.
+            if of_data.config_index > handover.config_index && handover.has_retired_authority(of_data) {
+                handover.spare = None;
+                handover.authorities.clear();
+            }
+            handover.merge(of_data);
+        } else {
+            // The indexes of two clusters do not show which state is newer.
+            handover.add_revocations(of_data);
+        }
         let revoked = &handover.revoked;
         handover.known.retain(|client| revoked.get(&client.name).is_none_or(|until_s| client.issued_s > *until_s));
         handover
@@ -190,7 +200,8 @@ impl Takeover {
     pub fn describe(&self, name: &str, of_data: Option<&Handover>) -> String {
         let handover = of_data.or(self.handover()).map(|of_data| self.merged(of_data));
         let clients = handover.as_ref().map(list_of_clients).unwrap_or_default();
-        let Some(reason) = self.copy else {
+        let lacks_spare = handover.as_ref().is_some_and(|handover| handover.spare.is_none());
+        let Some(reason) = self.copy.or(lacks_spare.then_some(CopyReason::NoSpareCa)) else {
             let handover = handover.expect("a successor has a handover");
             let hash = handover.authorities.first().and_then(|der| authority_hash(der).ok()).unwrap_or_default();
             let left: BTreeSet<&str> =

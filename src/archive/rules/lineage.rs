@@ -119,6 +119,8 @@ impl FolderFacts {
 struct Relative<'a> {
     folder: &'a FolderFacts,
     succession: Succession,
+    /// Whether it was purged, or replaced by a cluster that was.
+    is_purged: bool,
 }
 
 impl Relative<'_> {
@@ -130,14 +132,9 @@ impl Relative<'_> {
         self.succession.marks.iter().map(|mark| mark.cluster.as_str()).chain([own]).chain(guessed)
     }
 
-    /// Whether this is a copy that runs under the name of its original.
-    fn is_drill(&self) -> bool {
-        self.names().any(|name| Some(name) == self.succession.copy_of.as_deref())
-    }
-
     fn marks(&self, old: &FolderFacts) -> bool {
         // A purged trial must not take with it a cluster that has run since, or that of another deployment.
-        let is_withdrawn = self.folder.is_deleted
+        let is_withdrawn = self.is_purged
             && !old.is_deleted
             && (!self.succession.covers(old.id, old.end())
                 || old.deployment().is_some_and(|other| Some(other) != self.folder.deployment()));
@@ -146,7 +143,11 @@ impl Relative<'_> {
 
     fn descends_from(&self, old: ClusterId) -> bool {
         let has_its_data = self.folder.origin.as_ref().is_some_and(|origin| origin.source == old);
-        self.folder.succeeds(old) || has_its_data && self.succession.marks.iter().any(|mark| mark.cluster_id == old)
+        self.folder.succeeds(old) || has_its_data && self.has_mark_for(old)
+    }
+
+    fn has_mark_for(&self, old: ClusterId) -> bool {
+        self.succession.marks.iter().any(|mark| mark.cluster_id == old)
     }
 }
 
@@ -154,7 +155,11 @@ fn relatives(folders: &[FolderFacts]) -> Vec<Relative<'_>> {
     let with_data: Vec<&FolderFacts> = folders.iter().filter(|folder| folder.has_data).collect();
     let succession =
         |folder: &FolderFacts| folder.recorded().cloned().unwrap_or_else(|| inferred::succession(folder, &with_data));
-    folders.iter().map(|folder| Relative { folder, succession: succession(folder) }).collect()
+    let relative = |folder| Relative { folder, succession: succession(folder), is_purged: folder.is_deleted };
+    let mut all: Vec<Relative<'_>> = folders.iter().map(relative).collect();
+    let purged: Vec<Relative<'_>> = all.iter().filter(|one| one.is_purged).cloned().collect();
+    all.iter_mut().for_each(|old| old.is_purged |= purged.iter().any(|new| new.marks(old.folder)));
+    all
 }
 
 /// The folders with data that no other one of these replaces.
@@ -174,6 +179,8 @@ fn without_purged(mut folders: Vec<&FolderFacts>) -> Vec<&FolderFacts> {
 /// The folders that compete for a name.
 #[derive(Clone, Debug)]
 pub struct Family<'a> {
+    /// A recovery by hand adds a name.
+    names: BTreeSet<String>,
     members: Vec<Relative<'a>>,
     /// Copies under that name which have replaced nothing.
     drills: Vec<Relative<'a>>,
@@ -181,15 +188,17 @@ pub struct Family<'a> {
 
 impl<'a> Family<'a> {
     pub fn of(folders: &'a [FolderFacts], names: &[&str]) -> Family<'a> {
-        let mut names: BTreeSet<String> = names.iter().map(ToString::to_string).collect();
+        let names = names.iter().map(ToString::to_string).collect();
+        let mut family = Family { names, members: Vec::new(), drills: Vec::new() };
         let mut others = relatives(folders);
-        let mut family = Family { members: Vec::new(), drills: Vec::new() };
-        while let Some(at) = others.iter().position(|other| other.names().any(|name| names.contains(name))) {
+        // Only all names of the originals show which copies are drills.
+        others.sort_by_key(|other| other.succession.copy_of.is_some());
+        while let Some(at) = others.iter().position(|other| other.names().any(|name| family.has_name(name))) {
             let found = others.remove(at);
-            if found.is_drill() {
+            if family.is_drill(&found.succession) {
                 family.drills.push(found);
             } else {
-                names.extend(found.names().map(str::to_owned));
+                family.names.extend(found.names().map(str::to_owned));
                 family.members.push(found);
             }
         }
@@ -199,6 +208,15 @@ impl<'a> Family<'a> {
         }
         family.members.sort_by_key(|member| member.folder.until_ms);
         family
+    }
+
+    fn has_name(&self, name: &str) -> bool {
+        self.names.contains(name)
+    }
+
+    /// Whether the cluster with this record is a copy that has left a cluster of this family in place.
+    pub fn is_drill(&self, succession: &Succession) -> bool {
+        succession.copy_of.as_ref().is_some_and(|original| self.has_name(original))
     }
 
     /// All but the drills, also those without data. The newest comes last.
@@ -233,7 +251,9 @@ impl<'a> Family<'a> {
     /// The word with which an operator lets `deployment` continue the cluster `chosen`. It names the last change of each
     /// candidate, so it expires with the next one. A cluster that `is_kept` may go on changing.
     pub fn approval(&self, chosen: ClusterId, is_kept: bool, deployment: Option<&str>) -> String {
-        let shown = self.choice().folders().into_iter().filter(|folder| !(is_kept && folder.id == chosen));
+        // A recovery gives up an unreadable folder, so an old word must not cover its later changes.
+        let may_change = |folder: &FolderFacts| is_kept && folder.id == chosen && folder.problem.is_none();
+        let shown = self.choice().folders().into_iter().filter(|folder| !may_change(folder));
         let positions: BTreeSet<String> =
             shown.map(|folder| format!(" {}:{}", folder.id, folder.change.index)).collect();
         let text = format!("{chosen} {is_kept} {}{}", deployment.unwrap_or_default(), String::from_iter(positions));
@@ -293,8 +313,7 @@ pub fn keep(folders: &[FolderFacts], name: &str, own: &Handover, now_ms: u64) ->
     let mut kept = own.clone();
     let mut succession = kept.succession.or_else(|| succession_of(folders, own.cluster_id)).unwrap_or_default();
     family.mark(&mut succession, now_ms, |folder| folder.id != own.cluster_id);
-    let marks = &succession.marks;
-    succession.copy_of.take_if(|original| marks.iter().any(|mark| mark.cluster == *original));
+    succession.copy_of.take_if(|original| family.has_name(original));
     kept.succession = Some(succession);
     family.folders().flat_map(|folder| &folder.access).for_each(|other| kept.add_revocations(other));
     kept
@@ -315,14 +334,31 @@ pub fn at_time<'a>(folders: &'a [FolderFacts], newest: &'a FolderFacts, wall_ms:
 /// The newest cluster in the line of this one. Its CAs and its clients count, also for a restore of an earlier state.
 pub fn newest_of_line(folders: &[FolderFacts], id: ClusterId) -> ClusterId {
     let (mut line, mut others): (Vec<_>, Vec<_>) = relatives(folders).into_iter().partition(|one| one.folder.id == id);
+    // A copy after a theft may have older data than the cluster that it replaces. An empty cluster begins another line.
+    let sharing = sharing_data(folders, id);
     let is_next = |next: &Relative<'_>, line: &[Relative<'_>]| {
-        next.descends_from(id) || line.iter().any(|member| next.descends_from(member.folder.id))
+        let has_replaced = |old: ClusterId| next.folder.succeeds(old) || next.has_mark_for(old);
+        sharing.contains(&next.folder.id) && (has_replaced(id) || line.iter().any(|old| has_replaced(old.folder.id)))
     };
     while let Some(at) = others.iter().position(|next| is_next(next, &line)) {
         line.push(others.remove(at));
     }
     let newest = ends(&line).into_iter().max_by_key(|end| (end.id == id, !end.is_deleted, end.began_ms()));
     newest.map_or(id, |folder| folder.id)
+}
+
+/// This cluster, and all that restores and recoveries connect with it.
+fn sharing_data(folders: &[FolderFacts], id: ClusterId) -> BTreeSet<ClusterId> {
+    let group = |folder: &FolderFacts| {
+        let origin = folder.origin.as_ref()?;
+        Some(origin.predecessors.iter().map(|old| old.cluster_id).chain([origin.source, folder.id]).collect())
+    };
+    let mut groups: Vec<BTreeSet<ClusterId>> = folders.iter().filter_map(group).collect();
+    let mut found = BTreeSet::from([id]);
+    while let Some(at) = groups.iter().position(|group| !group.is_disjoint(&found)) {
+        found.extend(groups.remove(at));
+    }
+    found
 }
 
 /// The folders of the clusters whose data or clients this one has, directly or not. The oldest comes first.

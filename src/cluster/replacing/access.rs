@@ -24,18 +24,14 @@ impl Situation<'_> {
     pub(super) fn inherit(&self, source: Source, family: &Family<'_>) -> Option<Handover> {
         let line = self.restored().map_or(source.cluster_id(), |restored| Some(self.newest_after(restored.line)))?;
         let mut states: Vec<Handover> = self.handovers_of(line).cloned().collect();
-        // A survivor that is behind the archive may have a later configuration that was never committed.
-        if let Some(archived) = self.folder(line).and_then(|folder| folder.access.as_ref())
-            && matches!(source, Source::Archive(_))
-        {
-            states.iter_mut().filter(|state| *state != archived).for_each(|state| state.config_index = 0);
+        let archived = self.folder(line).and_then(|folder| folder.access.as_ref());
+        for state in states.iter_mut().filter(|state| Some(&**state) != archived) {
+            state.config_index = self.reliable_index(source, state);
         }
-        let newest = states.iter().max_by_key(|state| state.config_index)?;
-        let can_succeed = |state: &Handover| has_spare(state) && !state.has_retired_authority(newest);
-        let mut handover = states.iter().max_by_key(|state| (can_succeed(state), state.config_index))?.clone();
-        if !can_succeed(&handover) {
-            handover.spare = None;
-        }
+        states.sort_by_key(|state| state.config_index);
+        let newest = states.last()?;
+        let with_spare = states.iter().rfind(|state| has_spare(state) && !state.has_retired_authority(newest));
+        let mut handover = with_spare.cloned().unwrap_or_else(|| without_spare(newest.clone()));
         states.iter().for_each(|state| handover.merge(state));
         let is_related = |other: &&Handover| {
             source.cluster_id() == Some(other.cluster_id)
@@ -45,6 +41,19 @@ impl Situation<'_> {
         let related = family.folders().flat_map(|folder| &folder.access).chain(self.of_nodes().filter(is_related));
         related.for_each(|other| handover.add_revocations(other));
         Some(handover)
+    }
+
+    /// How far the configuration of a node counts. That of a cut-off leader has a high index, but was never committed.
+    fn reliable_index(&self, source: Source, state: &Handover) -> u64 {
+        let archived = self.folder(state.cluster_id);
+        if matches!(source, Source::Archive(_)) {
+            return 0;
+        }
+        let logs = self.evidence.nodes.remains.logs_of(state.cluster_id);
+        let newest_term = logs.clone().map(|log| log.last().term.0).chain(archived.and_then(|one| one.last_term)).max();
+        let outdated =
+            logs.filter(|log| Some(log.last().term.0) < newest_term && state.config_index <= log.last().index.0);
+        outdated.map(|log| log.outline.commit).fold(state.config_index, u64::min)
     }
 
     /// The newest cluster in the line of this one. Without an archive, only the nodes of a later cluster know of it.
@@ -66,12 +75,17 @@ impl Situation<'_> {
             (self.has_other_name(), CopyReason::OtherName),
             (self.restored().is_some_and(|restored| restored.medium == Medium::File), CopyReason::BackupFile),
             (intent.has_external_ca, CopyReason::ExternalCa),
-            (!handover.is_some_and(has_spare), CopyReason::NoSpareCa),
+            (handover.is_none_or(|handover| handover.spare.is_none()), CopyReason::NoSpareCa),
         ];
         // An old binary changes what the operator can do next, so it is named in any case.
         let old_binary = (self.evidence.nodes.has_old_binary, CopyReason::OldBinary);
         [old_binary].into_iter().chain(reasons).find(|(applies, _)| *applies).map(|(_, reason)| reason)
     }
+}
+
+fn without_spare(mut handover: Handover) -> Handover {
+    handover.spare = None;
+    handover
 }
 
 fn has_spare(handover: &Handover) -> bool {

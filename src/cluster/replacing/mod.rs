@@ -7,6 +7,8 @@ mod access;
 pub mod danger;
 pub mod evidence;
 mod source;
+#[cfg(test)]
+mod tests;
 
 use raftctl_archive::rules::lineage::{self, Family, FolderFacts};
 use raftctl_raft::quorum::majority;
@@ -61,19 +63,25 @@ struct Situation<'a> {
 pub fn decide(evidence: Evidence<'_>) -> Decision {
     let folders = folders_of(evidence.stores);
     let situation = Situation { evidence, folders: &folders };
-    let originals = Family::of(&folders, &[situation.old_name()]);
+    let originals = situation.family(situation.old_name());
     let (mut source, mut objection) = situation.choose(&originals);
-    let is_copy = situation.copy_reason(situation.inherit(source, &originals).as_ref()).is_some();
-    let claim = situation.claim(source, is_copy, &originals);
+    let mut handover = situation.inherit(source, &originals);
+    let mut copy = situation.copy_reason(handover.as_ref());
+    let claim = situation.claim(source, copy.is_some(), &originals);
     // A copy with another name competes only with the earlier clusters of its own name.
-    let rivals_name = if situation.has_other_name() { &evidence.intent.name } else { situation.old_name() };
-    let rivals = Family::of(&folders, &[&evidence.intent.name, rivals_name]);
+    let name = &evidence.intent.name;
+    let rivals = if situation.has_other_name() { Family::of(&folders, &[name]) } else { situation.family(name) };
     let mut dangers = situation.dangers_of_life(claim, source, &rivals);
     let runs_beside = dangers.iter().any(|danger| matches!(danger, Danger::RunsBeside(_)));
     let replaces = claim != Claim::Never && !(claim == Claim::IfEnded && runs_beside);
-    if let Some(survivor) = situation.survivor().filter(|_| !replaces && objection.is_some()) {
+    if let Some(survivor) = situation.survivor()
+        && !replaces
+        && (objection.is_some() || source.cluster_id() != Some(survivor.cluster_id))
+    {
         // A drill takes nothing from the archive of its original.
         source = Source::Survivor(survivor.cluster_id);
+        handover = situation.inherit(source, &originals);
+        copy = copy.or(situation.copy_reason(handover.as_ref()));
         objection = None;
     }
     dangers.extend(objection);
@@ -83,8 +91,7 @@ pub fn decide(evidence: Evidence<'_>) -> Decision {
     if replaces {
         dangers.extend(situation.losses(source, &rivals, is_approved));
     }
-    let handover = situation.inherit(source, &originals);
-    let copy = situation.copy_reason(handover.as_ref());
+
     let is_rotating = handover.as_ref().is_some_and(|handover| handover.authorities.len() > 1);
     dangers.extend((copy.is_none() && is_rotating).then_some(Danger::RotationOpen));
     let succession = situation.succession(source, replaces.then_some(&rivals), is_approved);
@@ -143,6 +150,14 @@ impl<'a> Situation<'a> {
         }
     }
 
+    /// The folders with this name, or with one that the old cluster has had. It may have no folder that shows those.
+    fn family(&self, name: &str) -> Family<'a> {
+        let old = self.restored().map(|restored| restored.line).or_else(|| Some(self.survivor()?.cluster_id));
+        let marks = old.map(|id| self.succession_of(id).marks).unwrap_or_default();
+        let names: Vec<&str> = marks.iter().map(|mark| mark.cluster.as_str()).chain([name, self.old_name()]).collect();
+        Family::of(self.folders, &names)
+    }
+
     /// Whether a restore has a name that no cluster in the line of its data has had.
     fn has_other_name(&self) -> bool {
         let name = &self.evidence.intent.name;
@@ -154,7 +169,7 @@ impl<'a> Situation<'a> {
 
     fn claim(&self, source: Source, is_copy: bool, originals: &Family<'_>) -> Claim {
         let Evidence { intent, nodes, .. } = self.evidence;
-        let is_drill = |id| self.succession_of(id).copy_of.as_deref() == Some(self.old_name());
+        let is_drill = |id| originals.is_drill(&self.succession_of(id));
         let is_original = |id: ClusterId| {
             !is_drill(id) && (source.cluster_id() == Some(id) || originals.folders().any(|folder| folder.id == id))
         };
@@ -282,7 +297,16 @@ impl<'a> Situation<'a> {
                 self.own_mark(source).into_iter().for_each(|mark| succession.add(mark));
                 // Who restores a drill in place of its original has chosen it.
                 let is_chosen = self.survivor().is_none() || self.folder(id).is_some();
-                succession.copy_of.take_if(|original| is_chosen && original == self.old_name());
+                if is_chosen && replaced.is_some_and(|family| family.is_drill(&succession)) {
+                    succession.copy_of = None;
+                }
+            }
+            // A drill must not compete for the name that it runs under, whichever name its data had.
+            Some(_) if replaced.is_none() && self.survivor().is_none() => {
+                succession.copy_of = Some(intent.name.clone())
+            }
+            Some(id) if replaced.is_none() && intent.name != self.old_name() => {
+                succession.copy_of = self.succession_of(id).copy_of.or_else(|| Some(self.old_name().to_owned()));
             }
             Some(_) => succession.copy_of = Some(self.old_name().to_owned()),
             None => {}

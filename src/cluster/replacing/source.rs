@@ -54,7 +54,7 @@ impl<'a> Situation<'a> {
         let own_archive = newer.iter().find(|folder| folder.id == survivor.cluster_id);
         let extension = own_archive.filter(|folder| !self.has_more_than(survivor, folder));
         let only = match (&newer[..], family.choice()) {
-            (&[only], _) | (_, Choice::One(only)) => Some(only),
+            (&[only], _) | (_, Choice::One(only)) if only.problem.is_none() => Some(only),
             _ => None,
         };
         let chosen = match (&self.evidence.intent.caller, approved) {
@@ -96,7 +96,7 @@ impl<'a> Situation<'a> {
         let lacks_own = |folder: &&FolderFacts| match (source, self.survivor(), self.restored()) {
             (Source::Survivor(_), Some(log), _) => folder.is_split || !has_entry(&log.outline, folder.change),
             (Source::Restored(_), ..) => self.own_mark(source).is_none_or(|mark| !mark.covers(id, folder.change)),
-            _ => false,
+            _ => folder.problem.is_some(),
         };
         let own = self.folder(id).filter(|folder| folder.has_data).filter(lacks_own);
         let succession = self.succession_of(id);

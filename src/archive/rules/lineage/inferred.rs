@@ -42,11 +42,16 @@ fn has_gone_on(earlier: &FolderFacts, all: &[&FolderFacts]) -> bool {
     // Somebody has chosen between the two if a later restore began after the old cluster had ended.
     let mut chain = with_continuations(&without_marks, vec![earlier]).into_iter();
     let is_settled = chain.any(|one| one.id != earlier.id && one.began_ms() >= earlier.until_ms);
-    !is_settled && has_forked(earlier, all)
+    let is_purged_trial =
+        |one: &&FolderFacts| one.is_deleted && one.continues(earlier) && one.began_ms() < earlier.until_ms;
+    !is_settled && (has_forked(earlier, all) || !earlier.is_deleted && without_marks.iter().any(is_purged_trial))
 }
 
 pub(super) fn has_forked(earlier: &FolderFacts, all: &[&FolderFacts]) -> bool {
-    all.iter().any(|later| later.recorded().is_none() && later.continues(earlier) && later.has_forked_from(earlier))
+    let later = || all.iter().filter(|later| later.recorded().is_none() && later.continues(earlier));
+    // Without the folder of the cluster that began with its data, only the time shows a fork.
+    let is_comparable = later().flat_map(|later| &later.origin).any(|origin| origin.source == earlier.id);
+    later().any(|later| later.has_forked_from(earlier) || !is_comparable && earlier.until_ms > later.began_ms())
 }
 
 impl FolderFacts {
@@ -98,8 +103,12 @@ impl FolderFacts {
             // This cluster has gone back to the data of an older one, so only the time shows a fork.
             return origin.predecessors.last().is_some_and(|replaced| replaced.cluster_id == earlier.id);
         }
-        // Old nodes that return for a moment only add the entry of an election.
-        earlier.change.index > origin.last && (origin.digest.is_none() || earlier.digest != origin.digest)
+        // Old nodes that return for a moment only add the entry of an election. A change with a term was read, so it is more.
+        let is_later = earlier.change.index > origin.last;
+        match origin.digest.zip(earlier.digest) {
+            Some((began, now)) => began != now || is_later && earlier.change.term.is_some(),
+            None => is_later,
+        }
     }
 }
 
@@ -148,6 +157,25 @@ mod tests {
             Choice::None => Vec::new(),
             Choice::One(folder) => vec![folder.id.0],
             Choice::Several(folders) => folders.iter().map(|folder| folder.id.0).collect(),
+        }
+    }
+
+    #[test]
+    fn a_restore_asks_if_a_copy_may_have_become_the_real_cluster() {
+        for (is_requested, source_writes, outlived_ms, asks) in [
+            (true, false, 5, false),
+            (true, false, 90_000, true),
+            (false, false, 90_000, true),
+            (true, true, 90_000, false),
+            (true, true, 7_200_000, true),
+        ] {
+            let mut source = FolderFacts { until_ms: DAY_MS + 10, ..original(1, 1) };
+            if source_writes {
+                source = FolderFacts { last: 11, change: Position::new(11, None, None), digest: Some(8), ..source };
+            }
+            let mut copy = FolderFacts { until_ms: source.until_ms + outlived_ms, ..restored(2, 1, &[], 1..2) };
+            copy.origin.as_mut().unwrap().is_requested_copy = is_requested;
+            assert_eq!(candidates(&[source, copy]), if asks { vec![2, 1] } else { vec![1] });
         }
     }
 

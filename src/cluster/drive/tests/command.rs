@@ -386,7 +386,7 @@ impl<'a> Command<'a> {
         self.run.expect(source.is_copy || !self.seen.borrow().logs.iter().any(is_newer), Rule::Deletion);
         let has_archive = matches!(&self.typed.goal, Goal::Recovered(file) if file.spec.common.backup.to.is_some());
         // With faults, the old cluster may go on after the check.
-        let is_behind = has_archive && !self.has_faults && world.clusters[source.cluster].index > source.index;
+        let is_behind = has_archive && !self.has_faults && world.archived(source.cluster) > source.index;
         self.run.expect(!is_behind, Rule::Deletion);
         self.saved.replace(Some((source.clone(), world.clusters[source.cluster].settings.clone())));
         Ok(())
@@ -666,13 +666,15 @@ impl Backend for Command<'_> {
         }?)
     }
 
-    fn check(&self, check: &Check, _: &Round) -> Result<(), Failure> {
+    fn check(&self, check: &Check, round: &Round) -> Result<(), Failure> {
         if let Check::Store { routes, .. } = check
             && !routes.iter().all(|route| self.run.world.borrow().answers(route))
         {
             return Err(Error::Lost.into());
         }
-
+        if let Check::Replacement(check) = check {
+            self.check_replacement(*check, round)?;
+        }
         Ok(self.alive()?)
     }
 

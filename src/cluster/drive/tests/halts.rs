@@ -50,7 +50,7 @@ impl Facts<'_> {
                     || self.is_true_of_releases(refusal)
                     || self.is_true_of_survivors(refusal)
             }
-            // The model's own check has found that the archive is newer.
+            // `check_replacement` has made sure that the archive is newer.
             Halt::Hindered(failure) if failure.code == Code::NotRecovered => true,
             Halt::Hindered(_) => self.lacks_majority(),
             Halt::Failed { action, error } => self.explain_failure(action, error),

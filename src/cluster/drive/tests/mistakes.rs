@@ -6,7 +6,7 @@ use self::Mistake::*;
 use super::{Rule, Run, placement_of};
 use crate::drive::Driver;
 use crate::inventory::Placement;
-use crate::plan::action::{Action, Change, SiteAction};
+use crate::plan::action::{Action, Change, Check, SiteAction};
 use crate::plan::finding::{Question, Refusal};
 use crate::plan::observed::NoLeader;
 use crate::plan::pods::{PodGoal, Replicas};
@@ -20,6 +20,7 @@ pub(super) enum Mistake {
     HidesLostWrites,
     LeavesWitnessOpen,
     DeletesUnasked,
+    SkipsDecision,
     SkipsSettings,
     NeverRecordsFile,
     OmitsForecast,
@@ -95,6 +96,7 @@ fn alter(mistake: Mistake, driver: &Driver, observed: &Observed, mut plan: Plan)
         HidesLostWrites => plan.questions.retain(|question| !matches!(question, Question::GiveUp { .. })),
         LeavesWitnessOpen => plan.actions.retain(|action| !matches!(action, Action::CloseWitness { .. })),
         IgnoresOldCluster => plan.refusal = None,
+        SkipsDecision => plan.checks.retain(|check| !matches!(check, Check::Replacement(_))),
         RestartsAllAtOnce => {
             // It restarts all nodes at once for a new setting, as it may for `cluster restart`.
             for action in &mut plan.actions {
@@ -158,6 +160,7 @@ fn each_rule_finds_a_mistake_on_hosts() {
             (Rule::LostWrites, HidesLostWrites, 131),
             (Rule::Witness, LeavesWitnessOpen, 171),
             (Rule::Deletion, DeletesUnasked, 1),
+            (Rule::Deletion, SkipsDecision, 1),
             (Rule::Finishes, SkipsSettings, 1),
             (Rule::EmptyPlan, NeverRecordsFile, 1),
             (Rule::Preview, OmitsForecast, 1),

@@ -3,6 +3,7 @@
 //!
 //! `search` tries seeds, and `scenarios` keeps what it has found. `mistakes` shows that each rule can fail.
 
+mod archive;
 mod command;
 mod halts;
 mod local;

@@ -1,0 +1,131 @@
+//! Mistakes that are planted in the evidence or in the results, to show that the model needs each rule of the design.
+
+use raftctl_archive::rules::lineage::FolderFacts;
+use raftctl_transport::identity::{Position, Succession};
+
+use self::Mistake::*;
+use super::ledger::Rule;
+use super::operator::Attempt;
+use super::search::Run;
+use crate::replacing::evidence::{Found, Life, Start};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mistake {
+    CountsElections,
+    InfersWithoutMarks,
+    EmptyStartMarksNothing,
+    TakesNewestFolder,
+    DrillCompetes,
+    TheftMakesDrill,
+    PurgeWithdrawsAll,
+    NeverReports,
+    ApprovalNeverExpires,
+    KeepsWithoutRevocations,
+    IgnoresDeployment,
+    ReadsOnce,
+    AsksOnlyReachableNodes,
+    IgnoresWitness,
+    ComparesBareIndex,
+    LeavesRevocationsUnread,
+    TakesAccessOfLastSuccessor,
+    TrustsAnySpareCa,
+    ServesOldVolumes,
+    StopsBesideRival,
+    ExpiresUnmarked,
+    IgnoresOrigins,
+}
+
+/// In the order of the rules in `docs/internals/successors.md`. The comments name the mistakes that 0.4.0 has made.
+const MISTAKES: [(Mistake, Rule); 22] = [
+    (CountsElections, Rule::Ordinary),        // 0.4.0
+    (InfersWithoutMarks, Rule::Ordinary),     // 0.4.0
+    (EmptyStartMarksNothing, Rule::Ordinary), // 0.4.0
+    (TakesNewestFolder, Rule::Writes),
+    (DrillCompetes, Rule::Drill),
+    (TheftMakesDrill, Rule::Drill),
+    (PurgeWithdrawsAll, Rule::Writes),
+    (NeverReports, Rule::Report), // 0.4.0
+    (ApprovalNeverExpires, Rule::Report),
+    (KeepsWithoutRevocations, Rule::Revocations),
+    (IgnoresDeployment, Rule::Deployment),         // 0.4.0
+    (ReadsOnce, Rule::OneProduction),              // 0.4.0
+    (AsksOnlyReachableNodes, Rule::OneProduction), // 0.4.0
+    (IgnoresWitness, Rule::OneProduction),
+    (ComparesBareIndex, Rule::Writes),            // 0.4.0
+    (LeavesRevocationsUnread, Rule::Revocations), // 0.4.0
+    (TakesAccessOfLastSuccessor, Rule::Clients),  // 0.4.0
+    (TrustsAnySpareCa, Rule::RetiredCa),
+    (ServesOldVolumes, Rule::OldVolumes), // 0.4.0
+    (StopsBesideRival, Rule::Availability),
+    (ExpiresUnmarked, Rule::Deletion),
+    (IgnoresOrigins, Rule::Ordinary),
+];
+
+impl Mistake {
+    pub(super) fn misread_store(self, folders: &mut [FolderFacts]) {
+        for folder in folders {
+            match (self, &mut folder.access) {
+                (CountsElections, _) => folder.change = folder.end(),
+                (InfersWithoutMarks, Some(access)) => access.succession = None,
+                (IgnoresDeployment, Some(access)) => access.deployment = None,
+                (IgnoresOrigins, Some(access)) if access.succession.is_none() => folder.origin = None,
+                _ => {}
+            }
+        }
+    }
+
+    pub(super) fn misread_evidence(self, attempt: &mut Attempt) {
+        let Found::Present(folders) = &mut attempt.store else { return };
+        match (self, &mut attempt.intent.start) {
+            (TakesNewestFolder, Start::Automatic) => drop(folders.drain(..folders.len().saturating_sub(1))),
+            (PurgeWithdrawsAll, _) if folders.iter().any(|folder| folder.is_deleted) => {
+                folders.iter_mut().for_each(|folder| folder.is_deleted = true);
+            }
+            (AsksOnlyReachableNodes, _) => {
+                attempt.life.values_mut().for_each(|life| drop(life.take_if(|life| matches!(life, Life::Archive(_)))));
+            }
+            (IgnoresWitness, _) => attempt.nodes.remains.witnesses.clear(),
+            (ComparesBareIndex, Start::Recovery { .. }) => {
+                folders.iter_mut().for_each(|folder| folder.change = Position::new(folder.change.index, None, None));
+                attempt.nodes.remains.logs.iter_mut().for_each(|log| log.outline.commit = log.last().index.0);
+            }
+            (LeavesRevocationsUnread, Start::Recovery { .. }) => {
+                folders.iter_mut().flat_map(|folder| &mut folder.access).for_each(|access| access.revoked.clear());
+            }
+            (TakesAccessOfLastSuccessor, Start::Restore(restored)) => {
+                let succeeds = |folder: &&FolderFacts| {
+                    folder
+                        .origin
+                        .iter()
+                        .flat_map(|origin| &origin.predecessors)
+                        .any(|one| one.cluster_id == restored.line)
+                };
+                restored.line = folders.iter().rfind(succeeds).map_or(restored.line, |folder| folder.id);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn alter_marks(self, attempt: &Attempt, succession: &mut Option<Succession>) {
+        match (self, succession) {
+            (EmptyStartMarksNothing, succession) if attempt.source().is_none() => *succession = None,
+            (DrillCompetes, Some(succession)) => succession.copy_of = None,
+            (TheftMakesDrill, Some(succession)) if attempt.request.wants_copy => {
+                succession.marks.clear();
+                succession.copy_of = Some(attempt.intent.name.clone());
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Its seeds are fixed, because others may miss a rare mistake by chance.
+#[test]
+fn the_seeds_find_each_planted_mistake() {
+    let is_missed = |(mistake, rule): &(Mistake, Rule)| {
+        let seed = (0..3_000).find(|seed| Run::of_seed(*seed, Some(*mistake)).1 == Some(*rule));
+        println!("{mistake:?}: seed {seed:?}");
+        seed.is_none_or(|seed| Run::of_seed(seed, None).1.is_some())
+    };
+    assert_eq!(MISTAKES.into_iter().filter(is_missed).collect::<Vec<_>>(), []);
+}

@@ -1,0 +1,96 @@
+//! Stories that have broken a rule, or that few seeds tell. The ledger judges each step.
+
+use super::search::Run;
+use super::steps::Event::*;
+use super::steps::Goal::*;
+use super::steps::Node::*;
+use super::steps::Place::*;
+use super::steps::Step::*;
+use super::steps::{Link, Place, Request, Step, Version};
+use crate::replacing::evidence::Preference;
+
+const RESTORE: Request = Hosts.wants(RestoreStore);
+const DRILL: Request = Request { wants_copy: true, ..RESTORE };
+
+/// `verdict` is that for the `request` after the steps.
+#[track_caller]
+fn expect_of(version: Version, place: Place, steps: &[Step], request: Request, verdict: &str) {
+    let mut world = Run { place, version, steps: steps.to_vec() }.play();
+    let found = world.begin(request).map(|attempt| attempt.verdict());
+    world.step(Create(request));
+    assert!(world.broken.is_none() && found.as_deref() == Some(verdict), "{}", world.story.unwrap().join("\n"));
+}
+
+#[track_caller]
+fn expect(steps: &[Step], request: Request, verdict: &str) {
+    expect_of(Version::Current, request.place, steps, request, verdict);
+}
+
+#[test]
+fn an_empty_cluster_starts_after_the_purge_of_the_last_generation() {
+    expect(&[Insist(RESTORE), Insist(RESTORE), Create(DRILL), Purge(3), Purge(2)], Hosts.wants(New), "empty");
+}
+
+#[test]
+fn a_preview_that_was_restored_twice_and_purged_leaves_production() {
+    let preview = Insist(Preview.wants(Automatic));
+    expect(&[preview, preview, Purge(2)], Pods.wants(Automatic), "successor from backup 0");
+}
+
+#[test]
+fn a_drill_under_the_first_name_does_not_compete_with_a_renamed_cluster() {
+    let steps = [Isolate(0, Follower), Insist(ByHand.wants(Recover(0, None))), Create(DRILL), Lose(1)];
+    expect(&steps, RESTORE, "successor from backup 1");
+}
+
+#[test]
+fn a_renamed_cluster_without_a_folder_finds_the_archives_of_its_first_name() {
+    let recovery = Request { link: Link::Cut, ..ByHand.wants(Recover(0, None)) };
+    let steps = [Isolate(0, Follower), Insist(recovery), Isolate(1, Follower), Lose(1), Resume(0)];
+    expect(&steps, ByHand.wants(Recover(1, None)), "refused: StillRuns");
+}
+
+#[test]
+fn the_recovery_of_a_drill_never_succeeds_production() {
+    let request = Hosts.wants(Recover(1, Some(Preference::Archive)));
+    expect(&[Create(DRILL), Isolate(1, Follower), Lose(1)], request, "successor from the survivor");
+}
+
+#[test]
+fn an_old_approval_does_not_give_up_an_unreadable_archive() {
+    let steps = [Isolate(0, Follower), ApproveKeeping(0), Commit(0, Write), Lose(0), ToggleKey(0)];
+    expect(&steps, Pods.wants(Recover(0, None)), "refused: FolderUnreadable 0");
+}
+
+#[test]
+fn a_cut_off_leader_does_not_bring_back_a_removed_client() {
+    let steps = [Isolate(0, Leader(Revocation)), Commit(0, ClientRemoval), Isolate(0, Follower), Lose(0)];
+    expect(&steps, Hosts.wants(Recover(0, None)), "successor from the survivor");
+}
+
+#[test]
+fn an_outdated_spare_ca_does_not_undo_an_archived_rotation() {
+    let steps = [Connect(0, Link::OnlyLog), Commit(0, Rotation), Commit(0, Rotation), Lose(0)];
+    expect(&steps, RESTORE, "copy from backup 0");
+    // Only the download shows the rotation, so the spare CA is dropped after the decision.
+    expect(&steps, Hosts.wants(Automatic), "successor from backup 0");
+}
+
+#[test]
+fn a_stolen_ca_stays_out_if_the_copy_has_older_data() {
+    let theft = Request { wants_copy: true, deletes: Some(1), ..Hosts.wants(RestoreFolder(0, 0)) };
+    let steps = [Insist(RESTORE), Create(theft), Lose(2)];
+    expect(&steps, Hosts.wants(RestoreFolder(1, 0)), "successor from backup 1, GivesUpArchive 2");
+}
+
+#[test]
+fn a_cluster_can_be_kept_beside_a_successor_without_marks() {
+    let steps = [Insist(RESTORE), Resume(0), Upgrade(0), Keep(0), Lose(0), Lose(1)];
+    expect_of(Version::UpgradeOpen, Hosts, &steps, RESTORE, "successor from backup 0");
+}
+
+#[test]
+fn a_purged_trial_without_marks_leaves_a_cluster_that_has_run_since() {
+    let steps = [Insist(RESTORE), Purge(1), Resume(0), Lose(0)];
+    expect_of(Version::Released, Hosts, &steps, Hosts.wants(Automatic), "successor from backup 0");
+}
