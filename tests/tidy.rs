@@ -192,7 +192,8 @@ fn pure_modules_name_nothing_impure() {
     let mut wrong = Vec::new();
     for source in sources() {
         let is_pure = |part: &&str| source.module == **part || inside(&source.path).starts_with(part);
-        if !PURE.iter().any(is_pure) {
+        // That model draws seeded random numbers.
+        if !PURE.iter().any(is_pure) || inside(&source.path).starts_with("cluster/replacing/tests") {
             continue;
         }
         for (number, line) in code_lines(&source.text) {

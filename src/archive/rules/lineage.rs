@@ -343,7 +343,9 @@ pub fn newest_of_line(folders: &[FolderFacts], id: ClusterId) -> ClusterId {
     while let Some(at) = others.iter().position(|next| is_next(next, &line)) {
         line.push(others.remove(at));
     }
-    let newest = ends(&line).into_iter().max_by_key(|end| (end.id == id, !end.is_deleted, end.began_ms()));
+    let is_copy = |end: &FolderFacts| end.recorded().is_some_and(|succession| succession.copy_of.is_some());
+    let newest =
+        ends(&line).into_iter().max_by_key(|end| (end.id == id, !end.is_deleted, !is_copy(end), end.began_ms()));
     newest.map_or(id, |folder| folder.id)
 }
 

@@ -96,7 +96,8 @@ impl<'a> Situation<'a> {
         let lacks_own = |folder: &&FolderFacts| match (source, self.survivor(), self.restored()) {
             (Source::Survivor(_), Some(log), _) => folder.is_split || !has_entry(&log.outline, folder.change),
             (Source::Restored(_), ..) => self.own_mark(source).is_none_or(|mark| !mark.covers(id, folder.change)),
-            _ => folder.problem.is_some(),
+            // The archive of a cluster that runs may have grown since its download.
+            _ => folder.problem.is_some() || self.evidence.life.get(&id).is_some_and(Option::is_some),
         };
         let own = self.folder(id).filter(|folder| folder.has_data).filter(lacks_own);
         let succession = self.succession_of(id);

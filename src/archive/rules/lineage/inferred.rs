@@ -17,8 +17,10 @@ const DRILL_LASTS_MAX_MS: u64 = 24 * 3_600_000;
 pub(super) fn succession(folder: &FolderFacts, all: &[&FolderFacts]) -> Succession {
     let mut succession = Succession::default();
     let Some(origin) = &folder.origin else { return succession };
+    // A folder without data also shows where its cluster has branched off.
+    let with_own: Vec<&FolderFacts> = all.iter().copied().chain((!folder.has_data).then_some(folder)).collect();
     for earlier in all.iter().filter(|earlier| folder.continues(earlier)) {
-        let last = if has_gone_on(earlier, all) { Position::default() } else { earlier.end() };
+        let last = if has_gone_on(earlier, &with_own) { Position::default() } else { earlier.end() };
         succession.add(Mark::new(&earlier.cluster, earlier.id, last, origin.began_ms));
     }
     // A copy that was in use for long may have been deleted by mistake.

@@ -160,7 +160,7 @@ fn each_rule_finds_a_mistake_on_hosts() {
             (Rule::LostWrites, HidesLostWrites, 131),
             (Rule::Witness, LeavesWitnessOpen, 171),
             (Rule::Deletion, DeletesUnasked, 1),
-            (Rule::Deletion, SkipsDecision, 1),
+            (Rule::Deletion, SkipsDecision, 525),
             (Rule::Finishes, SkipsSettings, 1),
             (Rule::EmptyPlan, NeverRecordsFile, 1),
             (Rule::Preview, OmitsForecast, 1),

@@ -130,11 +130,14 @@ impl World {
         let has_replaced = |new: &Folder, old: &Folder| includes(new.access.settled, end(&old.log).changes);
         let is_production = |(at, own): &(usize, &Folder)| {
             let mut others = self.originals().filter(|(other, _)| other != at);
+            // Without marks, an old cluster that has only run again may count as a fork.
+            let inferred = self.clusters[*at].origin.as_ref().filter(|_| own.access.config.succession.is_none());
             let is_complete = !own.is_purged && own.access.config == end(&own.log).config;
             is_complete
                 && others.all(|(_, other)| {
                     let may_be_replaced = end(&own.log).changes.ilog2() < other.access.config.decided_at;
-                    (other.is_purged || has_replaced(own, other)) && !may_be_replaced
+                    let may_have_forked = inferred.is_some_and(|origin| other.until_ms > origin.began_ms);
+                    (other.is_purged || has_replaced(own, other) && !may_have_forked) && !may_be_replaced
                 })
         };
         self.originals().find(is_production).map(|(at, _)| at)

@@ -35,30 +35,30 @@ pub(super) enum Mistake {
     IgnoresOrigins,
 }
 
-/// In the order of the rules in `docs/internals/successors.md`. The comments name the mistakes that 0.4.0 has made.
-const MISTAKES: [(Mistake, Rule); 22] = [
-    (CountsElections, Rule::Ordinary),        // 0.4.0
-    (InfersWithoutMarks, Rule::Ordinary),     // 0.4.0
-    (EmptyStartMarksNothing, Rule::Ordinary), // 0.4.0
-    (TakesNewestFolder, Rule::Writes),
-    (DrillCompetes, Rule::Drill),
-    (TheftMakesDrill, Rule::Drill),
-    (PurgeWithdrawsAll, Rule::Writes),
-    (NeverReports, Rule::Report), // 0.4.0
-    (ApprovalNeverExpires, Rule::Report),
-    (KeepsWithoutRevocations, Rule::Revocations),
-    (IgnoresDeployment, Rule::Deployment),         // 0.4.0
-    (ReadsOnce, Rule::OneProduction),              // 0.4.0
-    (AsksOnlyReachableNodes, Rule::OneProduction), // 0.4.0
-    (IgnoresWitness, Rule::OneProduction),
-    (ComparesBareIndex, Rule::Writes),            // 0.4.0
-    (LeavesRevocationsUnread, Rule::Revocations), // 0.4.0
-    (TakesAccessOfLastSuccessor, Rule::Clients),  // 0.4.0
-    (TrustsAnySpareCa, Rule::RetiredCa),
-    (ServesOldVolumes, Rule::OldVolumes), // 0.4.0
-    (StopsBesideRival, Rule::Availability),
-    (ExpiresUnmarked, Rule::Deletion),
-    (IgnoresOrigins, Rule::Ordinary),
+/// Each with the rule that finds it, and a seed. The comments name the mistakes that 0.4.0 has made.
+const MISTAKES: [(Mistake, Rule, u64); 22] = [
+    (CountsElections, Rule::Ordinary, 1),         // 0.4.0
+    (InfersWithoutMarks, Rule::Ordinary, 5),      // 0.4.0
+    (EmptyStartMarksNothing, Rule::Ordinary, 12), // 0.4.0
+    (TakesNewestFolder, Rule::Writes, 15),
+    (DrillCompetes, Rule::Drill, 21),
+    (TheftMakesDrill, Rule::Drill, 31),
+    (PurgeWithdrawsAll, Rule::Writes, 1),
+    (NeverReports, Rule::Report, 1), // 0.4.0
+    (ApprovalNeverExpires, Rule::Report, 62),
+    (KeepsWithoutRevocations, Rule::Revocations, 45),
+    (IgnoresDeployment, Rule::Deployment, 14),        // 0.4.0
+    (ReadsOnce, Rule::OneProduction, 107),            // 0.4.0
+    (AsksOnlyReachableNodes, Rule::OneProduction, 1), // 0.4.0
+    (IgnoresWitness, Rule::OneProduction, 278),
+    (ComparesBareIndex, Rule::Writes, 17),             // 0.4.0
+    (LeavesRevocationsUnread, Rule::Revocations, 193), // 0.4.0
+    (TakesAccessOfLastSuccessor, Rule::Clients, 63),   // 0.4.0
+    (TrustsAnySpareCa, Rule::RetiredCa, 768),
+    (ServesOldVolumes, Rule::OldVolumes, 7), // 0.4.0
+    (StopsBesideRival, Rule::Availability, 1),
+    (ExpiresUnmarked, Rule::Deletion, 4),
+    (IgnoresOrigins, Rule::Ordinary, 5),
 ];
 
 impl Mistake {
@@ -119,11 +119,11 @@ impl Mistake {
     }
 }
 
-/// Its seeds are fixed, because others may miss a rare mistake by chance.
+/// Each search begins at the seed that last found its mistake. After a change of the model it only takes longer.
 #[test]
 fn the_seeds_find_each_planted_mistake() {
-    let is_missed = |(mistake, rule): &(Mistake, Rule)| {
-        let seed = (0..3_000).find(|seed| Run::of_seed(*seed, Some(*mistake)).1 == Some(*rule));
+    let is_missed = |(mistake, rule, first): &(Mistake, Rule, u64)| {
+        let seed = (*first..first + 8_000).find(|seed| Run::of_seed(*seed, Some(*mistake)).1 == Some(*rule));
         println!("{mistake:?}: seed {seed:?}");
         seed.is_none_or(|seed| Run::of_seed(seed, None).1.is_some())
     };

@@ -94,3 +94,28 @@ fn a_purged_trial_without_marks_leaves_a_cluster_that_has_run_since() {
     let steps = [Insist(RESTORE), Purge(1), Resume(0), Lose(0)];
     expect_of(Version::Released, Hosts, &steps, Hosts.wants(Automatic), "successor from backup 0");
 }
+
+#[test]
+fn a_successor_with_neither_marks_nor_a_snapshot_sees_later_writes() {
+    let steps = [
+        Insist(Request { link: Link::OnlyAccess, ..RESTORE }),
+        Isolate(1, Follower),
+        Lose(1),
+        Resume(0),
+        Commit(0, Write),
+        Lose(0),
+    ];
+    expect_of(Version::UpgradeOpen, Hosts, &steps, Hosts.wants(Recover(1, None)), "refused: ArchiveNewer");
+}
+
+#[test]
+fn a_copy_from_a_growing_archive_names_its_loss() {
+    let theft = Request { wants_copy: true, ..Hosts.wants(Recover(0, Some(Preference::Archive))) };
+    expect(&[Isolate(0, Follower), Commit(0, Write)], theft, "copy from backup 0, RunsBeside, GivesUpArchive 0");
+}
+
+#[test]
+fn a_recovered_drill_does_not_supply_the_clients_of_production() {
+    let steps = [Create(DRILL), Isolate(1, Follower), Create(Hosts.wants(Recover(1, None))), Keep(1), Lose(0), Lose(1)];
+    expect(&steps, Hosts.wants(RestoreFolder(0, 0)), "successor from backup 0, GivesUpArchive 1");
+}

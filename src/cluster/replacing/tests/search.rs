@@ -14,12 +14,12 @@ use crate::replacing::evidence::Preference;
 /// `.ci/run` derives it from the commit, so each commit tries other seeds.
 const FIRST_SEED_VARIABLE: &str = "RAFTCTL_SWARM_FIRST_SEED";
 const SEEDS_VARIABLE: &str = "RAFTCTL_MODEL_SEEDS";
-const SEEDS: u64 = 300;
+const SEEDS: u64 = 500;
 const STEPS: usize = 24;
 const CLUSTERS_MAX: usize = 6;
 /// Number of failures after which the search ends, and of those whose story is printed.
 const FAILURES_MAX: usize = 60;
-const STORIES_MAX: usize = 60;
+const STORIES_MAX: usize = 5;
 
 #[derive(Clone)]
 pub(super) struct Run {
