@@ -137,6 +137,7 @@ impl Relative<'_> {
         let is_withdrawn = self.is_purged
             && !old.is_deleted
             && (!self.succession.covers(old.id, old.end())
+                || old.problem.is_some()
                 || old.deployment().is_some_and(|other| Some(other) != self.folder.deployment()));
         self.folder.has_data && !is_withdrawn && self.succession.covers(old.id, old.change)
     }
@@ -384,7 +385,9 @@ pub fn expired(folders: &[FolderFacts], id: ClusterId, expiry_ms: u64) -> Vec<&F
         return Vec::new();
     }
     // Marks that are inferred are not inherited, so those of the whole line count.
-    let line = relatives(folders).into_iter().filter(|one| one.folder.id == id || earlier.contains(&one.folder));
+    let line = relatives(folders)
+        .into_iter()
+        .filter(|one| one.folder.id == id || one.folder.recorded().is_none() && earlier.contains(&one.folder));
     let marks: Vec<Mark> = line.flat_map(|member| member.succession.marks).collect();
     let all: Vec<&FolderFacts> = folders.iter().collect();
     let mut remaining = folders.to_vec();

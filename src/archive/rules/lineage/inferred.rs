@@ -109,7 +109,7 @@ impl FolderFacts {
         let is_later = earlier.change.index > origin.last;
         match origin.digest.zip(earlier.digest) {
             Some((began, now)) => began != now || is_later && earlier.change.term.is_some(),
-            None => is_later,
+            None => is_later || earlier.problem.is_some(),
         }
     }
 }

@@ -238,7 +238,10 @@ impl World {
         }
         if let Some(at) = self.production().filter(|at| request.wants_copy && attempt.source() == Some(*at)) {
             let replaces_nodes = attempt.nodes.ended == Some(id_of(at)) && request.place == Place::Hosts;
-            self.expect(!is_drill || !replaces_nodes || request.has_other_name, Rule::Drill);
+            self.expect(
+                !is_drill || !replaces_nodes || request.has_other_name || attempt.data.config.is_drill,
+                Rule::Drill,
+            );
             self.expect(is_drill || request.ended().is_some(), Rule::Drill);
         }
         if is_drill {

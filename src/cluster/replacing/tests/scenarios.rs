@@ -119,3 +119,26 @@ fn a_recovered_drill_does_not_supply_the_clients_of_production() {
     let steps = [Create(DRILL), Isolate(1, Follower), Create(Hosts.wants(Recover(1, None))), Keep(1), Lose(0), Lose(1)];
     expect(&steps, Hosts.wants(RestoreFolder(0, 0)), "successor from backup 0, GivesUpArchive 1");
 }
+
+#[test]
+fn a_drill_deletes_nothing_by_the_marks_of_its_predecessor() {
+    let steps = [
+        Create(DRILL),
+        Purge(0),
+        Isolate(1, Follower),
+        Create(ByHand.wants(Recover(1, None))),
+        Keep(1),
+        Lose(1),
+        Expire(2, 2),
+    ];
+    expect(&steps, Hosts.wants(Automatic), "successor from backup 1");
+}
+
+#[test]
+fn a_purge_leaves_an_unreadable_archive() {
+    expect(
+        &[Insist(Preview.wants(Automatic)), Purge(1), ToggleKey(0)],
+        Pods.wants(Automatic),
+        "refused: FolderUnreadable 0",
+    );
+}

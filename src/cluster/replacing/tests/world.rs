@@ -207,7 +207,10 @@ impl World {
             Step::ContinueAlone(at) if runs(at) => self.clusters[at].continues_alone = true,
             Step::Pause(at) if runs(at) => self.clusters[at].status = Status::Paused,
             Step::Resume(at) if has_volumes(at) => self.start(at),
-            Step::RollBack(at, count) if has_volumes(at) => self.roll_back(at, count),
+            // Without its folder, nothing shows that a cluster begins a second history.
+            Step::RollBack(at, count) if has_volumes(at) && self.clusters[at].folder.is_some() => {
+                self.roll_back(at, count)
+            }
             Step::Lose(at) if has_volumes(at) => self.clusters[at].status = Status::Lost,
             Step::Purge(at) if archives(at) => self.purge(at),
             Step::Upgrade(at) if archives(at) => {
