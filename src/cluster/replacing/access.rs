@@ -2,7 +2,7 @@
 
 use raftctl_archive::rules::lineage::{Family, newest_of_line};
 use raftctl_raft::ClusterId;
-use raftctl_transport::identity::Handover;
+use raftctl_transport::identity::{Handover, Mark};
 
 use super::evidence::{Found, Medium, Start};
 use super::{Situation, Source};
@@ -61,7 +61,11 @@ impl Situation<'_> {
         let archived = newest_of_line(self.folders, id);
         let has_replaced_it = |handover: &&Handover| {
             let mut marks = handover.succession.iter().flat_map(|succession| &succession.marks);
-            self.folder(archived).is_none() && handover.origin.is_some() && marks.any(|mark| mark.cluster_id == id)
+            let is_replaced = |mark: &Mark| {
+                self.folder(archived).map_or(mark.cluster_id == id, |folder| mark.covers(folder.id, folder.change))
+            };
+            let is_unlinked = self.folder(archived).is_none() || self.folder(handover.cluster_id).is_none();
+            is_unlinked && handover.origin.is_some() && marks.any(is_replaced)
         };
         let later = self.of_nodes().filter(has_replaced_it).max_by_key(|handover| handover.config_index);
         later.map_or(archived, |handover| handover.cluster_id)
@@ -72,8 +76,8 @@ impl Situation<'_> {
         let intent = self.evidence.intent;
         let reasons = [
             (intent.wants_copy, CopyReason::Requested),
-            (self.has_other_name(), CopyReason::OtherName),
             (self.restored().is_some_and(|restored| restored.medium == Medium::File), CopyReason::BackupFile),
+            (self.has_other_name(), CopyReason::OtherName),
             (intent.has_external_ca, CopyReason::ExternalCa),
             (handover.is_none_or(|handover| handover.spare.is_none()), CopyReason::NoSpareCa),
         ];

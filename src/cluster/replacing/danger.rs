@@ -22,6 +22,8 @@ pub enum Danger {
     OtherDeployment(ClusterId),
     /// These folders have changes that the survivors lack, and the operator has not said which to prefer.
     ArchiveNewer(Vec<ClusterId>),
+    /// The operator prefers the archive, which cannot be read.
+    PreferredUnreadable,
     /// The operator's choice leaves out changes in this folder.
     GivesUpArchive(ClusterId),
     /// The preferred archive may lack writes of this survivor.
@@ -60,6 +62,7 @@ impl Danger {
             | Danger::SeveralCandidates(_)
             | Danger::OtherDeployment(_)
             | Danger::ArchiveNewer(_)
+            | Danger::PreferredUnreadable
             | Danger::NoSurvivor => [Refuse; 4],
             // A store or a witness may be lost with the machines, and only a person can accept that.
             Danger::StoreUnreadable(_) | Danger::FolderUnreadable(_) | Danger::MayContinueAlone => {

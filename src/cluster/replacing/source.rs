@@ -47,6 +47,11 @@ impl<'a> Situation<'a> {
     ) -> (Source, Option<Danger>) {
         let own = Source::Survivor(survivor.cluster_id);
         let mut newer = self.left_out(own, family);
+        let is_read = self.evidence.stores.iter().all(|store| store.failure().is_none())
+            && newer.iter().all(|folder| folder.id != survivor.cluster_id || folder.problem.is_none());
+        if !is_read && prefers == Some(Preference::Archive) && self.evidence.intent.caller == Caller::Command {
+            return (own, Some(Danger::PreferredUnreadable));
+        }
         newer.retain(|folder| folder.problem.is_none() && (!folder.is_deleted || folder.id == survivor.cluster_id));
         if newer.is_empty() || prefers == Some(Preference::Survivor) {
             return (own, None);

@@ -94,6 +94,9 @@ impl Replacer {
                 Failure::new(Code::OldClusterRuns, "a node that does not answer may continue alone")
                     .cause("the witness has let it, or cannot be closed")
             }
+            Danger::PreferredUnreadable => {
+                Failure::new(Code::ArchiveUnreachable, "the preferred archive cannot be read")
+            }
             Danger::NoSurvivor => Failure::new(Code::NotRecovered, format!("no node of {name} is left")),
             Danger::StoreUnreadable(failure) | Danger::IdentityUnreadable(failure) => failure.clone(),
             Danger::FolderUnreadable(id) => {
@@ -112,7 +115,8 @@ impl Replacer {
 
     fn advice_for_command(&self, danger: &Danger) -> Option<Advice> {
         let prefer = |source| same_command().with("--prefer", source);
-        let giving_up = || ("\nto give up the writes that only the store has: ", prefer("survivor"));
+        let giving_up =
+            || ("\nto give up the writes and any CA rotation that only the store has: ", prefer("survivor"));
         Some(match (danger, &self.intent.start) {
             (Danger::StillRuns(_), Start::Recovery { .. }) => {
                 "repair the network to its nodes; only to replace that cluster, stop them first".into()
@@ -132,6 +136,7 @@ impl Replacer {
                 let address = folder_address(&self.folder(*id), self.store_of(*id));
                 ("only to move that cluster here for good: ", same_command().with("--restore", address)).into()
             }
+(Danger::PreferredUnreadable, _) => ("see why: ", raftctl("snapshot list").with_cluster_file(), giving_up()).into(),
             (Danger::ArchiveNewer(_), _) => {
                 ("to continue from the archive, as --restore would: ", prefer("archive"), giving_up()).into()
             }
