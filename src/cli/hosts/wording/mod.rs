@@ -113,3 +113,6 @@ const ETCD_ON_IPV6: &str =
 fn etcd_unreachable(route: &Route) -> String {
     format!("{route} has an IPv6 address, but its etcd port listens only on IPv4")
 }
+
+#[cfg(test)]
+mod tests;

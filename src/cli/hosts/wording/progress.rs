@@ -45,9 +45,7 @@ pub fn notice(context: &Context, notice: Notice<'_>) {
             printer
                 .alert(format_args!("{route}: ignoring the node in {directory:?}, which uses the same cluster name"));
         }
-        Notice::LeftAlone(Route { node, destination, .. }) => {
-            printer.alert(format_args!("{destination} has the data of a former {node}, and is left as it is"));
-        }
+        Notice::LeftAlone(route) => printer.alert(left_alone(route)),
         Notice::Staged(route) => printer.note(format_args!("{route}: is ready")),
         Notice::Started(route) => printer.note(format_args!("{route}: started")),
         Notice::Restarted(route) => printer.note(format_args!("{route}: restarted")),
@@ -67,6 +65,10 @@ pub fn notice(context: &Context, notice: Notice<'_>) {
         }
         Notice::Skipped(error) => printer.warning(error),
     }
+}
+
+pub(super) fn left_alone(Route { node, destination, .. }: &Route) -> String {
+    format!("{destination} has the data of a former {node}, and is left as it is")
 }
 
 fn retired(Machine { site, .. }: &Machine, purge: bool) -> String {

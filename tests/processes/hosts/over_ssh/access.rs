@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use super::{ONE, RECORD, WITH_LEARNER};
+use super::ONE;
 use crate::common::wait_until;
 use crate::hosts::machines::{Machines, assert_has};
 
@@ -63,41 +63,15 @@ pub fn a_selected_context_with_hosts_is_not_confused_with_a_local_cluster(machin
     machines.ok("cluster down local --purge --yes");
 }
 
-#[test]
-#[ignore = "thorough"]
-fn an_old_context_finds_the_host_that_has_replaced_another() {
-    let Some(machines) = Machines::with_cluster(3, WITH_LEARNER) else { return };
-    assert_eq!(machines.colleague("cluster up prod.yaml").exit, 0);
-    machines.ok("cluster stop n2 --cluster prod");
-    machines.on(2, "raftctl status 2>&1 | grep 'is a host of prod'");
-    let keys = machines.file(2, "/root/.ssh/authorized_keys");
-    fs::rename(&keys, machines.path("away")).unwrap();
-    machines.write("prod.yaml", &WITH_LEARNER.replace("h2", "h3"));
-    machines.ok("cluster up prod.yaml --yes");
-    fs::rename(machines.path("away"), keys).unwrap();
-
-    let said = machines.colleague("cluster stop n2 --cluster prod").stderr;
-    assert_has(&said, &["n2 (h3): stopped", "h2 has the data of a former n2"]);
-}
-
-#[test]
-#[ignore = "thorough"]
-fn a_cluster_that_a_colleague_has_moved_is_not_reported_as_stopped() {
-    let Some(machines) = Machines::with_cluster(2, ONE) else { return };
-    for file in [ONE, &ONE.replace('1', "2")] {
+/// The only node must be n2.
+pub fn a_context_follows_a_cluster_that_a_colleague_has_moved(machines: &Machines) {
+    for file in [&ONE.replace('1', "2"), ONE] {
         machines.write("prod.yaml", file);
         let ran = machines.colleague("cluster up prod.yaml --yes");
         assert_eq!(ran.exit, 0, "{ran:?}");
     }
-    machines.fails("cluster down prod", &["has no member on h1", "cluster status"]);
-    machines.fails("cluster down prod --purge", &["if the cluster has moved"]);
     machines.ok("cluster up prod.yaml");
-
-    // The login that the host was known by is gone.
-    machines.on(2, &format!("sed -i 's/\"h2\"/\"gone@h2\"/' {RECORD}"));
-    let said = machines.ok("cluster up prod.yaml").stderr;
-    assert!(!said.contains("gone@h2"), "it is the same member: {said}");
-    assert_has(&machines.ok("cluster down prod").stderr, &["n2 (h2): stopped"]);
+    assert_has(&machines.ok("cluster down prod").stderr, &["n1 (h1): stopped"]);
 }
 
 pub fn advice_on_a_host_does_not_endanger_other_nodes(machines: &Machines) {

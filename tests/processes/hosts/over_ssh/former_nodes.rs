@@ -91,6 +91,10 @@ fn an_old_node_that_is_not_in_the_file_and_calls_nobody_is_named_and_then_disabl
     machines.write("prod.yaml", "cluster: prod\nnodes: [{name: n3, host: h3}]\n");
     machines.ok("recover prod.yaml --yes");
     machines.ok("status --check --cluster prod");
+    // The survivor's agent has written the note about the successor, and reads it.
+    machines.write("old.yaml", &ONE.replace('1', "2"));
+    let said = machines.colleague("recover old.yaml --yes").stderr;
+    assert_has(&said, &["an earlier recovery has already replaced", "n3 (h3)"]);
 
     machines.bed.ok("on", &["h1"]);
     machines.write("old.yaml", WITH_LEARNER);

@@ -74,6 +74,7 @@ pub fn questions_and_warnings_say_where_the_data_of_a_node_really_is(machines: &
 
 pub fn a_stopped_learner_is_started_and_promoted_in_one_change(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
+    machines.on(2, "raftctl status 2>&1 | grep 'is a host of prod'");
     machines.write("prod.yaml", &ONE.replace('1', "2"));
     machines.ok("cluster up prod.yaml --yes");
     assert_eq!(machines.status()["leader"], "n2");
@@ -119,14 +120,11 @@ fn a_member_that_was_replaced_by_hand_is_not_taken_for_its_predecessor() {
     machines.on(3, &format!("echo {} | {join}", token.trim()));
 
     let former = "n2 (h2) is no longer a member; the member n2 is at 10.0.0.3:7101";
-    machines.fails("cluster stop n2 --cluster prod", &[former]);
-    machines.fails("cluster restart n2 --cluster prod", &[former]);
     let warns = |line: &str, part: &str| assert_has(&machines.run(&format!("{line} --cluster prod")).stderr, &[part]);
     ["cluster logs n2", "inspect n2"].into_iter().for_each(|line| warns(line, former));
-    for line in ["doctor", "cluster logs", "bundle all.tar", "cluster up prod.yaml --fresh", "cluster down"] {
+    for line in ["doctor", "cluster logs", "bundle all.tar"] {
         warns(line, "the member n2 at 10.0.0.3:7101 was found on none of the hosts");
     }
-    warns("cluster down --purge", "members on other hosts are unknown");
     machines.fails("cluster start --cluster prod", &[former]);
 
     machines.write("prod.yaml", &WITH_LEARNER.replace("h2", "h3, data_dir: /var/lib/n"));

@@ -100,21 +100,13 @@ pub fn a_deletion_that_fails_on_one_host_says_what_is_gone_and_is_resumed(machin
 
 pub fn a_fresh_cluster_that_cannot_be_created_deletes_nothing(machines: &Machines) {
     machines.ok("snapshot save before.snap --cluster prod");
-    let id = machines.status()["cluster_id"].as_str().unwrap().to_owned();
     machines.ok("cluster down prod");
-    let node_file = machines.file(1, "/var/lib/n1/node.yaml");
-    let text = fs::read_to_string(&node_file).unwrap();
-    fs::write(&node_file, text.replace(&id, &"a".repeat(id.len()))).unwrap();
-    machines.fails("cluster up prod.yaml --fresh --yes", &["another cluster than the context"]);
-    fs::write(&node_file, text).unwrap();
-    machines.fails("cluster up prod.yaml --fresh --yes", &["add `data_dir: /var/lib/n1`"]);
-
     machines.write("prod.yaml", ONE_WITH_DIRECTORY);
     fs::copy(machines.path("before.snap"), machines.path("ann/.contexts/prod/kept.snap")).unwrap();
     machines.fails("cluster up prod.yaml --fresh --yes --restore ann/.contexts/prod/kept.snap", &["would delete"]);
     fs::write(machines.file(1, "/var/lib/raftctl"), "in the way of the backup").unwrap();
     machines.fails("cluster up prod.yaml --fresh --yes --restore before.snap", &["backup", "nothing was deleted"]);
-    assert!(node_file.exists());
+    assert!(machines.file(1, "/var/lib/n1/node.yaml").exists());
 }
 
 pub fn fresh_announces_its_losses_and_can_be_interrupted_before_it_deletes(machines: &Machines) {

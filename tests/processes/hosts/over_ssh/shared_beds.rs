@@ -77,6 +77,7 @@ fn a_second_host() {
     members::the_start_of_an_outdated_copy_is_reported_as_failed(&machines);
     machines.ok("cluster up prod.yaml");
     members::a_stopped_learner_is_started_and_promoted_in_one_change(&machines);
+    access::a_context_follows_a_cluster_that_a_colleague_has_moved(&machines);
 }
 
 #[test]
@@ -198,7 +199,7 @@ fn an_open_upgrade() {
     let Some(machines) = Machines::with_cluster(2, WITH_LEARNER) else { return };
     machines.make_other_build();
     machines.ok("cluster upgrade prod.yaml --binary next --yes");
-    upgrade::an_upgrade_stays_open_while_a_node_is_behind_or_does_not_start(&machines);
+    upgrade::an_upgrade_stays_open_while_a_node_does_not_start(&machines);
     upgrade::a_rollback_names_the_member_that_it_cannot_reach(&machines);
 }
 
@@ -208,6 +209,7 @@ fn after_a_takeover() {
     let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101", "") else { return };
     machines.ok("cluster up prod.yaml");
     services::a_node_in_a_terminal_is_reported_until_a_restart_moves_it_into_its_service(&machines);
+    takeover::a_node_stays_reachable_through_each_edit_of_its_address(&machines);
     purge::a_fresh_cluster_that_cannot_be_created_deletes_nothing(&machines);
 }
 

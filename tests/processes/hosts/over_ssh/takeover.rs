@@ -65,23 +65,12 @@ fn a_takeover_is_announced_and_then_keeps_local_commands_out() {
     }
 }
 
-#[test]
-#[ignore = "thorough"]
-fn the_address_of_a_node_changes_only_when_the_file_is_edited() {
-    let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7300", "") else { return };
-    machines.ok("cluster up prod.yaml");
-    assert_has(
-        &machines.run("cluster diff prod.yaml").stdout,
-        &["10.0.0.1:7300 in the cluster, port 7101 in the file"],
-    );
-    let said = machines.run("cluster up prod.yaml --fresh --dry-run").stderr;
-    assert_has(&said, &["listen at 10.0.0.1:7101, not at 10.0.0.1:7300"]);
-
+pub fn a_node_stays_reachable_through_each_edit_of_its_address(machines: &Machines) {
     let apply = |settings: &str| {
         machines.write("prod.yaml", &ONE.replace("h1", &format!("h1{settings}")));
         machines.ok("cluster up prod.yaml --yes").stderr
     };
-    assert_has(&apply(", listen: '10.0.0.1:7200'"), &[":7300 → 10.0.0.1:7200"]);
+    assert_has(&apply(", listen: '10.0.0.1:7200'"), &[":7101 → 10.0.0.1:7200"]);
     machines.ok("cluster stop n1 --cluster prod");
     assert_has(&apply(""), &[":7200 → 10.0.0.1:7101"]);
     apply(", listen: '0.0.0.0:7999', advertise: '10.0.0.1:7999'");

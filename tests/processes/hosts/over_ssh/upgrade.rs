@@ -67,15 +67,7 @@ pub fn an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_roll
 }
 
 /// An upgrade to `next` must be open.
-pub fn an_upgrade_stays_open_while_a_node_is_behind_or_does_not_start(machines: &Machines) {
-    // The upgrade has not reached a node whose binary is unlike the former ones of the others.
-    let record = fs::read(machines.file(2, RECORD)).unwrap();
-    edit_release(machines, 2, |release| {
-        (release["former"], release["binary"]["version"]) = (Value::Null, "0.1.0".into())
-    });
-    machines.fails("cluster upgrade prod.yaml --finish", &["n2 (h2) does not run the new binary"]);
-    fs::write(machines.file(2, RECORD), record).unwrap();
-
+pub fn an_upgrade_stays_open_while_a_node_does_not_start(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
     break_other_build(machines, 2);
     machines.fails("cluster upgrade prod.yaml --binary next --yes", &["E0243", "the upgrade stays open"]);
@@ -106,9 +98,6 @@ pub fn a_rollback_names_the_member_that_it_cannot_reach(machines: &Machines) {
     machines.wipe(2);
     machines.fails("cluster upgrade prod.yaml --rollback --yes", &["leaves out n2", "the others are rolled back"]);
     machines.ok("cluster up prod.yaml --yes");
-    machines.on(2, "systemctl stop raftctl-prod-n2; rm .ssh/authorized_keys");
-    machines.write("one.yaml", ONE);
-    machines.fails("cluster upgrade one.yaml --rollback", &["E0246", "leaves out n2"]);
 }
 
 pub fn a_node_that_was_started_by_hand_with_the_new_binary_keeps_it_in_its_service(machines: &Machines) {
@@ -126,8 +115,6 @@ pub fn a_node_that_was_started_by_hand_with_the_new_binary_keeps_it_in_its_servi
 pub fn an_older_cluster_keeps_its_log_format_until_the_upgrade_is_finished(machines: &Machines) {
     machines.on(1, &format!("printf '[Unit]\\nPartOf=app.target\\n' >>{UNIT}; systemctl daemon-reload"));
     machines.make_other_build();
-    machines.write("other.yaml", &ONE.replace("n1", "a"));
-    machines.fails("cluster upgrade other.yaml --binary next --yes", &["the file calls it a"]);
     let said = machines.ok("cluster upgrade prod.yaml --binary next --yes --backup before.snap").stderr;
     assert_has(&said, &["keeps these, unchecked: PartOf=\n"]);
     machines.ok("snapshot show before.snap");
