@@ -16,7 +16,7 @@ use raftctl_storage::layout::{BackupConfig, NodeFile};
 use tokio::sync::watch;
 
 use crate::event_loop::ProcessInfo;
-use crate::old_volume::{OldVolume, StartCheck, remove_note};
+use crate::old_volume::{OldVolume, StartCheck};
 use crate::start::{NodeError, NodeOptions};
 use crate::state_queries::StateHandle;
 
@@ -94,7 +94,7 @@ pub struct ArchiverReport {
     pub rivalry: Option<Problem>,
 }
 
-/// Adds the link to the archiver to `facts`. None if the node has no continuous backup.
+/// Adds the link to the archiver to `facts`. None if nothing can show that the log is behind an archive.
 pub(crate) fn start(
     options: &NodeOptions,
     file: &NodeFile,
@@ -104,12 +104,10 @@ pub(crate) fn start(
     facts: &mut ProcessInfo,
 ) -> Result<Option<OldVolume>, NodeError> {
     let config = BackupConfig::read(&options.dir).map_err(NodeError::Settings)?;
-    let Some(address) = &config.to else {
-        remove_note(&options.dir, log);
-        return Ok(None);
-    };
+
     let last = found.entries.last_id().unwrap_or(found.before_first);
-    let (volume, check) = OldVolume::open(&options.dir, address, (last, found.last_check), log);
+    let (volume, check) = OldVolume::open(&options.dir, (last, found.last_check), log);
+    let Some(address) = &config.to else { return Ok(volume.if_noted()) };
     let (report, reports) = watch::channel(ArchiverReport::new(address));
     let (dir, file, turn, log) = (options.dir.clone(), file.clone(), turn.clone(), Arc::clone(log));
     let (sender, stopped) = mpsc::sync_channel(1);

@@ -36,7 +36,7 @@ pub struct StartCheck {
 pub(crate) struct OldVolume {
     dir: PathBuf,
     last: LogId,
-    /// The beginning of the note. A note about another log or another store does not count.
+    /// The beginning of the note. A note about another log does not count.
     subject: String,
     answer: Option<oneshot::Receiver<u64>>,
     missing: Option<u64>,
@@ -47,8 +47,8 @@ pub(crate) struct OldVolume {
 }
 
 impl OldVolume {
-    pub(crate) fn open(dir: &Path, address: &str, (last, check): (LogId, u32), log: &Log) -> (OldVolume, StartCheck) {
-        let subject = format!("{address} continues entry {} ({check:08x}) with changes up to entry ", last.index.0);
+    pub(crate) fn open(dir: &Path, (last, check): (LogId, u32), log: &Log) -> (OldVolume, StartCheck) {
+        let subject = format!("the archive continues entry {} ({check:08x}) with changes up to entry ", last.index.0);
         // The store is asked in any case, so it makes up for a note that cannot be read.
         let note = layout::behind_archive(dir).ok().flatten();
         let missing = note.and_then(|note| note.strip_prefix(&subject)?.trim().parse().ok());
@@ -67,6 +67,11 @@ impl OldVolume {
             is_reported: false,
         };
         (volume, StartCheck { last, check, missing: sender })
+    }
+
+    /// For a node whose backup is off. Its note still counts, because its revisions would go backwards all the same.
+    pub(crate) fn if_noted(self) -> Option<OldVolume> {
+        self.missing.is_some().then_some(self)
     }
 
     fn candidacy(&self) -> Candidacy {
@@ -103,7 +108,7 @@ pub(crate) async fn answered(volume: &mut Option<OldVolume>) {
     }
 }
 
-pub(crate) fn remove_note(dir: &Path, log: &Log) {
+fn remove_note(dir: &Path, log: &Log) {
     if let Err(error) = layout::end_behind_archive(dir) {
         log.line(Level::Warn, &format!("cannot record that the node has all archived writes: {error}"));
     }

@@ -64,12 +64,12 @@ fn keep_if_approved(pod: &Pod, caller: &Caller) -> Result<(), Failure> {
 }
 
 fn proposal(keeping: &Keeping, store: &str, caller: &Caller) -> Failure {
-    let mut lines = vec!["if the other cluster still runs, stop it first".to_owned()];
+    let mut lines = vec!["if this is a preview or a drill, only give it another `backup.to`, or `off`".to_owned()];
     lines.extend(keeping.given_up.iter().map(|(folder, _)| format!("  {}", describe_folder(folder, store))));
     if !keeping.revoked.is_empty() {
         lines.push(format!("keeping this cluster also revokes these clients: {}", keeping.revoked.join(", ")));
     }
-    let purpose = "to keep this cluster and give up those writes".to_owned();
+    let purpose = "only if this is production and the other cluster has stopped: to give up those writes".to_owned();
     lines.push(describe_options(caller, &[(purpose, keeping.approval.clone())]));
     Failure::new(Code::OtherArchive, "another archive has writes that this cluster lacks").cause(lines.join("\n"))
 }

@@ -93,6 +93,10 @@ fn judge(folders: &[FolderFacts], id: ClusterId) -> Option<Problem> {
     if rivals.is_empty() {
         return None;
     }
+    // The store has not even listed these, so they may be predecessors that are replaced.
+    if rivals.iter().all(|rival| rival.change.index == u64::MAX) {
+        return Some(uncompared(&listed(rivals.into_iter().map(describe))));
+    }
     let family = Family::of(folders, &[&own.cluster]);
     let is_drill = family.folders().all(|folder| folder.id != id);
     let what = if is_drill {
@@ -134,4 +138,18 @@ fn describe(folder: &FolderFacts) -> String {
 fn listed(texts: impl ExactSizeIterator<Item = String>) -> String {
     let more = (texts.len() > NAMED_MAX).then(|| format!("and {} more", texts.len() - NAMED_MAX));
     texts.take(NAMED_MAX).chain(more).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_folder_that_the_store_withholds_is_unknown_and_no_rival() {
+        let folder = |id| FolderFacts { has_data: true, ..FolderFacts::new("prod", ClusterId(id)) };
+        let mut folders = [folder(1), FolderFacts { problem: Some("status 503".to_owned()), ..folder(2) }];
+        assert_eq!(judge(&folders, ClusterId(1)).unwrap().code, ARCHIVES_UNCOMPARED);
+        folders[1].change.index = 9;
+        assert_eq!(judge(&folders, ClusterId(1)).unwrap().code, OTHER_ARCHIVE);
+    }
 }

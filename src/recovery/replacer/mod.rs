@@ -57,6 +57,8 @@ struct Gathered {
     restored_store: WatchedStore,
     /// The voters in the data that was read.
     voters: Option<Voters>,
+    /// What the configuration in that data says.
+    of_data: Option<Handover>,
     life: BTreeMap<ClusterId, Option<Life>>,
     /// The nodes and the result of the last decision.
     decided: Option<(OldNodes, Source)>,
@@ -106,7 +108,7 @@ impl Replacer {
         let last = Position::of(backup.loaded.meta.last, Some(backup.loaded.meta.link));
         self.intent.start =
             Start::Restore(Box::new(Restored { medium, cluster, last, handover: backup.handover(), line }));
-        self.gathered.get_mut().voters = Some(Voters::of_backup(backup));
+        self.gathered.get_mut().note_data(backup);
     }
 
     /// Adds identities that belong to the restored state. With those, a backup file is as good as a directory.
@@ -192,7 +194,7 @@ impl Replacer {
         let backup = found.into_backup();
         // Only the data names the voters, so the next decision asks them.
         let mut gathered = self.gathered.borrow_mut();
-        gathered.voters = Some(Voters::of_backup(&backup));
+        gathered.note_data(&backup);
         gathered.life.retain(|watched, life| *watched != id || life.is_some());
         Ok(Some(backup))
     }
@@ -248,14 +250,19 @@ impl Replacer {
         let Decision { source, takeover, dangers, .. } = decision;
         let mut warnings: Vec<_> = dangers.iter().filter_map(|danger| self.warning(danger)).collect();
         warnings.dedup();
-        let of_data = if let Start::Restore(restored) = &self.intent.start { Some(&restored.handover) } else { None };
+        let of_data = self.gathered.borrow().of_data.clone();
         let has_clients = source.cluster_id().is_some_and(|id| id != ETCD_CLUSTER);
-        let clients = has_clients.then(|| takeover.describe(&self.intent.name, of_data));
+        let clients = has_clients.then(|| takeover.describe(&self.intent.name, of_data.as_ref()));
         Verdict { source, takeover, warnings, clients }
     }
 }
 
 impl Gathered {
+    fn note_data(&mut self, backup: &Backup) {
+        self.voters = Some(Voters::of_backup(backup));
+        self.of_data = Some(backup.handover());
+    }
+
     fn stores(&self) -> Vec<Found<Vec<FolderFacts>>> {
         [self.own_store.evidence(), self.restored_store.evidence()].concat()
     }
