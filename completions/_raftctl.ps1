@@ -121,6 +121,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--no-create', '--no-create', [CompletionResultType]::ParameterName, 'With --secret: never create an empty cluster')
             [CompletionResult]::new('--test', '--test', [CompletionResultType]::ParameterName, 'Check that the pods are a healthy cluster, instead of running a node')
             [CompletionResult]::new('--pre-stop', '--pre-stop', [CompletionResultType]::ParameterName, 'Wait until the pod may stop, instead of running its node')
+            [CompletionResult]::new('--takeover-on-stdin', '--takeover-on-stdin', [CompletionResultType]::ParameterName, 'Read from stdin which clusters the new one replaces; for the agent on a host')
             [CompletionResult]::new('--detached', '--detached', [CompletionResultType]::ParameterName, 'Detach from the caller''s session')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
@@ -1250,6 +1251,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('verify', 'verify', [CompletionResultType]::ParameterValue, 'Check the integrity of snapshot files; exits with 7 if one is damaged')
             [CompletionResult]::new('list', 'list', [CompletionResultType]::ParameterValue, 'List the archives of a continuous backup')
             [CompletionResult]::new('check', 'check', [CompletionResultType]::ParameterValue, 'Check that the continuous backup can restore the writes up to now')
+            [CompletionResult]::new('keep-cluster', 'keep-cluster', [CompletionResultType]::ParameterValue, 'Keep the running cluster although another archive has writes that it lacks')
             break
         }
         'raftctl;snapshot;save' {
@@ -1376,6 +1378,24 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--help', '--help', [CompletionResultType]::ParameterName, 'Print help (see more with ''--help'')')
             break
         }
+        'raftctl;snapshot;keep-cluster' {
+            [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
+            [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
+            [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
+            [CompletionResult]::new('-o', '-o', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
+            [CompletionResult]::new('--output', '--output', [CompletionResultType]::ParameterName, 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]')
+            [CompletionResult]::new('--timeout', '--timeout', [CompletionResultType]::ParameterName, 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]')
+            [CompletionResult]::new('--color', '--color', [CompletionResultType]::ParameterName, 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]')
+            [CompletionResult]::new('--dry-run', '--dry-run', [CompletionResultType]::ParameterName, 'Show what would be given up, and change nothing')
+            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmation')
+            [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
+            [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
+            [CompletionResult]::new('-v', '-v', [CompletionResultType]::ParameterName, 'Print more details to stderr')
+            [CompletionResult]::new('--verbose', '--verbose', [CompletionResultType]::ParameterName, 'Print more details to stderr')
+            [CompletionResult]::new('-h', '-h', [CompletionResultType]::ParameterName, 'Print help (see more with ''--help'')')
+            [CompletionResult]::new('--help', '--help', [CompletionResultType]::ParameterName, 'Print help (see more with ''--help'')')
+            break
+        }
         'raftctl;restore' {
             [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'Restore all keys with this prefix')
             [CompletionResult]::new('--at', '--at', [CompletionResultType]::ParameterName, 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)')
@@ -1408,6 +1428,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         'raftctl;recover' {
             [CompletionResult]::new('--backup', '--backup', [CompletionResultType]::ParameterName, 'File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]')
             [CompletionResult]::new('--binary', '--binary', [CompletionResultType]::ParameterName, 'Binary for hosts that cannot run this one; repeatable. Nodes keep the version of the survivors')
+            [CompletionResult]::new('--prefer', '--prefer', [CompletionResultType]::ParameterName, 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
@@ -1472,6 +1493,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--new-cluster', '--new-cluster', [CompletionResultType]::ParameterName, 'Name of the new cluster [default: the old name with -recovered appended]')
             [CompletionResult]::new('--new-data-dir', '--new-data-dir', [CompletionResultType]::ParameterName, 'Directory to create for the new cluster''s node [default: one in the state directory]')
             [CompletionResult]::new('--program', '--program', [CompletionResultType]::ParameterName, 'Command of the program, or `off` to discard its calls since the last snapshot [default: the one saved in the node''s directory]')
+            [CompletionResult]::new('--prefer', '--prefer', [CompletionResultType]::ParameterName, 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')

@@ -376,6 +376,9 @@ _raftctl() {
             raftctl__subcmd__snapshot,check)
                 cmd="raftctl__subcmd__snapshot__subcmd__check"
                 ;;
+            raftctl__subcmd__snapshot,keep-cluster)
+                cmd="raftctl__subcmd__snapshot__subcmd__keep__subcmd__cluster"
+                ;;
             raftctl__subcmd__snapshot,list)
                 cmd="raftctl__subcmd__snapshot__subcmd__list"
                 ;;
@@ -5645,7 +5648,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__node)
-            opts="-o -q -v -h --data-dir --config --name --bootstrap --external-ca --prepare --secret --no-create --stateful-set --client-secret --client-secret-ttl --ca-secret --test --pre-stop --listen --advertise --http --etcd --program --etcd-name --peer --die-with-parent --detached --speaks --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --data-dir --config --name --bootstrap --external-ca --prepare --secret --no-create --stateful-set --client-secret --client-secret-ttl --ca-secret --test --pre-stop --listen --advertise --http --etcd --program --etcd-name --peer --die-with-parent --takeover-on-stdin --detached --speaks --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6100,7 +6103,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__recover)
-            opts="-o -q -v -h --backup --binary --copy --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help scan plan apply report"
+            opts="-o -q -v -h --backup --binary --copy --prefer --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help scan plan apply report"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6134,6 +6137,10 @@ _raftctl() {
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o filenames
                     fi
+                    return 0
+                    ;;
+                --prefer)
+                    COMPREPLY=($(compgen -W "archive survivor" -- "${cur}"))
                     return 0
                     ;;
                 --cluster)
@@ -6175,7 +6182,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__recover__subcmd__apply)
-            opts="-o -q -v -h --data-dir --new-cluster --new-data-dir --program --copy --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --data-dir --new-cluster --new-data-dir --program --copy --prefer --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6201,6 +6208,10 @@ _raftctl() {
                     ;;
                 --program)
                     COMPREPLY=()
+                    return 0
+                    ;;
+                --prefer)
+                    COMPREPLY=($(compgen -W "archive survivor" -- "${cur}"))
                     return 0
                     ;;
                 --cluster)
@@ -6838,7 +6849,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__snapshot)
-            opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help save restore show verify list check"
+            opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help save restore show verify list check keep-cluster"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -6884,6 +6895,51 @@ _raftctl() {
             ;;
         raftctl__subcmd__snapshot__subcmd__check)
             opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --cluster)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --endpoint)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --identity)
+                    COMPREPLY=()
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o plusdirs
+                    fi
+                    return 0
+                    ;;
+                --output)
+                    COMPREPLY=($(compgen -W "table json yaml csv" -- "${cur}"))
+                    return 0
+                    ;;
+                -o)
+                    COMPREPLY=($(compgen -W "table json yaml csv" -- "${cur}"))
+                    return 0
+                    ;;
+                --timeout)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --color)
+                    COMPREPLY=($(compgen -W "auto always never" -- "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        raftctl__subcmd__snapshot__subcmd__keep__subcmd__cluster)
+            opts="-o -q -v -h --dry-run --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -117,6 +117,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --no-create 'With --secret: never create an empty cluster'
             cand --test 'Check that the pods are a healthy cluster, instead of running a node'
             cand --pre-stop 'Wait until the pod may stop, instead of running its node'
+            cand --takeover-on-stdin 'Read from stdin which clusters the new one replaces; for the agent on a host'
             cand --detached 'Detach from the caller''s session'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
@@ -1191,6 +1192,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand verify 'Check the integrity of snapshot files; exits with 7 if one is damaged'
             cand list 'List the archives of a continuous backup'
             cand check 'Check that the continuous backup can restore the writes up to now'
+            cand keep-cluster 'Keep the running cluster although another archive has writes that it lacks'
         }
         &'raftctl;snapshot;save'= {
             cand --keep 'Write a new file to the directory, and keep only the last N backups'
@@ -1310,6 +1312,23 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand -h 'Print help (see more with ''--help'')'
             cand --help 'Print help (see more with ''--help'')'
         }
+        &'raftctl;snapshot;keep-cluster'= {
+            cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
+            cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
+            cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
+            cand -o 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
+            cand --output 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]'
+            cand --timeout 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]'
+            cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
+            cand --dry-run 'Show what would be given up, and change nothing'
+            cand --yes 'Skip the confirmation'
+            cand -q 'Print only errors to stderr'
+            cand --quiet 'Print only errors to stderr'
+            cand -v 'Print more details to stderr'
+            cand --verbose 'Print more details to stderr'
+            cand -h 'Print help (see more with ''--help'')'
+            cand --help 'Print help (see more with ''--help'')'
+        }
         &'raftctl;restore'= {
             cand --prefix 'Restore all keys with this prefix'
             cand --at 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)'
@@ -1341,6 +1360,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         &'raftctl;recover'= {
             cand --backup 'File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]'
             cand --binary 'Binary for hosts that cannot run this one; repeatable. Nodes keep the version of the survivors'
+            cand --prefer 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
@@ -1402,6 +1422,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --new-cluster 'Name of the new cluster [default: the old name with -recovered appended]'
             cand --new-data-dir 'Directory to create for the new cluster''s node [default: one in the state directory]'
             cand --program 'Command of the program, or `off` to discard its calls since the last snapshot [default: the one saved in the node''s directory]'
+            cand --prefer 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'

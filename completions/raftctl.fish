@@ -125,6 +125,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l prepare -d 'Cre
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l no-create -d 'With --secret: never create an empty cluster'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l test -d 'Check that the pods are a healthy cluster, instead of running a node'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l pre-stop -d 'Wait until the pod may stop, instead of running its node'
+complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l takeover-on-stdin -d 'Read from stdin which clusters the new one replaces; for the agent on a host'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l detached -d 'Detach from the caller\'s session'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s v -l verbose -d 'Print more details to stderr'
@@ -1120,26 +1121,27 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from sign" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
 json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
 yaml\t'The same fields as json'
 csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
 always\t''
 never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -f -a "save" -d 'Save a backup of a running cluster, or rescue the data of a broken etcd cluster'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -f -a "restore" -d 'Restore a backup to a new single-node cluster'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -f -a "show" -d 'Show what a snapshot contains'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -f -a "verify" -d 'Check the integrity of snapshot files; exits with 7 if one is damaged'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -f -a "list" -d 'List the archives of a continuous backup'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check" -f -a "check" -d 'Check that the continuous backup can restore the writes up to now'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "save" -d 'Save a backup of a running cluster, or rescue the data of a broken etcd cluster'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "restore" -d 'Restore a backup to a new single-node cluster'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "show" -d 'Show what a snapshot contains'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "verify" -d 'Check the integrity of snapshot files; exits with 7 if one is damaged'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "list" -d 'List the archives of a continuous backup'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "check" -d 'Check that the continuous backup can restore the writes up to now'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and not __fish_seen_subcommand_from save restore show verify list check keep-cluster" -f -a "keep-cluster" -d 'Keep the running cluster although another archive has writes that it lacks'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l keep -d 'Write a new file to the directory, and keep only the last N backups' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l node -d 'Node to take the snapshot from [default: a follower]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from save" -l at -d 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)' -r
@@ -1252,6 +1254,22 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from check" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from check" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from check" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l dry-run -d 'Show what would be given up, and change nothing'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -l yes -d 'Skip the confirmation'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from keep-cluster" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l prefix -d 'Restore all keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l at -d 'Go back to this time, such as 14:02Z or 10m, or to the state after this revision (etcd:N for an etcd revision)' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l before -d 'Go back to the state before this time or revision, such as the entry that `log bisect` found' -r
@@ -1281,6 +1299,8 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s v -l verbose
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l backup -d 'File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l binary -d 'Binary for hosts that cannot run this one; repeatable. Nodes keep the version of the survivors' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l prefer -d 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]' -r -f -a "archive\t''
+survivor\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
@@ -1339,6 +1359,8 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l new-cluster -d 'Name of the new cluster [default: the old name with -recovered appended]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l new-data-dir -d 'Directory to create for the new cluster\'s node [default: one in the state directory]' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l program -d 'Command of the program, or `off` to discard its calls since the last snapshot [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l prefer -d 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]' -r -f -a "archive\t''
+survivor\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from apply" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"

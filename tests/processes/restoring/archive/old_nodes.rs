@@ -37,8 +37,10 @@ fn an_older_volume_stays_stopped_without_its_store_and_can_be_recovered() {
     site.fails(UP, &["E0759"]);
     site.ok("raftctl cluster down && mv store away");
     site.fails("raftctl cluster up -d", &["E0759"]);
-    site.ok("raftctl cluster down && mv away store && cp -a $RAFTCTL_HOME/demo/nodes/n1 copy && rm copy/backup.yaml");
-    site.ok("{ raftctl node --data-dir copy 2>&1 & echo $! >pid; } | { timeout 60 grep -qm1 E0759; found=$?; kill $(cat pid); cat; exit $found; }");
+    site.ok("raftctl cluster down && mv away store && cp -a $RAFTCTL_HOME/demo image");
+    site.ok("cd $RAFTCTL_HOME/demo/nodes/n1 && grep backup node.yaml && sed -i /backup/d node.yaml");
+    site.fails("raftctl cluster up -d", &["E0759"]);
+    site.ok("raftctl cluster down && rm -r $RAFTCTL_HOME/demo && mv image $RAFTCTL_HOME/demo");
     site.ok("raftctl recover plan $RAFTCTL_HOME/demo/nodes/n1 --out plan.json | grep 'older than its archive'");
     let apply = "raftctl recover apply plan.json --data-dir $RAFTCTL_HOME/demo/nodes/n1 --yes";
     site.fails(apply, &["--prefer"]);
