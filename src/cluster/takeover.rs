@@ -264,7 +264,7 @@ pub fn list_of_clients(handover: &Handover) -> String {
     let is_revoked =
         |name: &str| handover.revoked.contains_key(name) && handover.known.iter().all(|one| one.name != name);
     let line = |(name, client): (&String, _)| {
-        let revoked = if is_revoked(name) { "; its certificates stay revoked" } else { "" };
+        let revoked = if is_revoked(name) { "; its revocation stays" } else { "" };
         format!("\n  {name}: {}{revoked}", client_text(client))
     };
     let mut lines: Vec<String> = declarations.clients.iter().map(line).collect();

@@ -386,7 +386,7 @@ fn choose_folder<'a>(folders: &'a [FolderFacts], store: &str, key: ArchiveKey<'_
         Some(name) if key.is_own => lineage::choose(folders, name),
         name => lineage::for_restore(folders, name),
     };
-    let candidates = match (choice, folders) {
+    let mut candidates = match (choice, folders) {
         (_, [only]) | (Choice::One(only), _) => return Ok(only),
         (_, []) => {
             return Err(Failure::new(Code::ArchiveUnreachable, format!("there is no archive at {root}"))
@@ -396,13 +396,15 @@ fn choose_folder<'a>(folders: &'a [FolderFacts], store: &str, key: ArchiveKey<'_
         (Choice::None, _) => folders.iter().collect(),
     };
 
+    let passed_over = lineage::Family::of(folders, key.cluster.as_slice()).passed_over();
+    candidates.extend(passed_over.filter(|folder| !candidates.contains(folder)));
     let lines: Vec<String> = candidates.iter().map(|folder| describe_folder(folder, store)).collect();
     Err(Failure::new(Code::SeveralArchives, format!("{root} has the archives of {} clusters", candidates.len()))
         .cause(lines.join("\n"))
         .fix((
             "use one of these addresses, which ",
             raftctl("snapshot list").with("FILE"),
-            " compares; a cluster that is restored from one replaces the others",
+            " compares; a cluster that is restored from one replaces the others of its own name",
         )))
 }
 
@@ -425,8 +427,12 @@ pub fn describe_folder(folder: &FolderFacts, store: &str) -> String {
         None => String::new(),
     };
     let deployment = folder.deployment().map(|name| format!(", in {name}")).unwrap_or_default();
+    let purged = if folder.is_deleted { ", purged" } else { "" };
     let until = time(folder.until_ms);
-    format!("{address} reaches at least {until}, with changes up to entry {}{origin}{deployment}", folder.change.index)
+    format!(
+        "{address} reaches at least {until}, with changes up to entry {}{origin}{deployment}{purged}",
+        folder.change.index
+    )
 }
 
 /// All folders in the store of this section, read from this machine. `delivered`: as in `Access::of`.

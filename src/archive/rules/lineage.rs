@@ -241,6 +241,16 @@ impl<'a> Family<'a> {
         }
     }
 
+    /// A folder that is no candidate, but that an operator may take for production: the newest one that a purged cluster
+    /// has replaced, or a copy that began after all others had ended.
+    pub fn passed_over(&self) -> Option<&'a FolderFacts> {
+        let is_kept = |folder: &&FolderFacts| folder.has_data && !folder.is_deleted;
+        let replaced = self.folders().filter(is_kept).last().filter(|_| self.candidates().is_empty());
+        let drills = self.drills.iter().map(|drill| drill.folder).filter(is_kept);
+        let newest = drills.max_by_key(|drill| drill.until_ms);
+        replaced.or(newest.filter(|drill| self.folders().all(|folder| folder.until_ms < drill.began_ms())))
+    }
+
     /// Adds marks for the folders that `is_replaced` selects, and inherits theirs.
     pub fn mark(&self, succession: &mut Succession, now_ms: u64, is_replaced: impl Fn(&FolderFacts) -> bool) {
         let replaced = || self.members.iter().filter(|member| member.folder.has_data && is_replaced(member.folder));

@@ -2,7 +2,7 @@
 
 use raftctl_archive::rules::lineage::{Family, newest_of_line};
 use raftctl_raft::ClusterId;
-use raftctl_transport::identity::{Handover, Mark};
+use raftctl_transport::identity::Handover;
 
 use super::evidence::{Found, Medium, Start};
 use super::{Situation, Source};
@@ -61,11 +61,12 @@ impl Situation<'_> {
         let archived = newest_of_line(self.folders, id);
         let has_replaced_it = |handover: &&Handover| {
             let mut marks = handover.succession.iter().flat_map(|succession| &succession.marks);
-            let is_replaced = |mark: &Mark| {
-                self.folder(archived).map_or(mark.cluster_id == id, |folder| mark.covers(folder.id, folder.change))
-            };
-            let is_unlinked = self.folder(archived).is_none() || self.folder(handover.cluster_id).is_none();
-            is_unlinked && handover.origin.is_some() && marks.any(is_replaced)
+            let Some(origin) = &handover.origin else { return false };
+            let Some(folder) = self.folder(archived) else { return marks.any(|mark| mark.cluster_id == id) };
+            let has_its_data = [id, archived].contains(&origin.source);
+            has_its_data
+                && self.folder(handover.cluster_id).is_none()
+                && marks.any(|mark| mark.covers(archived, folder.change))
         };
         let later = self.of_nodes().filter(has_replaced_it).max_by_key(|handover| handover.config_index);
         later.map_or(archived, |handover| handover.cluster_id)

@@ -26,6 +26,8 @@ pub enum Danger {
     PreferredUnreadable,
     /// The operator's choice leaves out changes in this folder.
     GivesUpArchive(ClusterId),
+    /// As in `Family::passed_over`.
+    PassesOver(ClusterId),
     /// The preferred archive may lack writes of this survivor.
     GivesUpSurvivor(Route),
     /// This survivor has another history than the chosen one.
@@ -72,6 +74,7 @@ impl Danger {
             Danger::RunsBeside(_)
             | Danger::StrangerUnreadable(_)
             | Danger::IdentityUnreadable(_)
+            | Danger::PassesOver(_)
             | Danger::RotationOpen => [Warn; 4],
         };
         match (&intent.start, &intent.caller) {

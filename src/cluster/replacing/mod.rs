@@ -90,6 +90,8 @@ pub fn decide(evidence: Evidence<'_>) -> Decision {
     let is_approved = situation.approved(&originals).is_some();
     if replaces {
         dangers.extend(situation.losses(source, &rivals, is_approved));
+        let passed_over = rivals.passed_over().filter(|folder| Some(folder.id) != source.cluster_id());
+        dangers.extend(passed_over.map(|folder| Danger::PassesOver(folder.id)));
     }
 
     let is_rotating = handover.as_ref().is_some_and(|handover| handover.authorities.len() > 1);

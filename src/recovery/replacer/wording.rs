@@ -44,6 +44,9 @@ impl Replacer {
             Danger::Fork(_) | Danger::MayContinueAlone => return None,
             Danger::GivesUpArchive(_) | Danger::GivesUpSurvivor(_) => ("writes-lost", failure.to_string()),
             Danger::RunsBeside(_) => ("old-cluster-runs", failure.to_string()),
+            Danger::PassesOver(_) => {
+                ("archive-unused", format!("{failure}\nif that was production, restore its address instead"))
+            }
             Danger::RotationOpen => ("rotation-open", failure.to_string()),
             Danger::StoreUnreadable(_) => {
                 ("not-checked", format!("the continuous backup may have later writes: {failure}"))
@@ -96,6 +99,11 @@ impl Replacer {
             }
             Danger::PreferredUnreadable => {
                 Failure::new(Code::ArchiveUnreachable, "the preferred archive cannot be read")
+            }
+            Danger::PassesOver(id) => {
+                let what =
+                    "this archive is not used, because a purged cluster has replaced it, or because it is a copy";
+                about(Code::SeveralArchives, what, &[*id])
             }
             Danger::NoSurvivor => Failure::new(Code::NotRecovered, format!("no node of {name} is left")),
             Danger::StoreUnreadable(failure) | Danger::IdentityUnreadable(failure) => failure.clone(),

@@ -236,6 +236,24 @@ fn generations_of_the_previous_release_lead_to_those_with_marks() {
 }
 
 #[test]
+#[ignore = "thorough"]
+fn a_new_cluster_names_the_archive_that_a_purged_trial_or_a_copy_leaves_unused() {
+    let mut site = Site::new(1);
+    site.lose("first");
+    let production = site.shell.ok("ls store");
+    site.shell.ok("raftctl cluster up -d demo.yaml --restore store --copy");
+    site.lose("copy");
+    let copy = site.shell.ok(&format!("ls store | grep -v {production}"));
+    let warning = site.shell.ok("raftctl cluster up -d demo.yaml --restore store 2>&1 | grep 'is not used'");
+    assert!(warning.contains(&copy), "{warning}");
+    site.wait_for_archive();
+    site.shell.ok("raftctl cluster down demo --purge --yes");
+    assert_prints(&mut site.shell, "raftctl cluster up -d demo.yaml --restore store", &production);
+    site.shell.ok(&format!("rm -r store/{copy}"));
+    assert_prints(&mut site.shell, "raftctl cluster up -d demo.yaml", &production);
+}
+
+#[test]
 fn the_stored_archive_of_a_successor_restores_the_next_one() {
     let home = Home::new();
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/formats/archive-1-successor");

@@ -319,7 +319,14 @@ impl World {
             Rule::Revocations,
         );
 
-        let Some(at) = self.newest_of_line(attempt).filter(|at| !self.clusters[*at].is_rolled_back) else { return };
+        // A later cluster of the line may have no folder, so that only the nodes which the restore deletes show it.
+        let is_unarchived_heir = |at: &usize| {
+            let cluster = &self.clusters[*at];
+            let is_of_line = attempt.source().is_some_and(|source| includes(cluster.line, 1 << source));
+            cluster.folder.is_none() && is_of_line && number_of(inherited.cluster_id) == *at
+        };
+        let newest = self.newest_of_line(attempt).map(|at| request.ended().filter(is_unarchived_heir).unwrap_or(at));
+        let Some(at) = newest.filter(|at| !self.clusters[*at].is_rolled_back) else { return };
         let cluster = &self.clusters[at];
         let folder = cluster.folder.as_ref().filter(|folder| folder.is_readable && request.reads_store);
         let mut known: Vec<Config> = of_nodes(Some(at)).map(|survivor| end(&survivor.log).config).collect();

@@ -28,7 +28,11 @@ fn expect(steps: &[Step], request: Request, verdict: &str) {
 
 #[test]
 fn an_empty_cluster_starts_after_the_purge_of_the_last_generation() {
-    expect(&[Insist(RESTORE), Insist(RESTORE), Create(DRILL), Purge(3), Purge(2)], Hosts.wants(New), "empty");
+    expect(
+        &[Insist(RESTORE), Insist(RESTORE), Create(DRILL), Purge(3), Purge(2)],
+        Hosts.wants(New),
+        "empty, PassesOver",
+    );
 }
 
 #[test]
@@ -54,6 +58,14 @@ fn a_renamed_cluster_without_a_folder_finds_the_archives_of_its_first_name() {
 fn the_recovery_of_a_drill_never_succeeds_production() {
     let request = Hosts.wants(Recover(1, Some(Preference::Archive)));
     expect(&[Create(DRILL), Isolate(1, Follower), Lose(1)], request, "successor from the survivor");
+}
+
+#[test]
+fn a_restore_over_a_copy_without_a_folder_keeps_the_ca_of_that_copy() {
+    let after_theft = Insist(Request { deletes: Some(0), link: Link::Cut, ..DRILL });
+    let mut world = Run { place: Hosts, version: Version::Current, steps: vec![after_theft] }.play();
+    let attempt = world.begin(Request { deletes: Some(1), ..RESTORE }).unwrap();
+    assert_ne!(Some(attempt.decision.takeover.handover().unwrap().cluster_id), attempt.decision.source.cluster_id());
 }
 
 #[test]
