@@ -48,9 +48,8 @@ pub fn has_majority(backend: &dyn Backend, timeout: Duration) -> Result<Option<b
 /// No request can be sent to the nodes.
 pub fn keeping_up(backend: &dyn Backend, hosts: &Observed) -> Result<Vec<String>, Failure> {
     let Some(config) = hosts.config() else { return Ok(Vec::new()) };
-    // The answer only decides the order in which several members leave that may be down.
-    let running = hosts.sites.iter().filter(|site| site.is_running() && site.is_member(Some(config))).count();
-    if running + 2 > config.members.len() || config.members.iter().all(|member| hosts.has_member(member.id)) {
+    // The answer decides the order of the steps, so each round of a run must get it, however many members are left.
+    if config.members.iter().all(|member| hosts.has_member(member.id)) {
         return Ok(Vec::new());
     }
     let report = backend.operator()?.watch(ANSWER_TIMEOUT, &|report| report.leader.is_some())?;

@@ -49,6 +49,12 @@ fn no_seed_breaks_a_rule() {
     );
 }
 
+/// A node runs on a host that has a new name, while the replacement of another node is resumed.
+#[test]
+fn a_member_on_an_unreachable_host_leaves_in_the_order_of_the_preview() {
+    assert_eq!(failure_of(242_908_783), None);
+}
+
 /// Its seeds are fixed, because others may miss a rare goal by chance.
 #[test]
 fn the_seeds_reach_every_goal() {
