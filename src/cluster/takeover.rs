@@ -92,15 +92,15 @@ impl Takeover {
         copy: Option<CopyReason>,
         succession: Option<Succession>,
     ) -> Takeover {
-        copy.into_iter().fold(Takeover { handover, copy: None, succession }, Takeover::into_copy)
+        let successor = Takeover { handover, copy: None, succession };
+        match copy {
+            Some(reason) => successor.into_copy(reason),
+            None => successor,
+        }
     }
 
     pub fn handover(&self) -> Option<&Handover> {
         self.handover.as_ref()
-    }
-
-    pub fn copy_reason(&self) -> Option<CopyReason> {
-        self.copy
     }
 
     pub fn succession(&self) -> Option<&Succession> {
