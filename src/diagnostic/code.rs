@@ -228,6 +228,10 @@ codes! {
     OtherArchive = "E0758", Condition;
     BehindArchive = "E0759", Condition;
     ArchivesUncompared = "E0760", Condition;
+    StateDamaged = "E0761", Condition;
+    StateRepaired = "E0762", Done;
+    StateUnverified = "E0763", Condition;
+    FileDamaged = "E0764", Condition;
 
     // simulated worlds, stories and events
     InvariantViolated = "E0801", Corrupt;

@@ -119,6 +119,8 @@ pub enum Input {
     ProgramStateFetched(Result<(Index, Arc<ProgramState>), String>),
     /// A client wants a snapshot of the present state.
     TakeSnapshot,
+    /// The file of the newest snapshot is damaged, so the state in memory must be written again.
+    SnapshotDamaged,
     /// Whether the disk has too little room for new entries. The node still accepts deletions.
     DiskLow(bool),
     /// Whether the disk has too little room even for deletions.

@@ -146,6 +146,7 @@ impl Replica {
             Input::ChunkStored { snapshot, result } => self.take_stored_chunk(now, snapshot, result),
             Input::SnapshotInstalled(result) => self.take_installed(now, result),
             Input::TakeSnapshot => snapshots.request(),
+            Input::SnapshotDamaged => snapshots.rewrite_newest(core),
             Input::LargeEntryApplied(entry) => state.take_large_entry(entry, out),
             Input::WatchesSearched(search) => clients.take_searched(*search, core, state.machine(), out),
             Input::ProgramAnswered(answered) => {

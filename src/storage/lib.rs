@@ -32,6 +32,7 @@ pub mod aligned_buffer;
 pub mod archive;
 pub mod before_repair;
 pub mod bootstrap;
+pub mod check_record;
 #[cfg(test)]
 mod compaction_tests;
 #[cfg_attr(not(unix), path = "no_disk.rs")]

@@ -27,6 +27,8 @@ use crate::disk_space::{DiskSpace, WatchedFile};
 use crate::layout::{self, SyncMode};
 use crate::snapshot_file::{self, Loaded, Scan, SnapshotError, SnapshotHead, Step, sync_in_steps};
 
+mod evidence;
+
 /// Number of snapshots that are kept together with the log after their last entries: one more than needed, in case the
 /// newest is damaged.
 pub const SNAPSHOTS_KEPT: usize = 2;
@@ -282,7 +284,7 @@ impl SnapshotStore {
         }
     }
 
-    fn failed(&self, path: &Path, source: io::Error) -> SnapshotError {
+    pub(crate) fn failed(&self, path: &Path, source: io::Error) -> SnapshotError {
         SnapshotError::Io { path: path.to_path_buf(), source }
     }
 }

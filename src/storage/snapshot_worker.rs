@@ -8,8 +8,9 @@
 
 use bytes::Bytes;
 use raftctl_kv::codec::Settings;
+use raftctl_kv::codec::checks::RepairFiles;
 use raftctl_kv::codec::snapshot::{Image, SnapshotFiles};
-use raftctl_raft::{SnapshotId, SnapshotMeta};
+use raftctl_raft::{Index, LogId, SnapshotId, SnapshotMeta};
 
 use crate::snapshot::{Incoming, SnapshotReader, SnapshotStore};
 use crate::snapshot_file::{Loaded, SnapshotError, SnapshotHead};
@@ -95,6 +96,29 @@ impl SnapshotFiles for SnapshotWorker {
     }
 }
 
+impl RepairFiles for SnapshotWorker {
+    fn list(&mut self) -> Result<Vec<LogId>, SnapshotError> {
+        self.store.list().map_err(|source| self.store.failed(self.store.dir(), source))
+    }
+
+    fn load(&mut self, last: LogId) -> Result<Loaded, SnapshotError> {
+        self.store.load(last)
+    }
+
+    fn take_unverified(
+        &mut self,
+        meta: &SnapshotMeta,
+        settings: &Settings,
+        image: &Image,
+    ) -> Result<SnapshotMeta, SnapshotError> {
+        self.store.write_evidence(&SnapshotHead::new(meta, settings.clone()), image)
+    }
+
+    fn remove_between(&mut self, after: Index, before: Index) -> Result<(), SnapshotError> {
+        self.store.remove_between(after, before).map_err(|source| self.store.failed(self.store.dir(), source))
+    }
+}
+
 impl SnapshotWorker {
     /// The partly received file of this snapshot. Removes partly received files of other snapshots.
     fn take_incoming(&mut self, meta: &SnapshotMeta) -> Result<Incoming, SnapshotError> {
@@ -120,11 +144,15 @@ impl SnapshotWorker {
     }
 
     fn open(&self, snapshot: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
-        let reader = self.store.open(snapshot.last)?;
-        match reader.meta().id() == snapshot {
-            true => Ok(reader),
-            false => Err(SnapshotError::Missing { last: snapshot.last }),
-        }
+        let open_in = |store: &SnapshotStore| {
+            let reader = store.open(snapshot.last)?;
+            if reader.meta().id() == snapshot {
+                Ok(reader)
+            } else {
+                Err(SnapshotError::Missing { last: snapshot.last })
+            }
+        };
+        open_in(&self.store).or_else(|error| open_in(&self.store.evidence()).map_err(|_| error))
     }
 }
 

@@ -48,6 +48,27 @@ pub struct NodeFacts {
     pub secret_fingerprint: Option<String>,
     /// Number of connections of raftctl's own clients; zero if the node is too old to say.
     pub clients: u32,
+    /// The checks of the node's own state; none if it is too old to make them.
+    pub checks: Option<CheckFacts>,
+}
+
+/// When a node last passed each check, in milliseconds since 1970, and what it has repaired.
+#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CheckFacts {
+    pub memory_passed_ms: Option<u64>,
+    pub files_passed_ms: Option<u64>,
+    /// When a majority of the voters last had the state of this node. None for the only member.
+    pub compared_ms: Option<u64>,
+    /// Members that run another version, and are not compared with this node.
+    pub not_compared: Vec<NodeId>,
+    /// Whether the node refuses reads and writes, because its state is wrong.
+    pub refuses_reads: bool,
+    /// Whether it has given up its repair, while another voter has a good state.
+    pub needs_replacement: bool,
+    /// Number of the repairs of its state that the node has on record.
+    pub repairs: u32,
+    pub last_repair_ms: Option<u64>,
 }
 
 /// A state that can be found in the logs of a node, like every later one.

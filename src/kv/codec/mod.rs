@@ -9,6 +9,7 @@
 pub mod batch;
 pub mod bolt;
 pub mod changes;
+pub mod checks;
 pub mod client;
 pub mod contacts;
 mod convert;

@@ -28,6 +28,8 @@ pub struct Deletion {
     /// Index of the entry that deleted the key.
     pub revision: u64,
     key: Arc<[u8]>,
+    /// Hash of the two fields above.
+    hash: u64,
 }
 
 /// Deletions that are older than the changes in `history`.
@@ -39,7 +41,15 @@ pub struct Deletions {
     complete_after: u64,
 }
 
+fn hash_of(revision: u64, key: &[u8]) -> u64 {
+    rapidhash_v3([revision, rapidhash_v3(key)].map(u64::to_le_bytes).as_flattened())
+}
+
 impl Deletion {
+    fn new(revision: u64, key: &[u8]) -> Deletion {
+        Deletion { revision, key: Arc::from(key), hash: hash_of(revision, key) }
+    }
+
     pub fn key(&self) -> &[u8] {
         &self.key
     }
@@ -84,7 +94,7 @@ impl Deletions {
         if revision <= self.complete_after {
             return;
         }
-        let deletion = Deletion { revision, key: Arc::from(key) };
+        let deletion = Deletion::new(revision, key);
         self.bytes += deletion.bytes();
         self.list.push_back(deletion);
         self.trim(limits);
@@ -104,13 +114,14 @@ impl Deletions {
         }
     }
 
+    pub(super) fn are_intact(&self) -> bool {
+        self.iter().all(|deletion| deletion.hash == hash_of(deletion.revision, &deletion.key))
+    }
+
     /// Digest of the whole record, and of the revision up to which the past is compacted.
     pub fn sum(&self, compacted_to: u64) -> u64 {
-        let of_one = |deletion: &Deletion| {
-            rapidhash_v3(&[deletion.revision, rapidhash_v3(&deletion.key)].map(u64::to_le_bytes).concat())
-        };
         let first = self.complete_after.rotate_left(32) ^ compacted_to;
-        self.iter().fold(first, |sum, deletion| sum.wrapping_add(of_one(deletion)))
+        self.iter().fold(first, |sum, deletion| sum.wrapping_add(deletion.hash))
     }
 }
 
@@ -137,7 +148,7 @@ impl RestoringDeletions {
         if revision < last {
             return Err(HistoryError::Order { number: self.deletions.len() as u64 + 1 });
         }
-        let deletion = Deletion { revision, key: Arc::from(key) };
+        let deletion = Deletion::new(revision, key);
         self.deletions.bytes += deletion.bytes();
         self.deletions.list.push_back(deletion);
         Ok(())

@@ -23,6 +23,7 @@ mod requests_tests;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod verification;
 
 pub use entry::Entry;
 pub use importing::{ImportError, Importing};

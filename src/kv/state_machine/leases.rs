@@ -14,6 +14,8 @@ use super::key::Key;
 use super::kv::KeyValueMap;
 use super::requests::LeaseId;
 
+mod verification;
+
 /// Longest lease of a single key, in milliseconds: 366 days. A longer one is shortened to this.
 pub const LEASE_MS_MAX: u64 = 366 * 24 * 3_600_000;
 

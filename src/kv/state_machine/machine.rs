@@ -18,6 +18,7 @@ use super::requests::{ENTRY_VERSION_OF_REQUESTS, StoreRequest};
 use super::responses::{StoreError, StoreResult};
 use super::sessions::{Applied, SessionLimits, SessionTag, Sessions, Written};
 use super::users::{UserChange, Users, UsersError};
+use super::verification::InjectedDamage;
 
 /// The state as of one log index.
 #[derive(Clone, Debug)]
@@ -357,6 +358,23 @@ impl StateMachine {
         self.map.digest().map(|(index, sum)| (index, sum.wrapping_add(self.published)))
     }
 
+    /// The digest of the same parts as in `digest`, after the last applied entry. It takes constant time.
+    pub fn present_digest(&self) -> u64 {
+        self.map.sum().wrapping_add(self.sum_beside_keys())
+    }
+
+    /// Damages the state on purpose. `choice` selects the key, lease or session. Returns false if there is none.
+    #[doc(hidden)]
+    pub fn inject(&mut self, damage: InjectedDamage, choice: usize) -> bool {
+        match damage {
+            InjectedDamage::Value => self.map.damage_value(choice, false),
+            InjectedDamage::ValueAndHash => self.map.damage_value(choice, true),
+            InjectedDamage::Lease => self.map.damage_lease(choice),
+            InjectedDamage::Session => self.sessions.damage(choice),
+            InjectedDamage::User => self.users.as_mut().is_some_and(|users| Arc::make_mut(users).damage()),
+        }
+    }
+
     /// The part of the published digest that does not come from the map.
     pub fn sessions_sum_published(&self) -> u64 {
         self.published
@@ -373,14 +391,18 @@ impl StateMachine {
             self.sessions.expire(self.log_time_ms);
         }
         if revision.is_multiple_of(DIGEST_INTERVAL) {
-            let leases = self.map.leases().sum();
-            let newest_change = self.map.history().newest_change().unwrap_or_default();
-            let users = self.users.as_ref().map_or(0, |users| users.sum());
-            let revisions = self.map.etcd_revisions();
-            let etcd_revision = if revisions.count_changes() { revisions.newest() } else { 0 };
-            let parts = [self.sessions.sum(), self.log_time_ms, leases, newest_change, users, etcd_revision];
-            self.published = parts.into_iter().fold(0, u64::wrapping_add);
+            self.published = self.sum_beside_keys();
         }
+    }
+
+    fn sum_beside_keys(&self) -> u64 {
+        let leases = self.map.leases().sum();
+        let newest_change = self.map.history().newest_change().unwrap_or_default();
+        let users = self.users.as_ref().map_or(0, |users| users.sum());
+        let revisions = self.map.etcd_revisions();
+        let etcd_revision = if revisions.count_changes() { revisions.newest() } else { 0 };
+        let parts = [self.sessions.sum(), self.log_time_ms, leases, newest_change, users, etcd_revision];
+        parts.into_iter().fold(0, u64::wrapping_add)
     }
 }
 

@@ -25,6 +25,7 @@ pub mod sessions;
 mod sums;
 pub mod transaction;
 pub mod users;
+mod verification;
 
 pub use calls::{ENTRY_VERSION_OF_CALLS, ProgramAnswer, ProgramDecision, ProgramState};
 pub use command::{
@@ -55,3 +56,4 @@ pub use transaction::{
     Branch, Condition, Step, StepOutcome, Test, Transaction, TransactionError, TransactionOutcome, TransactionRejection,
 };
 pub use users::{Access, ENTRY_VERSION_OF_USERS, Permission, Role, User, UserChange, Users, UsersError};
+pub use verification::{Damage, InjectedDamage};

@@ -21,6 +21,8 @@ use rapidhash::v3::rapidhash_v3;
 use super::command::{Current, Outcome, Rejection};
 use super::transaction::{Branch, StepOutcome, TransactionOutcome, TransactionRejection};
 
+mod verification;
+
 /// Maximum number of overdue sessions that one entry removes, so that no entry takes long. Overdue sessions that are
 /// still in the table accept no writes either.
 pub const EXPIRED_PER_ENTRY_MAX: usize = 256;

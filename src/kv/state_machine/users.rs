@@ -161,7 +161,7 @@ impl Users {
     pub fn restore(numbers: [u64; 3], users: BTreeMap<String, User>, roles: BTreeMap<String, Role>) -> Users {
         let [is_on, revision, on_since] = numbers;
         let mut restored = Users { is_on: is_on != 0, revision, on_since, users, roles, sum: 0, bytes: 0 };
-        restored.count();
+        (restored.sum, restored.bytes) = restored.count();
         restored
     }
 
@@ -215,6 +215,7 @@ impl Users {
         if !change.fits(self.bytes) {
             return Err(UsersError::TooLarge);
         }
+        let sum_error = self.sum_error();
         let has_changed = match change {
             UserChange::TurnOn => self.turn_on(index),
             UserChange::TurnOff => Ok(core::mem::replace(&mut self.is_on, false)),
@@ -229,7 +230,9 @@ impl Users {
             UserChange::RevokePermission { role, keys } => self.revoke_permission(role, keys),
         }?;
         self.revision += u64::from(has_changed);
-        self.count();
+        (self.sum, self.bytes) = self.count();
+        // Otherwise a change would give damaged users a matching hash.
+        self.sum = self.sum.wrapping_add(sum_error);
         Ok(())
     }
 
@@ -331,8 +334,17 @@ impl Users {
         Ok(true)
     }
 
+    /// The difference between the stored hash and that of the present content: zero for intact users.
+    pub(super) fn sum_error(&self) -> u64 {
+        self.sum.wrapping_sub(self.count().0)
+    }
+
+    pub(super) fn damage(&mut self) -> bool {
+        self.users.values_mut().any(|user| user.roles.insert(ROOT.to_owned()))
+    }
+
     /// Computes the hash and the bytes.
-    fn count(&mut self) {
+    fn count(&self) -> (u64, u64) {
         let mut all = Content::default();
         self.numbers().iter().for_each(|number| all.add(&number.to_le_bytes()));
         for (name, User { password_hash, roles, changed_at }) in &self.users {
@@ -353,7 +365,7 @@ impl Users {
             }
             all.end_item();
         }
-        (self.sum, self.bytes) = (rapidhash_v3(&all.hashed), (all.hashed.len() + all.parts * PART_BYTES) as u64);
+        (rapidhash_v3(&all.hashed), (all.hashed.len() + all.parts * PART_BYTES) as u64)
     }
 }
 

@@ -221,6 +221,12 @@ impl Snapshots {
         self.taking.unreadable = core.snapshot().map(SnapshotMeta::id);
     }
 
+    /// Takes a snapshot in place of the newest one, which counts as missing until then.
+    pub(crate) fn rewrite_newest(&mut self, core: &Core) {
+        self.distrust_newest(core);
+        self.request();
+    }
+
     /// Notes the size of the state after a start, or after another state has taken its place.
     pub(crate) fn note_state(&mut self, machine: &StateMachine) {
         self.taking.held_bytes = machine.bytes();

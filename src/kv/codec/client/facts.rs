@@ -6,7 +6,8 @@ use raftctl_raft::{LogId, NodeId, Settings};
 use super::messages::LinksMessage;
 use crate::api::problems::{self, Problem, Severity};
 use crate::api::{
-    ArchiveFacts, FaultRequest, InjectedFaults, MemberHealth, NodeFacts, OldestState, ProgramFacts, WitnessFacts,
+    ArchiveFacts, CheckFacts, FaultRequest, InjectedFaults, MemberHealth, NodeFacts, OldestState, ProgramFacts,
+    WitnessFacts,
 };
 use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
@@ -31,7 +32,9 @@ message! { NodeFacts = FactsMessage {
     build: string optional = 16,
     has_secret: bool optional = 17,
     secret_fingerprint: string optional = 18,
-    clients: uint32 = 19,
+            clients: uint32 = 19,
+        checks: message optional<CheckFactsMessage> = 20,
+
 } and {
     /// The configuration entry that has these settings.
     settings_index: uint64 = 7,
@@ -68,7 +71,21 @@ message! { ProgramFacts = ProgramFactsMessage {
     down: string optional = 3,
 } }
 
-message! { OldestState = OldestStateMessage {
+message! {
+    CheckFacts = CheckFactsMessage {
+        memory_passed_ms: uint64 optional = 1,
+        files_passed_ms: uint64 optional = 2,
+        compared_ms: uint64 optional = 3,
+        not_compared: uint64 repeated = 4,
+        refuses_reads: bool = 5,
+        needs_replacement: bool = 6,
+        repairs: uint32 = 7,
+        last_repair_ms: uint64 optional = 8,
+    }
+}
+
+message! {
+    OldestState = OldestStateMessage {
     index: uint64 = 1,
     wall_ms: uint64 = 2,
 } }
@@ -189,6 +206,7 @@ impl Convert<ProblemMessage> for Problem {
 pub(super) fn sample(faults: InjectedFaults) -> NodeFacts {
     NodeFacts {
         clients: 1_000,
+        checks: Some(CheckFacts { compared_ms: Some(9), not_compared: vec![NodeId(2)], ..CheckFacts::default() }),
         settings: Some((Settings::default(), LogId::new(7, 2))),
         problems: Vec::new(),
         voter_sets: vec![vec![NodeId(1), NodeId(2)], vec![NodeId(1)]],

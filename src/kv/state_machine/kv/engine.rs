@@ -91,6 +91,9 @@ impl KeyValueMap {
     ) -> Result<i64, Rejection> {
         let needs_old = !matches!(content, Content::Value(_)) || !self.leases.is_empty();
         let old = if needs_old { self.get(key).cloned() } else { None };
+        if let Some(old) = old.as_ref().filter(|_| !matches!(content, Content::Value(_))) {
+            self.carry_hash_error(old);
+        }
         let present = old.as_ref().map(Entry::value);
         let mut number = 0;
         let computed = match content {

@@ -88,8 +88,27 @@ impl Entry {
         value: &[u8],
         lease: LeaseId,
     ) -> Entry {
+        let hash = Entry::hash_of(scratch, history, key, value, lease);
+
+        // The shorter head overwrites the end of the hashed one, so key and value need not move.
+        let [created, revision, version] = history;
+        let head = &mut scratch[UPPER_BYTES..UPPER_BYTES + KEY_AT];
+        head[CREATED_AT..REVISION_AT].copy_from_slice(&(created as u32).to_le_bytes());
+        head[REVISION_AT..VERSION_AT].copy_from_slice(&(revision as u32).to_le_bytes());
+        head[VERSION_AT..HASH_AT].copy_from_slice(&(version as u32).to_le_bytes());
+        head[HASH_AT..KEY_LENGTH_AT].copy_from_slice(&hash.to_le_bytes());
+        if (created | revision | version) > u64::from(u32::MAX) {
+            head[KEY_LENGTH_AT..].copy_from_slice(&(marked_length(key, lease) | HAS_UPPER).to_le_bytes());
+            scratch.extend_from_slice(history.map(|number| ((number >> 32) as u32).to_le_bytes()).as_flattened());
+        }
+        Entry(Arc::from(&scratch[UPPER_BYTES..]))
+    }
+
+    /// The hash of an entry with these parts. Leaves the hashed form in `scratch`.
+    #[inline]
+    pub(crate) fn hash_of(scratch: &mut Vec<u8>, history: [u64; 3], key: &[u8], value: &[u8], lease: LeaseId) -> u64 {
         assert!(key.len() < HAS_UPPER as usize, "keys are far below 1 GiB");
-        let key_length = key.len() as u32 | if lease.is_none() { 0 } else { IS_LEASED };
+        let key_length = marked_length(key, lease);
         let mut hashed_head = [0; UPPER_BYTES + KEY_AT];
         for (at, number) in history.iter().enumerate() {
             hashed_head[at * 8..at * 8 + 8].copy_from_slice(&number.to_le_bytes());
@@ -103,20 +122,28 @@ impl Entry {
         if !lease.is_none() {
             scratch.extend_from_slice(&lease.0.to_le_bytes());
         }
-        let hash = rapidhash_v3(scratch);
+        rapidhash_v3(scratch)
+    }
 
-        // The shorter head overwrites the end of the hashed one, so key and value need not move.
-        let [created, revision, version] = history;
-        let head = &mut scratch[UPPER_BYTES..UPPER_BYTES + KEY_AT];
-        head[CREATED_AT..REVISION_AT].copy_from_slice(&(created as u32).to_le_bytes());
-        head[REVISION_AT..VERSION_AT].copy_from_slice(&(revision as u32).to_le_bytes());
-        head[VERSION_AT..HASH_AT].copy_from_slice(&(version as u32).to_le_bytes());
-        head[HASH_AT..KEY_LENGTH_AT].copy_from_slice(&hash.to_le_bytes());
-        if (created | revision | version) > u64::from(u32::MAX) {
-            head[KEY_LENGTH_AT..].copy_from_slice(&(key_length | HAS_UPPER).to_le_bytes());
-            scratch.extend_from_slice(history.map(|number| ((number >> 32) as u32).to_le_bytes()).as_flattened());
-        }
-        Entry(Arc::from(&scratch[UPPER_BYTES..]))
+    /// Whether the stated lengths fit the allocation. If damage has changed them, other methods may panic.
+    pub(super) fn is_well_formed(&self) -> bool {
+        let bytes_if = |flag: u32, bytes: usize| if self.has_flag(flag) { bytes } else { 0 };
+        self.0.len() >= KEY_AT
+            && self.value_at() + bytes_if(IS_LEASED, LEASE_BYTES) + bytes_if(HAS_UPPER, UPPER_BYTES) <= self.0.len()
+    }
+
+    /// The difference between the stored hash and that of the present bytes: zero for an intact entry.
+    pub(super) fn hash_error(&self, scratch: &mut Vec<u8>) -> u64 {
+        let history = [self.created(), self.revision(), self.version()];
+        self.hash().wrapping_sub(Entry::hash_of(scratch, history, self.key(), self.value(), self.lease()))
+    }
+
+    /// A copy with the same stored hash, and another last bit of the value, so that a number stays a number. None for an
+    /// empty value.
+    pub(super) fn with_changed_bit(&self) -> Option<Entry> {
+        let mut bytes = self.0.to_vec();
+        *bytes[self.value_at()..self.value_end()].last_mut()? ^= 1;
+        Some(Entry(Arc::from(&bytes[..])))
     }
 
     pub(super) fn to_current(&self) -> Current {
@@ -177,9 +204,27 @@ impl Entry {
     }
 }
 
+#[inline]
+fn marked_length(key: &[u8], lease: LeaseId) -> u32 {
+    key.len() as u32 | if lease.is_none() { 0 } else { IS_LEASED }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_changed_bit_of_an_entry_is_found_without_a_panic() {
+        for (created, lease) in [(1, LeaseId::NONE), (1 << 40, LeaseId(7))] {
+            let entry = Entry::restored(&mut Vec::new(), [created, created, 1], b"key", b"a longer value", lease);
+            for bit in 0..8 * entry.0.len() {
+                let mut bytes = entry.0.to_vec();
+                bytes[bit / 8] ^= 1 << (bit % 8);
+                let changed = Entry(Arc::from(&bytes[..]));
+                assert!(!changed.is_well_formed() || changed.hash_error(&mut Vec::new()) != 0, "bit {bit}");
+            }
+        }
+    }
 
     #[test]
     fn numbers_of_any_size_are_kept_and_change_neither_the_hashed_form_nor_the_counted_size() {

@@ -107,6 +107,7 @@ impl KeyValueMap {
             self.leases.grant(new, lease);
         }
         if new != old {
+            self.carry_hash_error(&entry);
             self.change_lease(key, old, new);
             if entry.revision() != revision {
                 former_entries.push(entry);

@@ -14,6 +14,7 @@ use sorted::{Keyed, Sorted, common_length};
 mod sorted;
 #[cfg(test)]
 mod tests;
+mod verification;
 
 /// Maximum number of entries or separators in a node. Larger nodes need less memory, but take longer to copy.
 const ITEMS_MAX: usize = 63;

@@ -82,6 +82,18 @@ impl<T: Keyed> Sorted<T> {
         found.map(|at| first + at).map_err(|at| first + at)
     }
 
+    /// Whether the index describes the keys, and these rise from `start` to less than `end`.
+    pub(super) fn is_intact(&self, start: &[u8], end: Option<&[u8]>) -> bool {
+        let has_head = |(item, head): (&T, &u64)| {
+            self.shares_prefix(item.key()) && head_of(item.key(), self.prefix.len()) == *head
+        };
+        self.heads.len() == self.items.len()
+            && self.items.iter().zip(&self.heads).all(has_head)
+            && self.items.is_sorted_by(|one, next| one.key() < next.key())
+            && self.items.first().is_none_or(|first| start <= first.key())
+            && self.items.last().zip(end).is_none_or(|(last, end)| last.key() < end)
+    }
+
     /// Replaces an item by one with the same key.
     #[inline]
     pub(super) fn replace(&mut self, at: usize, item: T) -> T {

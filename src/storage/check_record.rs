@@ -1,0 +1,47 @@
+//! `data/checks`: the node's `CheckRecord`, as one line of JSON and a line with its CRC-32. Earlier versions ignore the
+//! file.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+pub use raftctl_kv::codec::checks::CheckRecord;
+
+use crate::disk::{self, Disk};
+use crate::disk_space::with_reserve;
+
+const FILE_BYTES_MAX: usize = 64 << 10;
+
+pub fn path(data_dir: &Path) -> PathBuf {
+    data_dir.join("checks")
+}
+
+/// The record; an empty one if there is no file.
+///
+/// # Errors
+/// The file cannot be read, or is damaged.
+pub fn read(disk: &dyn Disk, data_dir: &Path) -> io::Result<CheckRecord> {
+    match disk::read_whole(disk, &path(data_dir), FILE_BYTES_MAX) {
+        Ok(text) => parse(&text).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "invalid contents")),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(CheckRecord::default()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Replaces the record durably. On a full disk, this takes the room that is held back.
+///
+/// # Errors
+/// It is unknown whether it was replaced.
+pub fn write(disk: &dyn Disk, data_dir: &Path, record: &CheckRecord) -> io::Result<()> {
+    let json = serde_json::to_string(record)?;
+    let text = format!("{json}\n{}\n", checksum(&json));
+    with_reserve(disk, data_dir, || disk::replace(disk, &path(data_dir), text.as_bytes()))
+}
+
+fn parse(text: &[u8]) -> Option<CheckRecord> {
+    let (json, stated) = std::str::from_utf8(text).ok()?.trim_end().split_once('\n')?;
+    serde_json::from_str(json).ok().filter(|_| stated == checksum(json))
+}
+
+fn checksum(json: &str) -> String {
+    format!("{:08x}", crc32fast::hash(json.as_bytes()))
+}
