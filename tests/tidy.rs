@@ -238,6 +238,33 @@ fn error_codes_are_values_of_the_enum() {
     assert_none("compared codes; use `Problem::kind`", &lines_with(&comparisons, |_| true));
 }
 
+/// A problem without a row would reach commands as an unknown one. The compiler cannot tell, because its code is text.
+#[test]
+fn every_problem_has_a_row_in_the_table() {
+    let name = |text: &str| text.chars().take_while(|one| is_of_name(*one)).collect::<String>();
+    let sources = sources();
+    let table = fs::read_to_string(root().join("src/kv/api/problems/table.rs")).expect("there is a table");
+    let mut wrong = Vec::new();
+    for source in sources.iter().filter(|source| !is_for_tests(&source.path)) {
+        let text = production(&source.text);
+        for (at, call) in text.match_indices("Problem::new(") {
+            let argument = text[at + call.len()..].trim_start();
+            let constant = format!("const {}: &str = Code::", name(argument));
+            let defined =
+                || [source].into_iter().chain(&sources).find_map(|one| Some(one.text.split_once(&constant)?.1));
+            let codes = match argument.strip_prefix("Code::").or_else(defined) {
+                Some(code) => vec![name(code)],
+                // A variable may hold any code that its function has named.
+                None => text[..at].rsplit("fn ").next().unwrap_or_default().split("Code::").skip(1).map(name).collect(),
+            };
+            let has_row = |code: &String| table.split("Code::").any(|row| name(row) == *code);
+            let missing = codes.iter().filter(|code| !has_row(code));
+            wrong.extend(missing.map(|code| format!("{}: {code}", source.path.display())));
+        }
+    }
+    assert_none("problems without a row in kv/api/problems/table.rs", &wrong);
+}
+
 #[test]
 fn only_the_loop_acts() {
     let steps = [".act(", "carry_out::carry_out", "rolling::", "steps::changes"];

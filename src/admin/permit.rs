@@ -151,6 +151,9 @@ impl<R: Requests> Admin<'_, R> {
     pub async fn try_permit(&mut self, request: &PermitRequest<'_>) -> Result<Option<Failure>, Failure> {
         let PermitRequest { node, holder, ttl, purpose, .. } = *request;
         let mut report = self.requests.report(STATUS_TIMEOUT).await?;
+        if report.judgement.is_last_to_serve(node) {
+            return Ok(Some(refused(node).cause("no other voter serves clients").fix(raftctl("status"))));
+        }
         if purpose != Purpose::Leave
             && let Some(refusal) = lacks_majority(&report, node)
         {
@@ -489,5 +492,25 @@ mod tests {
         assert_eq!(cluster.lease_ms, default_ttl_ms());
         // That version ignores further fields, and no restart uses up a permit without a start time.
         assert!(cluster.stored.as_ref().unwrap().value.starts_with(br#"{"node":"n2","started":null,"holder":"b","#));
+    }
+
+    #[test]
+    fn the_last_node_that_serves_neither_stops_nor_leaves() {
+        let cluster = &mut FakeCluster::of(3);
+        let ask = |node, purpose| PermitRequest { purpose, ..stop(node, "ann") };
+        let tolerance = |mut cluster: &mut FakeCluster| finish(cluster.report(TTL)).unwrap().tolerates_failures;
+        cluster.node("n2").report(Code::StateDamaged);
+        assert_eq!(refusal(cluster, ask("n1", Purpose::Ask)), None);
+        assert_eq!(tolerance(cluster), 1);
+
+        cluster.node("n3").report(Code::StateDamaged);
+        assert_eq!(tolerance(cluster), 0);
+        for purpose in [Purpose::Stop, Purpose::StopItself, Purpose::Leave] {
+            assert_eq!(refusal(cluster, ask("n1", purpose)).unwrap(), "no other voter serves clients");
+            assert_eq!(refusal(cluster, ask("n2", purpose)), None, "a damaged node can be replaced");
+        }
+
+        cluster.node("n1").report(Code::StateDamaged);
+        assert_eq!(refusal(cluster, ask("n2", Purpose::Ask)).unwrap(), "the cluster is not writable");
     }
 }

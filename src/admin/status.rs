@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use raftctl_client::view::{ClusterReport, ClusterView};
 use raftctl_client::{ClientError, Endpoint};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::problems::Severity;
-use raftctl_kv::api::{NodeStatus, ProblemKind};
+use raftctl_kv::api::NodeStatus;
+use raftctl_kv::api::problems::Gate;
 
 use crate::{Admin, LocalFacts, WitnessCheck};
 
@@ -18,6 +18,9 @@ pub const ANSWER_TIMEOUT_WHILE_WAITING: Duration = Duration::from_millis(500);
 
 /// Pause between two rounds of requests while waiting.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Pause between two rounds while a new leader lists its archive.
+const ARCHIVE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Default time to wait for a state.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -50,8 +53,7 @@ impl State {
     /// The failure of a wait that has ended with `view`.
     pub fn not_reached(self, view: &ClusterView) -> Failure {
         let failure = Failure::new(Code::StateNotReached, format!("the cluster is not {}", self.word()));
-        // A mere note, such as the one about mixed versions, is never the cause.
-        if let Some(problem) = view.problems.first().filter(|problem| problem.severity > Severity::Info) {
+        if let Some(problem) = view.blocker(Gate::Healthy) {
             return failure.cause(problem.message.clone()).fix(problem.fix.clone());
         }
         let cause = view.unfinished().unwrap_or_else(|| "it reached this state only for a moment".to_owned());
@@ -59,13 +61,15 @@ impl State {
     }
 }
 
-/// Fails for the problems in spite of which a cluster works, but which endanger its data.
-pub fn check_dangers(report: &ClusterReport) -> Result<(), Failure> {
-    let dangers = [ProblemKind::FormerNodes, ProblemKind::BackupStalled, ProblemKind::BackupDamaged];
-    if let Some(problem) = report.problems.iter().find(|problem| dangers.contains(&problem.kind())) {
+/// Fails unless the cluster is healthy, no problem blocks `gate`, and the state of its backup is known.
+pub fn check(report: &ClusterReport, gate: Gate) -> Result<(), Failure> {
+    if !report.is_healthy() {
+        return Err(State::Healthy.not_reached(report));
+    }
+    if let Some(problem) = report.blocker(gate) {
         return Err(problem.into());
     }
-    if report.backup.as_ref().is_some_and(|backup| backup.complete_until.is_none()) {
+    if is_backup_unknown(report) {
         return Err(Failure::new(Code::BackupStalled, "the backup has no known restorable state").fix(
             "check again soon: a new leader must first list the archive, which takes longer the more objects it has",
         ));
@@ -73,10 +77,8 @@ pub fn check_dangers(report: &ClusterReport) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Fails unless a restore would choose this cluster. Only `status --check` asks: another cluster must block no rollout.
-pub fn check_chosen(report: &ClusterReport) -> Result<(), Failure> {
-    let kinds = [ProblemKind::OtherArchive, ProblemKind::ArchivesUncompared];
-    report.problems.iter().find(|problem| kinds.contains(&problem.kind())).map_or(Ok(()), |problem| Err(problem.into()))
+fn is_backup_unknown(report: &ClusterReport) -> bool {
+    report.backup.as_ref().is_some_and(|backup| backup.complete_until.is_none())
 }
 
 impl Admin<'_> {
@@ -112,6 +114,20 @@ impl Admin<'_> {
         } else {
             report
         }
+    }
+
+    /// The report for `status --check`. If only the state of the backup is missing, as after an election, it waits for that.
+    pub async fn watch_for_check(&mut self, wanted: Option<State>) -> ClusterReport {
+        let deadline = Instant::now() + self.timeout_or(WAIT_TIMEOUT);
+        let is_undecided = |report: &ClusterReport| {
+            is_backup_unknown(report) && report.is_healthy() && report.blocker(Gate::Check).is_none()
+        };
+        let mut report = self.watch(wanted, true).await;
+        while is_undecided(&report) && Instant::now() < deadline {
+            tokio::time::sleep(ARCHIVE_POLL_INTERVAL).await;
+            report = self.watch(None, true).await;
+        }
+        report
     }
 
     /// Fails unless the cluster reaches `state` in time.
@@ -170,5 +186,28 @@ impl Admin<'_> {
             report = self.report_with(local, ANSWER_TIMEOUT, WitnessCheck::NOW_AND_THEN).await;
         }
         report
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Requests as _;
+    use crate::testing::{FakeCluster, finish};
+
+    #[test]
+    fn each_check_fails_only_for_the_problems_that_block_it() {
+        for (code, expected) in [
+            (Code::StateRepaired, [None, None]),
+            (Code::QuotaFull, [Some(Code::QuotaFull), None]),
+            (Code::BackupDamaged, [Some(Code::BackupDamaged); 2]),
+            (Code::StateDamaged, [Some(Code::StateNotReached); 2]),
+        ] {
+            let mut cluster = &mut FakeCluster::of(3);
+            cluster.node("n2").report(code);
+            let report = finish(cluster.report(ANSWER_TIMEOUT)).unwrap();
+            let failed = [Gate::Check, Gate::HelmTest].map(|gate| check(&report, gate).err().map(|one| one.code));
+            assert_eq!(failed, expected, "{code}");
+        }
     }
 }

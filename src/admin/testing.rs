@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use raftctl_client::view::{ClusterReport, Evidence};
 use raftctl_client::{Aim, Cause, ClientError, Endpoint};
-use raftctl_diagnostic::Failure;
-use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberStatus, NodeStatus};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberStatus, NodeFacts, NodeStatus};
 use raftctl_kv::state_machine::{Operation, Test};
 use raftctl_raft::{Config, Index, LogId, Member, NodeId, StorageId};
 
@@ -25,6 +26,14 @@ pub struct FakeNode {
     pub starts: u32,
     /// False for a voter that is cut off, while the leader has not noticed it yet.
     pub gets_entries: bool,
+    facts: NodeFacts,
+}
+
+impl FakeNode {
+    /// Lets the node report an error of its own.
+    pub fn report(&mut self, code: Code) {
+        self.facts.problems.push(Problem::new(code.as_str(), Severity::Error, Some(&name_of(self.id)), "so", "act"));
+    }
 }
 
 #[derive(Default)]
@@ -55,7 +64,8 @@ fn name_of(id: NodeId) -> String {
 
 impl FakeCluster {
     pub fn of(voters: u64) -> FakeCluster {
-        let node = |id| FakeNode { id: NodeId(id), is_up: true, starts: 0, gets_entries: true };
+        let node =
+            |id| FakeNode { id: NodeId(id), is_up: true, starts: 0, gets_entries: true, facts: NodeFacts::default() };
         FakeCluster { nodes: (1..=voters).map(node).collect(), value_size_max: usize::MAX, ..FakeCluster::default() }
     }
 
@@ -116,8 +126,9 @@ impl Requests for &mut FakeCluster {
             (endpoint, node.is_up.then(|| self.status(node.id)).ok_or(ClientError::Unavailable(Cause::NoLeader)))
         };
         let answers: Vec<_> = self.nodes.iter().map(answer).collect();
-        let mut report =
-            ClusterReport::of(&answers, &Evidence::default(), &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let mut evidence = Evidence::default();
+        evidence.facts = self.nodes.iter().map(|node| (node.id, node.facts.clone())).collect();
+        let mut report = ClusterReport::of(&answers, &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         for (member, node) in report.view.members.iter_mut().zip(&self.nodes) {
             member.started = node.is_up.then(|| node.starts.to_string());
         }

@@ -25,6 +25,8 @@ use crate::restarts::{self, NodeRestarts};
 use crate::{ClientError, Endpoint};
 
 mod backup;
+mod checks;
+mod digests;
 mod document;
 mod lag;
 mod states;
@@ -32,6 +34,7 @@ mod witness;
 mod writes;
 
 pub use backup::BackupView;
+pub use checks::ChecksView;
 pub use states::MemberFault;
 pub use witness::WitnessView;
 
@@ -203,6 +206,8 @@ pub struct ClusterReport {
     pub matched: BTreeMap<NodeId, Index>,
     /// Time within which a member that keeps up applies a committed entry. The JSON document does not have it.
     pub catch_up_time: Duration,
+    /// The self-checks of members that answer and make them, by the ids that `MemberView` has.
+    pub checks: BTreeMap<String, ChecksView>,
 }
 
 /// An earlier state that users can still get.
@@ -298,6 +303,7 @@ impl ClusterReport {
             builds,
             matched,
             catch_up_time: lag::catch_up_time(leader),
+            checks: ChecksView::of_members(answers, &evidence.facts),
         }
     }
 }
@@ -331,6 +337,9 @@ fn judge(
         };
         let without = judged.voter_sets.concat().into_iter().filter(|id| !has_witness(id));
         without.for_each(|id| judged.note_without_witness(id));
+        for status in answers.iter().filter_map(|(_, status)| status.as_ref().ok()) {
+            judged.note_refusal(status, facts(status));
+        }
         return judged;
     }
     let Some(newest) = newest else { return judge_disks(answers, evidence, local, &known) };
@@ -523,7 +532,7 @@ impl ClusterView {
                 "use an odd number of voters",
             ));
         }
-        problems.extend(self.digest_problem());
+        problems.extend(self.digest_problems(&problems, wording));
         problems.extend(self.version_problem(wording));
         // Commands name the first problem as the cause, and this one explains why there is no leader.
         problems.sort_by_key(|problem| {
@@ -612,24 +621,6 @@ impl ClusterView {
             raftctl("cluster restart").with("--rolling"),
         ));
         (oldest < newest).then(|| Problem::new(Code::VersionsDiffer.as_str(), Severity::Info, None, message, fix))
-    }
-
-    /// Two replicas that applied the same entries must hold the same state (I5).
-    fn digest_problem(&self) -> Option<Problem> {
-        let digests = || self.members.iter().filter_map(|member| Some((&member.name, member.digest.as_ref()?)));
-        let (one, other) = digests().find_map(|(name, digest)| {
-            let differs =
-                |(_, other): &(&String, &DigestView)| other.index == digest.index && other.hash != digest.hash;
-            digests().find(differs).map(|(other, _)| (name, other))
-        })?;
-        let message = format!("{one} and {other} applied the same entries but have different states");
-        Some(Problem::new(
-            Code::ReplicasDiffer.as_str(),
-            Severity::Error,
-            None,
-            message,
-            "stop the cluster and keep its data directories",
-        ))
     }
 }
 
@@ -1082,6 +1073,29 @@ mod tests {
         assert!(fix("10.0.0.3:7101").contains("allow UDP traffic to 10.0.0.3:7101"));
         for nobody in ["0.0.0.0:7101", "[::]:7101"] {
             assert!(fix(nobody).contains("--advertise HOST:PORT"), "{nobody}");
+        }
+    }
+
+    #[test]
+    fn different_digests_name_the_minority_unless_a_node_has_reported_them() {
+        let problems = |hashes: [&str; 3], reported: Option<(&'static str, Option<&str>)>| {
+            let mut answers = answers(&[1, 2, 3]);
+            for ((_, status), hash) in answers.iter_mut().zip(hashes) {
+                status.as_mut().unwrap().digest = Some((Index(1_000), hash.to_owned()));
+            }
+            let mut facts = NodeFacts::default();
+            facts.problems.extend(reported.map(|(code, node)| Problem::new(code, Severity::Error, node, "by n2", "")));
+            let evidence = Evidence { facts: BTreeMap::from([(NodeId(2), facts)]), ..Evidence::default() };
+            ClusterReport::of(&answers, &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).view.problems
+        };
+        assert_eq!(problems(["a", "a", "a"], None), []);
+        let [outvoted] = &problems(["a", "b", "a"], None)[..] else { panic!("one member differs") };
+        assert!(outvoted.node.as_deref() == Some("n2") && !outvoted.fix.contains("stop"), "{outvoted:?}");
+        let [undecided] = &problems(["a", "b", "c"], None)[..] else { panic!("the cluster has one problem") };
+        assert!(undecided.node.is_none() && undecided.fix.starts_with("stop writing"), "{undecided:?}");
+        for (hashes, reported) in [(["a", "b", "a"], ("E0761", Some("n2"))), (["a", "b", "c"], ("E0708", None))] {
+            let messages: Vec<String> = problems(hashes, Some(reported)).into_iter().map(|one| one.message).collect();
+            assert_eq!(messages, ["by n2"]);
         }
     }
 }

@@ -221,7 +221,7 @@ codes! {
     WitnessUnusable = "E0737", Condition;
     SlowLeader = "E0738", Done;
     RotationOpen = "E0750", Done;
-    KnownClientExpiring = "E0751", Done;
+    KnownClientExpiring = "E0751", Condition;
     BackupStalled = "E0755", Condition;
     BackupDamaged = "E0756", Condition;
     BackupUndeleted = "E0757", Done;
@@ -232,6 +232,7 @@ codes! {
     StateRepaired = "E0762", Done;
     StateUnverified = "E0763", Condition;
     FileDamaged = "E0764", Condition;
+    QuotaFull = "E0765", Condition;
 
     // simulated worlds, stories and events
     InvariantViolated = "E0801", Corrupt;

@@ -5,18 +5,24 @@ use core::time::Duration;
 use raftctl_etcd_protocol::Failure;
 use raftctl_etcd_protocol::messages::{HealthCheckResponse, ServingStatus};
 use raftctl_kv::api::Consistency;
-use raftctl_node::{Page, Reply};
+use raftctl_node::{Page, Reply, StateQueryError};
+use raftctl_raft::Index;
 use tokio::time::{sleep, timeout};
 
 use crate::grpc::encode;
-use crate::service::{CALL_TIME_MAX, Service};
+use crate::service::{CALL_TIME_MAX, HEALTH_TIME_MAX, Service};
 use crate::streams::Messages;
 
 /// Interval at which a stream checks whether the node has a leader again.
 const LEADER_CHECK_EVERY: Duration = Duration::from_secs(1);
 
+/// Interval at which a stream checks whether the node still answers reads.
+const REFUSAL_CHECK_EVERY: Duration = Duration::from_secs(4);
+
 #[derive(Clone, Copy)]
 pub enum Check {
+    /// It has the name of a read, as in etcd. But a node that refuses reads passes, because a restart would not help it.
+    Live,
     DataCorruption,
     SerializableRead,
     LinearizableRead,
@@ -27,7 +33,7 @@ impl Check {
     fn name(self) -> &'static str {
         match self {
             Check::DataCorruption => "data_corruption",
-            Check::SerializableRead => "serializable_read",
+            Check::Live | Check::SerializableRead => "serializable_read",
             Check::LinearizableRead => "linearizable_read",
             Check::NonLearner => "non_learner",
         }
@@ -37,7 +43,8 @@ impl Check {
 /// The checks of a page; none if it is another kind of page.
 pub fn checks_of(path: &str) -> Option<&'static [Check]> {
     Some(match path {
-        "/livez" | "/livez/serializable_read" | "/readyz/serializable_read" => &[Check::SerializableRead],
+        "/livez" | "/livez/serializable_read" => &[Check::Live],
+        "/readyz/serializable_read" => &[Check::SerializableRead],
         // Unlike in etcd, a learner serves all requests, so it is ready.
         "/readyz" => &[Check::DataCorruption, Check::SerializableRead, Check::LinearizableRead],
         "/readyz/data_corruption" => &[Check::DataCorruption],
@@ -79,9 +86,10 @@ impl Service {
     async fn run_check(&self, check: Check) -> Result<(), String> {
         let passed = |reply: Reply| if reply.is_good { Ok(()) } else { Err(reply.text) };
         match check {
-            // etcd looks for its alarm `CORRUPT`, which raftctl does not have.
-            Check::DataCorruption => Ok(()),
-            Check::SerializableRead => passed(self.page(Page::Health).await),
+            Check::Live => passed(self.page(Page::Health).await),
+            Check::DataCorruption => passed(self.page(Page::Integrity).await),
+            Check::SerializableRead if self.is_healthy(Consistency::Stale).await => Ok(()),
+            Check::SerializableRead => Err("the node answers no reads".to_owned()),
             Check::LinearizableRead => {
                 // This fails at once without a leader, whereas a read would wait for one.
                 passed(self.page(Page::Readiness).await)?;
@@ -100,7 +108,7 @@ impl Service {
     pub async fn watch_health(&self, messages: &Messages) -> Result<(), Failure> {
         let mut was_serving = None;
         loop {
-            let is_serving = self.check_leader().await.is_ok();
+            let is_serving = self.check_leader().await.is_ok() && !self.refuses_reads().await;
             if was_serving.replace(is_serving) != Some(is_serving) {
                 let status = if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };
                 if messages.send(Ok(encode(&HealthCheckResponse { status: status as i32 }))).await.is_err() {
@@ -109,8 +117,32 @@ impl Service {
             }
             sleep(LEADER_CHECK_EVERY).await;
             if is_serving {
-                self.watches.until_leaderless().await;
+                // Nothing announces that the node has begun to refuse reads.
+                let _ = timeout(REFUSAL_CHECK_EVERY, self.watches.until_leaderless()).await;
             }
         }
+    }
+
+    async fn refuses_reads(&self) -> bool {
+        self.turn
+            .position(Consistency::Stale, Index(0))
+            .await
+            .is_err_and(|error| !matches!(error, StateQueryError::Busy))
+    }
+
+    /// The result of `/health`. Liveness probes ask with `serializable=true`.
+    pub async fn passes_health(&self, query: &str) -> bool {
+        let has = |wanted: &str| query.split('&').any(|option| option == wanted);
+        if has("serializable=true") {
+            return self.page(Page::Health).await.is_good;
+        }
+        self.is_healthy(Consistency::Linearizable).await && (has("exclude=CORRUPT") || !self.is_corrupt().await)
+    }
+
+    /// Whether the node reports a problem of its state. A node that is busy or stopping fails every page, so that
+    /// does not count.
+    pub async fn is_corrupt(&self) -> bool {
+        let has_failed = timeout(HEALTH_TIME_MAX, self.page(Page::Integrity)).await.is_ok_and(|reply| !reply.is_good);
+        has_failed && self.page(Page::Health).await.is_good
     }
 }

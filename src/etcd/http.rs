@@ -12,7 +12,6 @@ use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue, X_CONTENT_TYPE_OPTIONS};
 use hyper::{Method, Request, Response, StatusCode};
 use raftctl_etcd_protocol::{CLUSTER_VERSION, Failure, Shape, VERSION};
-use raftctl_kv::api::Consistency;
 use raftctl_kv::state_machine::Need;
 use raftctl_node::{Page, Reply};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
@@ -234,13 +233,7 @@ async fn respond_plainly(connection: &Connection, request: Request<Incoming>) ->
             page(StatusCode::OK, "application/json", text)
         }
         "/health" => {
-            let mut options = request.uri().query().unwrap_or_default().split('&');
-            let consistency = match options.any(|option| option == "serializable=true") {
-                // The health of this node alone, whatever the state of the others.
-                true => Consistency::Stale,
-                false => Consistency::Linearizable,
-            };
-            let is_healthy = service.is_healthy(consistency).await;
+            let is_healthy = service.passes_health(request.uri().query().unwrap_or_default()).await;
             page(status(is_healthy), "application/json", format!(r#"{{"health":"{is_healthy}"}}"#))
         }
         "/healthz" => reply_page(service.page(Page::Health).await),

@@ -3,8 +3,8 @@
 use core::time::Duration;
 
 use raftctl_etcd_protocol::messages::{
-    AlarmAction, AlarmRequest, AlarmResponse, HashKvRequest, HashKvResponse, HashResponse, HeaderOnly,
-    MoveLeaderRequest,
+    AlarmAction, AlarmMember, AlarmRequest, AlarmResponse, AlarmType, HashKvRequest, HashKvResponse, HashResponse,
+    HeaderOnly, MoveLeaderRequest,
 };
 use raftctl_etcd_protocol::{Failure, NeededUser};
 use raftctl_kv::api::{Answer, Refused};
@@ -72,7 +72,8 @@ impl Service {
         }
     }
 
-    /// Lists the members with a full disk. An alarm ends by itself when there is space again.
+    /// Lists the members with a full disk, and this node if its state is in doubt. Alarms end by themselves.
+    /// The damage of other members is left out, because `etcdctl endpoint health` fails for any alarm.
     pub async fn alarm(
         &self,
         call: Call<'_>,
@@ -83,7 +84,7 @@ impl Service {
             self.check_user(NeededUser::Root, call.login).await?;
         }
         if action == AlarmAction::Activate as i32 {
-            return Err(Failure::missing("only a full disk raises an alarm"));
+            return Err(Failure::missing("only nodes raise alarms"));
         }
         let own = self.node_status(true).await?;
         let deadline = call.deadline.min(Instant::now() + HEALTH_TIME_MAX).into_std();
@@ -95,6 +96,10 @@ impl Service {
             full.extend(answer.await.filter(|status| status.disk_low).map(|status| status.id));
         }
         let header = Some(self.header(own.etcd_revision, own.term));
-        Ok(AlarmResponse { header, ..raftctl_etcd_protocol::alarms(full) })
+        let mut response = AlarmResponse { header, ..raftctl_etcd_protocol::alarms(full) };
+        if self.is_corrupt().await {
+            response.alarms.push(AlarmMember { member_id: own.content.id.0, alarm: AlarmType::Corrupt as i32 });
+        }
+        Ok(response)
     }
 }

@@ -36,7 +36,7 @@ pub fn hash(map: &KeyValueMap, revision: i64) -> Result<HashKvResponse, Failure>
     })
 }
 
-/// The answer about alarms, without its header. The only alarm is that of a full disk.
+/// The answer with the alarms of members whose disks are full, without its header.
 pub fn alarms(full: impl IntoIterator<Item = NodeId>) -> AlarmResponse {
     let alarm = |id: NodeId| AlarmMember { member_id: id.0, alarm: AlarmType::Nospace as i32 };
     AlarmResponse { header: None, alarms: full.into_iter().map(alarm).collect() }

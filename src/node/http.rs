@@ -43,6 +43,8 @@ const LEFTOVER_BYTES_MAX: u64 = 64 * 1024;
 pub enum Page {
     Health,
     Readiness,
+    /// Whether no problem puts the node's state in doubt. Only the etcd API serves it.
+    Integrity,
     Metrics,
 }
 

@@ -9,7 +9,9 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::clients::{QUOTA_REASON, QuotaUse};
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{Refused, RequestBody};
 use raftctl_kv::codec::entry::author_of;
 use raftctl_raft::Time;
@@ -26,6 +28,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(50);
 
 /// Length of the pause as a multiple of the last measurement, so that measuring takes a tenth of a processor at most.
 const PAUSE_FACTOR: u32 = 9;
+
+/// Maximum number of clients that the problem names.
+const NAMED_MAX: usize = 8;
 
 /// Stored bytes by client.
 type Usage = BTreeMap<String, u64>;
@@ -102,6 +107,20 @@ impl Quotas {
     pub fn report(&self) -> Vec<QuotaUse> {
         let of = |(name, used): (&String, &u64)| Some(QuotaUse::new(name.clone(), *used, self.declared.get(name)?.1));
         self.used.iter().filter_map(of).collect()
+    }
+
+    /// None unless this node leads.
+    pub fn problem(&self) -> Option<Problem> {
+        let full: Vec<&str> =
+            self.used.keys().map(String::as_str).filter(|name| self.full_quota(name).is_some()).collect();
+        let message = match full.len() {
+            0 => return None,
+            1 => format!("the quota of {} is full, so it cannot add data", full[0]),
+            2..=NAMED_MAX => format!("the quotas of {} are full", full.join(", ")),
+            count => format!("the quotas of {} and {} more are full", full[..NAMED_MAX].join(", "), count - NAMED_MAX),
+        };
+        let fix = "delete keys, or raise `quota`; for the use, see: raftctl top";
+        Some(Problem::new(Code::QuotaFull.as_str(), Severity::Warning, None, message, fix))
     }
 
     fn is_outdated(&self, replica: &Replica) -> bool {

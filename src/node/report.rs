@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::Known;
-use raftctl_kv::api::problems::{self, Problem, Severity};
+use raftctl_kv::api::problems::{self, Gate, Problem, Severity};
 use raftctl_kv::api::{
     Answer, ClientId, Consistency, HEARD_TIMEOUTS, Judgement, MemberHealth, NodeFacts, NodeStatus, Query, Request,
     RequestBody, Response,
@@ -82,16 +82,27 @@ impl EventLoop {
         let reply = match request.page {
             Page::Health => good("the node works"),
             Page::Metrics => Reply { is_good: true, text: self.metrics(now) },
-            Page::Readiness if self.replica.core().recent_leader(now).is_none() => bad("no leader is known"),
-            Page::Readiness if self.readiness.has_caught_up => good("ready"),
-            Page::Readiness => {
-                self.readiness.waiting.retain(|waiting| !waiting.answer.is_closed());
-                self.readiness.waiting.push(request);
-                return self.begin_reading(now);
-            }
+            Page::Integrity => self.failed_probe(now, Gate::Integrity).unwrap_or_else(|| good("no damage is known")),
+            Page::Readiness => match self.failed_probe(now, Gate::Readiness) {
+                Some(reply) => reply,
+                None if self.replica.core().recent_leader(now).is_none() => bad("no leader is known"),
+                None if self.readiness.has_caught_up => good("ready"),
+                None => {
+                    self.readiness.waiting.retain(|waiting| !waiting.answer.is_closed());
+                    self.readiness.waiting.push(request);
+                    return self.begin_reading(now);
+                }
+            },
         };
         // The client may have gone already.
         let _ = request.answer.send(reply);
+    }
+
+    /// The reply has only the code, because probes need no authentication and a message may name a key.
+    fn failed_probe(&self, now: Time, gate: Gate) -> Option<Reply> {
+        let name = self.name_of(self.replica.core().id());
+        let problem = self.node_facts(now).problems.into_iter().find(|problem| problem.blocks_at(gate, &name))?;
+        Some(bad(&format!("the node reports {}", problem.code)))
     }
 
     fn begin_reading(&mut self, now: Time) {
@@ -153,6 +164,7 @@ impl EventLoop {
         let mut facts = self.replica.facts(now);
         facts.problems.extend(self.seen_problems());
         facts.problems.extend(self.client_problems());
+        facts.problems.extend(self.quotas.problem());
         facts.disk_needed_bytes = Some(self.disk.needed_bytes());
         facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
         facts.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);
@@ -225,6 +237,7 @@ impl EventLoop {
         let input = MetricsInput {
             problems: self.problems(&status, &facts, judgement.as_ref()),
             judgement,
+            checks: facts.checks.clone(),
             disk_needed_bytes: facts.disk_needed_bytes,
             entries_applied: self.replica.entries_applied(),
             snapshots_taken: self.counts.snapshots_taken,

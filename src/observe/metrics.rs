@@ -7,7 +7,7 @@
 use core::fmt::{Display, Write as _};
 use std::collections::BTreeMap;
 
-use raftctl_kv::api::{Judgement, NodeStatus, Traffic, WitnessFacts};
+use raftctl_kv::api::{CheckFacts, Judgement, NodeStatus, Traffic, WitnessFacts};
 use raftctl_system::usage::Usage;
 use serde::Serialize;
 
@@ -61,6 +61,7 @@ pub struct MetricsInput {
     pub disk_needed_bytes: Option<u64>,
     /// Codes of the current problems.
     pub problems: Vec<&'static str>,
+    pub checks: Option<CheckFacts>,
     pub entries_applied: u64,
     pub snapshots_taken: u64,
     /// By `RequestBody::kind`.
@@ -94,6 +95,7 @@ pub fn render(facts: &MetricsInput) -> String {
         }
         page.counter("raftctl_witness_requests_total", "Requests of the node to the witness.", *requests);
     }
+    self_checks(&mut page, facts.checks.as_ref());
     clients(&mut page, facts);
     process(&mut page, facts);
     page.text
@@ -189,6 +191,27 @@ fn judgement(page: &mut Page, judgement: Option<&Judgement>) {
     page.family("raftctl_voter_keeps_up", "gauge", help);
     for voter in &judgement.voters {
         page.sample("", &[("member", &voter.name)], u8::from(voter.standing.counts()));
+    }
+}
+
+fn self_checks(page: &mut Page, checks: Option<&CheckFacts>) {
+    let Some(checks) = checks else { return };
+    page.family("raftctl_check_passed_timestamp_seconds", "gauge", "Time at which the node last passed a self-check.");
+    let passes =
+        [("memory", checks.memory_passed_ms), ("files", checks.files_passed_ms), ("comparison", checks.compared_ms)];
+    for (check, passed_ms) in passes {
+        if let Some(passed_ms) = passed_ms {
+            page.sample("", &[("check", check)], seconds(passed_ms));
+        }
+    }
+    let help = "Members that are not compared with the node, because they run another version.";
+    page.gauge("raftctl_members_not_compared", help, checks.not_compared.len());
+    let help = "1 if the node cannot repair its state, and must be replaced.";
+    page.gauge("raftctl_needs_replacement", help, u8::from(checks.needs_replacement));
+    page.gauge("raftctl_state_repairs", "Repairs of its state that the node has on record.", checks.repairs);
+    if let Some(repaired_ms) = checks.last_repair_ms {
+        let help = "Time at which the node last repaired its state.";
+        page.gauge("raftctl_state_repair_timestamp_seconds", help, seconds(repaired_ms));
     }
 }
 
@@ -415,7 +438,19 @@ mod tests {
         let syncs = Histogram { buckets: vec![(0.000_05, 3), (0.001, 4)], slower: 1, total_seconds: 0.25 };
         let judgement = Some(Judgement::by_leader(&status, &NodeFacts::default(), &Known::default()));
         let wall_ms = 86_400_500;
-        MetricsInput { status, wall_ms, judgement, problems: vec!["E0706"], answers, syncs, ..MetricsInput::default() }
+        let mut checks = CheckFacts::default();
+        checks.files_passed_ms = Some(90_000);
+        checks.repairs = 2;
+        MetricsInput {
+            checks: Some(checks),
+            status,
+            wall_ms,
+            judgement,
+            problems: vec!["E0706"],
+            answers,
+            syncs,
+            ..MetricsInput::default()
+        }
     }
 
     fn value(samples: &[Sample], name: &str, labels: &[(&str, &str)]) -> Option<String> {
@@ -441,6 +476,8 @@ mod tests {
             ("raftctl_sync_duration_seconds_bucket", &[("le", "+Inf")], "8"),
             ("raftctl_sync_duration_seconds_count", &[], "8"),
             ("raftctl_problem", &[("code", "E0706")], "1"),
+            ("raftctl_check_passed_timestamp_seconds", &[("check", "files")], "90"),
+            ("raftctl_state_repairs", &[], "2"),
             ("raftctl_takes_writes", &[], "1"),
             ("raftctl_can_lose_voters", &[], "0"),
             ("raftctl_voter_keeps_up", &[("member", "n2")], "1"),

@@ -159,6 +159,8 @@ fn vote_of(report: &ClusterReport, name: &str) -> Vote {
         Vote::Absent
     } else if own.all(|voter| report.judgement.can_spare(voter.id)) {
         Vote::Spare
+    } else if report.judgement.is_last_to_serve(name) {
+        Vote::Needed
     } else if !is_growing && voters.len() < 3 && voters.iter().all(|voter| voter.standing.counts()) {
         Vote::AlwaysNeeded
     } else {

@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_admin::status::{State, check_dangers};
+use raftctl_admin::status;
 use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::problems::Gate;
 use raftctl_storage::layout::NodeFile;
 
 use crate::admin::{Session, as_admin};
@@ -57,7 +58,7 @@ pub(crate) fn health(pod: &Pod) -> Reply {
     check(pod).map_or_else(|failure| Reply::Refused(describe(&failure)), |cluster| Reply::Healthy { cluster })
 }
 
-/// Makes the checks of `status --check`, and returns the id of the cluster.
+/// Checks the health of the cluster, and returns its id.
 fn check(pod: &Pod) -> Result<String, Failure> {
     let group = &pod.group;
     Waiting::refuse(&pod.home.clone()?, &group.cluster)?;
@@ -66,10 +67,7 @@ fn check(pod: &Pod) -> Result<String, Failure> {
     // A learner cannot ask. The report of each voter covers it.
     if let Some(options) = as_admin(group) {
         let report = Session::start(pod, options.clone())?.request(async |admin| admin.watch(None, true).await);
-        if !State::Healthy.is_met(&report) {
-            return Err(State::Healthy.not_reached(&report));
-        }
-        check_dangers(&report)?;
+        status::check(&report, Gate::HelmTest)?;
         if report.witness.is_none() && group.file.as_ref().is_some_and(|file| file.witness.is_some()) {
             return Err(Failure::new(Code::StateNotReached, "the cluster lacks the witness of its file")
                 .cause("a recovered or restored cluster needs a new address in `witness`"));

@@ -1,7 +1,8 @@
 //! `raftctl status`: shows the leader, the progress of all members, and problems.
 
-use raftctl_admin::status::{check_chosen, check_dangers};
+use raftctl_admin::status::check;
 use raftctl_diagnostic::{Exit, Failure};
+use raftctl_kv::api::problems::Gate;
 
 use crate::Context;
 use crate::base::facts;
@@ -27,6 +28,9 @@ to the leader and keep up with it count.
 In a healthy cluster, every member has applied all that was committed when the check began. Members get two seconds for
 that, or two election timeouts if that is longer. So the check also passes while clients write.
 
+--check also fails for problems that need you although the cluster works, such as a certificate that will expire, a full
+quota or a stalled backup. --wait healthy ignores those.
+
 Exits with 0 if any node answers, even without a leader, and with 4 if none does. With --check or --wait, exits with 5
 if the cluster is not in the requested state.")]
 pub struct Args {
@@ -48,13 +52,11 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         Ok(report)
     })?;
     print(context, &report)?;
-    let wanted = [arguments.wait, arguments.check.then_some(WaitFor::Healthy)];
-    if let Some(missed) = wanted.into_iter().flatten().find(|state| !state.is_met(&report)) {
+    if let Some(missed) = arguments.wait.filter(|state| !state.is_met(&report)) {
         return Err(state_not_reached(missed, &report));
     }
     if arguments.check {
-        check_dangers(&report)?;
-        check_chosen(&report)?;
+        check(&report, Gate::Check)?;
     }
     if report.any_reachable() { Ok(Exit::Done) } else { Ok(Exit::Unavailable) }
 }

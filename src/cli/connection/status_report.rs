@@ -28,6 +28,8 @@ use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
 
+mod self_checks;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum WaitFor {
     /// The cluster accepts writes: there is a leader with disk space, and a majority keeps up with it
@@ -132,7 +134,8 @@ pub async fn watch(
     client: &mut Client,
 ) -> ClusterReport {
     let mut admin = admin::of_cluster(context, target.cluster.clone(), client);
-    let mut report = admin.watch(wanted.map(State::from), checks_health).await;
+    let wanted = wanted.map(State::from);
+    let mut report = if checks_health { admin.watch_for_check(wanted).await } else { admin.watch(wanted, false).await };
     let Some(cluster) = &target.cluster else { return report };
     if !report.any_reachable() {
         report = admin.report_with(with_disks(context, cluster), ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
@@ -317,6 +320,7 @@ fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
     if let Some(BackTo { revision, time, .. }) = &report.back_to {
         lines.push(format!("can go back to: {time}, revision {revision}"));
     }
+    lines.extend(self_checks::lines(report, has_details));
     lines.extend(report.backup.iter().flat_map(backup_lines));
     if !report.etcd.is_empty() {
         let endpoints: Vec<&str> = report.etcd.values().map(String::as_str).collect();

@@ -4,7 +4,7 @@
 use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
 
-use super::{ClusterReport, ClusterView, MemberView};
+use super::{ChecksView, ClusterReport, ClusterView, MemberView};
 
 #[derive(Serialize)]
 struct Member<'a> {
@@ -14,6 +14,8 @@ struct Member<'a> {
     etcd: Option<&'a str>,
     /// The id of its build; null if it does not answer, or reports none.
     build: Option<&'a String>,
+    /// Null if it does not answer, or is too old to check itself.
+    checks: Option<&'a ChecksView>,
 }
 
 impl Serialize for ClusterReport {
@@ -31,6 +33,7 @@ impl Serialize for ClusterReport {
             builds,
             matched: _,
             catch_up_time: _,
+            checks,
         } = self;
         let ClusterView { time, cluster, cluster_id, leader, term, writable, quorum, voters, .. } = view;
         let ClusterView { voters_reachable, tolerates_failures, lease_ms, config, problems, next_stop, .. } = view;
@@ -39,6 +42,7 @@ impl Serialize for ClusterReport {
             view,
             etcd: served_at(view).map(|(_, address)| address.as_str()),
             build: builds.get(&view.id),
+            checks: checks.get(&view.id),
         };
         let members: Vec<Member<'_>> = view.members.iter().map(member).collect();
         let mut document = serializer.serialize_struct("ClusterReport", 21)?;
@@ -98,6 +102,7 @@ mod tests {
             assert_eq!(etcd, Some(address.into()));
             let build = member.as_object_mut().and_then(|member| member.remove("build"));
             assert_eq!(build, Some(address.map(|_| "0123456789ab").into()));
+            assert_eq!(member.as_object_mut().unwrap().remove("checks"), Some(serde_json::Value::Null));
         }
         view["judgement"] = serde_json::to_value(&of.judgement).unwrap();
         view["restarts"] = serde_json::Value::Null;

@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::standing;
-use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_kv::api::problems::{Gate, Problem, Severity};
 use raftctl_kv::api::{MemberHealth, NodeFacts, NodeStatus, ProblemKind};
 use raftctl_raft::Index;
 
@@ -35,7 +35,12 @@ impl ClusterView {
             && self.members.iter().all(|member| member.reachable && member.lag == Some(0) && !member.rising)
             && self.voters == Some(self.voters_reachable)
             && self.config.as_ref().is_none_or(|config| !config.joint)
-            && self.problems.iter().all(|problem| problem.severity < Severity::Error)
+            && self.blocker(Gate::Healthy).is_none()
+    }
+
+    /// The first problem that blocks `gate`.
+    pub fn blocker(&self, gate: Gate) -> Option<&Problem> {
+        self.problems.iter().find(|problem| problem.blocks(gate))
     }
 
     /// What is still to happen before the cluster is healthy, in a few words.
@@ -63,8 +68,11 @@ impl ClusterReport {
         let lacks_entries = self.members.iter().any(|member| member.lag.is_some_and(|lag| lag > 0))
             || self.judgement.voters.iter().any(|voter| voter.standing == MemberHealth::Behind);
         // A cluster does not count as writable while most of its voters are behind.
-        let is_broken =
-            |problem: &Problem| problem.severity == Severity::Error && problem.kind() != ProblemKind::NotWritable;
+        let is_broken = |problem: &Problem| {
+            problem.severity == Severity::Error
+                && problem.blocks(Gate::Healthy)
+                && problem.kind() != ProblemKind::NotWritable
+        };
         lacks_entries && self.members.iter().all(|member| member.reachable) && !self.problems.iter().any(is_broken)
     }
 }

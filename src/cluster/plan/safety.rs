@@ -2,7 +2,7 @@
 
 use raftctl_admin::permit::can_spare;
 use raftctl_client::view::{ClusterReport, MemberView};
-use raftctl_kv::api::problems::Severity;
+use raftctl_kv::api::problems::Gate;
 use raftctl_kv::api::{NodeState, ProblemKind};
 use raftctl_raft::Config;
 
@@ -51,8 +51,7 @@ pub fn is_settled(report: &ClusterReport) -> bool {
         && report.voters == Some(report.voters_reachable)
         && report.members.iter().all(|member| !member.rising)
         && report.config.as_ref().is_none_or(|config| !config.joint)
-        && report.problems.iter().all(|problem| problem.severity < Severity::Error)
-        && report.problems.iter().all(|problem| problem.kind() != ProblemKind::MemberBehind)
+        && report.blocker(Gate::Plan).is_none()
 }
 
 /// Whether a node reports that nodes of a replaced cluster run.
@@ -74,7 +73,7 @@ pub fn sickness(report: &ClusterReport, except: &[String]) -> Option<Sickness> {
     if let Some(silent) = report.members.iter().find(|member| !member.reachable && !except.contains(&member.name)) {
         return Some(Sickness::Silent(silent.name.clone()));
     }
-    let mut full = report.problems.iter().filter(|problem| problem.kind() == ProblemKind::DiskFull);
+    let mut full = report.problems.iter().filter(|problem| problem.blocks(Gate::Upgrade));
     let full = full.find(|problem| problem.node.as_ref().is_none_or(|node| !except.contains(node)));
     full.map(|problem| Sickness::DiskFull(problem.message.clone()))
         .or((!report.writable).then_some(Sickness::NotWritable))

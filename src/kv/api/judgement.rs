@@ -10,7 +10,7 @@ use raftctl_raft::NodeId;
 use raftctl_raft::quorum::{is_pair_with, majority};
 use serde::{Serialize, Serializer};
 
-use super::problems::Severity;
+use super::problems::{Gate, Problem, Severity};
 use super::{HEARD_TIMEOUTS, NodeFacts, NodeStatus, ProblemKind};
 
 /// Number of missing entries above which a member counts as lagging, if the leader is too old to report which members
@@ -74,6 +74,9 @@ pub struct Judgement {
     /// Those of two voters that can go on without the other one, because of a witness (R141).
     #[serde(skip)]
     alone: Vec<NodeId>,
+    /// Members that refuse reads and writes. Their votes count, but another voter must lead.
+    #[serde(skip)]
+    refusing: BTreeSet<NodeId>,
 }
 
 /// A voter with its health.
@@ -170,6 +173,7 @@ impl Judgement {
             .problems
             .iter()
             .find(|problem| problem.kind() == ProblemKind::MemoryShort && problem.severity == Severity::Error);
+        let refusal = refusal(status, facts);
         let because = if !status.quorum_contact {
             Some(format!("{leader} is the leader but has lost contact with a majority"))
         } else if status.disk_low {
@@ -177,13 +181,16 @@ impl Judgement {
         } else if let Some(short) = short {
             judged.fix = Some(short.fix.clone());
             Some(format!("{leader} is the leader, and there is not enough memory for new entries"))
+        } else if let Some(refusal) = refusal {
+            judged.fix = Some(format!("follow the advice for {}", refusal.code));
+            Some(format!("{leader} is the leader, and refuses reads and writes"))
         } else if spare.is_none() {
             let counted = judged.voters.iter().filter(|voter| voter.standing.counts()).count();
             Some(format!("only {counted} of {} voters keep up with {leader}, the leader", judged.voters.len()))
         } else {
             None
         };
-        judged.takes_reads = Some(status.quorum_contact && heard);
+        judged.takes_reads = Some(status.quorum_contact && heard && refusal.is_none());
         judged.takes_writes = Some(because.is_none());
         judged.can_lose = Some(match spare {
             Some(spare) if because.is_none() => judged.can_lose_among(spare),
@@ -277,6 +284,25 @@ impl Judgement {
     /// Notes that a voter cannot use the witness, or has not reported that it can.
     pub fn note_without_witness(&mut self, voter: NodeId) {
         self.alone.retain(|id| *id != voter);
+        self.recount();
+    }
+
+    /// Notes from the report of a member whether it refuses reads and writes.
+    pub fn note_refusal(&mut self, status: &NodeStatus, facts: &NodeFacts) {
+        if refusal(status, facts).is_some() {
+            self.refusing.insert(status.id);
+            self.recount();
+        }
+    }
+
+    /// Whether other voters keep up, but only this one serves clients.
+    pub fn is_last_to_serve(&self, node: &str) -> bool {
+        let counted = self.voters.iter().filter(|voter| voter.standing.counts());
+        let (refusing, serving): (Vec<_>, Vec<_>) = counted.partition(|voter| self.refusing.contains(&voter.id));
+        !refusing.is_empty() && matches!(serving.as_slice(), [last] if last.name == node)
+    }
+
+    fn recount(&mut self) {
         if self.takes_writes == Some(true) {
             let spare = self.spare(|id| self.standing(id).counts());
             self.can_lose = Some(spare.map_or(0, |spare| self.can_lose_among(spare)));
@@ -317,12 +343,12 @@ impl Judgement {
         !is_voter || self.takes_writes == Some(true) && self.works_without(&[id])
     }
 
-    /// Number of voters that may fail, whichever they are. It is `spare` if all voters can reach each other. Otherwise
-    /// tries each choice of failed voters: one of the others must still reach a majority.
+    /// Number of voters that may fail, whichever they are. It is `spare` if all voters serve and reach each other.
+    /// Otherwise tries each choice of failed voters: one of the others must still reach a majority.
     fn can_lose_among(&self, spare: usize) -> usize {
         let counted: Vec<NodeId> = self.voters.iter().filter(|one| one.standing.counts()).map(|one| one.id).collect();
         let has_uncounted = |(one, other): &(NodeId, NodeId)| !counted.contains(one) || !counted.contains(other);
-        if self.apart.iter().all(has_uncounted) {
+        if self.refusing.is_empty() && self.apart.iter().all(has_uncounted) {
             return spare;
         }
         let chosen =
@@ -336,8 +362,14 @@ impl Judgement {
         let are_apart = |one: NodeId, other: NodeId| self.apart.contains(&(one.min(other), one.max(other)));
         let is_left = |id: NodeId| self.standing(id).counts() && !lost.contains(&id);
         let could_lead = |leader: NodeId| self.spare(|id| is_left(id) && !are_apart(leader, id));
-        self.voters.iter().any(|voter| is_left(voter.id) && could_lead(voter.id).is_some())
+        let mut serving = self.voters.iter().filter(|voter| !self.refusing.contains(&voter.id));
+        serving.any(|voter| is_left(voter.id) && could_lead(voter.id).is_some())
     }
+}
+
+/// The problem because of which a node serves nothing.
+fn refusal<'a>(status: &NodeStatus, facts: &'a NodeFacts) -> Option<&'a Problem> {
+    facts.problems.iter().find(|problem| problem.blocks_at(Gate::Permit, &status.name))
 }
 
 /// The health of a member, as its leader reports it. For a leader that is too old to report it, it is computed from

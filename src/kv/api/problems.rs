@@ -9,6 +9,11 @@ use serde::Serialize;
 
 use super::{NodeFacts, NodeStatus};
 
+mod policy;
+mod table;
+
+pub use policy::{Alert, AlertRule, Gate, Policy};
+
 /// Number of days before its expiry from which a certificate is a problem.
 const CERTIFICATE_DAYS: i64 = 30;
 
@@ -20,40 +25,16 @@ const DISK_FREE_NOTED: u64 = 512 * MIB;
 /// Free space, in bytes, that a disk must have in addition to what new entries need. Less is a problem.
 const DISK_SPARE_NOTED: u64 = 128 * MIB;
 
-/// Codes of problems that a node reports in its `NodeFacts`. Each new report needs its code here.
-pub const REPORTED: &[&str] = &[
-    Code::CertificateRefused.as_str(),
-    Code::TcpUnusable.as_str(),
-    Code::ClockSkew.as_str(),
-    Code::HttpUnavailable.as_str(),
-    Code::EtcdUnavailable.as_str(),
-    Code::EtcdClientFailed.as_str(),
-    Code::OpenFiles.as_str(),
-    MEMORY_SHORT,
-    Code::InodesShort.as_str(),
-    Code::HistoryUncompacted.as_str(),
-    Code::ClientLimit.as_str(),
-    Code::ReplicasDiffer.as_str(),
-    Code::CopiedDirectory.as_str(),
-    Code::EntriesLost.as_str(),
-    Code::AddressUnreachable.as_str(),
-    Code::ProgramDown.as_str(),
-    Code::SkippedCalls.as_str(),
-    Code::CopiesDiffer.as_str(),
-    Code::WitnessUnusable.as_str(),
-    SNAPSHOT_UNWRITTEN,
-    SLOW_LEADER,
-    FORMER_NODES,
-    RETIRED_NODES,
-    ROTATION_OPEN,
-    CLIENT_EXPIRES,
-    BACKUP_STALLED,
-    BACKUP_DAMAGED,
-    BACKUP_UNDELETED,
-    OTHER_ARCHIVE,
-    BEHIND_ARCHIVE,
-    ARCHIVES_UNCOMPARED,
-];
+/// Codes of problems that a node may report in its `NodeFacts`: those of `Policy::ALL`.
+pub const REPORTED: &[&str] = &{
+    let mut codes = [""; Policy::ALL.len()];
+    let mut place = 0;
+    while place < codes.len() {
+        codes[place] = Policy::ALL[place].code.as_str();
+        place += 1;
+    }
+    codes
+};
 
 /// The code of a cluster whose archive a restore would not choose by itself.
 pub const OTHER_ARCHIVE: &str = Code::OtherArchive.as_str();

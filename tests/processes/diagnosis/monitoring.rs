@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::common::{Home, Ran, free_address, has_program, wait_until};
+use crate::common::{Home, free_address, has_program, wait_until};
 
 #[test]
 #[ignore = "thorough"]
@@ -19,8 +19,10 @@ fn the_alerts_fire_when_they_should_and_are_silent_otherwise() {
     }
     let test =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cli/commands/generate/prometheus/raftctl-rules-test.yml");
-    let ran = Ran::from(Command::new("promtool").args(["test", "rules"]).arg(test).output().expect("it runs"));
-    assert_eq!(ran.exit, 0, "{ran:?}");
+    let home = Home::new();
+    let mut shell = home.reader();
+    shell.ok(&format!("raftctl generate prometheus --kubernetes --out . && cp '{}' test.yml", test.display()));
+    shell.ok("promtool test rules test.yml");
 }
 
 /// Two clusters, and the generated files, except that Prometheus scrapes more often.

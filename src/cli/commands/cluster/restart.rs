@@ -8,6 +8,7 @@ use raftctl_cluster::plan::Goal;
 use raftctl_cluster::{process, settle};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_kv::api::problems::Gate;
 use raftctl_storage::layout::RunFile;
 
 use super::nodes::NodesArgs;
@@ -116,7 +117,7 @@ fn wait_for_answers(context: &Context, cluster: &LocalCluster, nodes: &[LocalNod
     }
     let verb = if silent_nodes.len() == 1 { "was started but is" } else { "were started but are" };
     Err(Failure::new(Code::NoEffect, format!("{} {verb} not ready", silent_nodes.join(" ")))
-        .cause(view.problems.first().map_or_else(|| "it does not answer yet".to_owned(), |one| one.message.clone()))
+        .cause(view.blocker(Gate::Plan).map_or_else(|| "it does not answer yet".to_owned(), |one| one.message.clone()))
         .fix(raftctl("status").with("--wait healthy")))
 }
 

@@ -1,7 +1,6 @@
 //! The files with which Prometheus watches a cluster: the addresses of its nodes' metrics, and alerts.
 //!
-//! The configuration and the alerts are the same for all clusters, since metrics name their cluster. They are files in
-//! `prometheus/`, which `promtool` can check directly.
+//! The configuration and the alerts are the same for all clusters, since metrics name their cluster.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,8 +22,9 @@ use crate::local::clusters::file_of;
 use crate::targets::{joined, selection};
 use crate::terminal::generated_files::{Generated, OutArgs};
 
+mod alerts;
+
 const CONFIGURATION: &str = include_str!("prometheus/raftctl.yml");
-const RULES: &str = include_str!("prometheus/raftctl-rules.yml");
 const POD_DISCOVERY: &str = include_str!("prometheus/raftctl-kubernetes.yml");
 const OPERATOR_OBJECTS: &str = include_str!("prometheus/raftctl-operator.yaml");
 
@@ -56,10 +56,10 @@ pub struct Args {
 
 /// The files for a Prometheus that discovers pods. They are the same for all clusters.
 pub(super) fn for_kubernetes() -> Vec<Generated> {
-    let objects = format!("{OPERATOR_OBJECTS}{}", super::containers::indented(RULES, 2));
+    let objects = format!("{OPERATOR_OBJECTS}{}", super::containers::indented(&alerts::rules(), 2));
     vec![
         Generated { name: "raftctl-kubernetes.yml".to_owned(), content: POD_DISCOVERY.to_owned() },
-        Generated { name: "raftctl-rules.yml".to_owned(), content: RULES.to_owned() },
+        Generated { name: "raftctl-rules.yml".to_owned(), content: alerts::rules() },
         Generated { name: "raftctl-operator.yaml".to_owned(), content: objects },
         super::dashboard::file(),
     ]
@@ -98,7 +98,7 @@ pub(super) fn files(context: &Context, file: Option<&Path>) -> Result<Vec<Genera
     }
     Ok(vec![
         Generated { name: "raftctl.yml".to_owned(), content: CONFIGURATION.to_owned() },
-        Generated { name: "raftctl-rules.yml".to_owned(), content: RULES.to_owned() },
+        Generated { name: "raftctl-rules.yml".to_owned(), content: alerts::rules() },
         targets(&cluster, &watched),
         super::dashboard::file(),
     ])
@@ -225,32 +225,6 @@ mod tests {
     fn the_operator_gets_the_same_alerts() {
         let objects = for_kubernetes().remove(2).content;
         let rule: Value = serde_yaml::from_str(objects.rsplit("\n---\n").next().unwrap()).unwrap();
-        assert_eq!(rule["spec"], serde_yaml::from_str::<Value>(RULES).unwrap());
-    }
-
-    #[test]
-    fn the_manual_lists_the_alerts_that_are_written() {
-        let rules: Value = serde_yaml::from_str(RULES).unwrap();
-        let row = |rule: &Value| {
-            let text = |value: &Value| value.as_str().unwrap().to_owned();
-            let summary = text(&rule["annotations"]["summary"])
-                .replace("{{ with $labels.namespace }} in {{ . }}{{ end }}", "")
-                .replace("{{ $labels.member }} of {{ $labels.cluster }}", "NODE")
-                .replace("{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}", "NODE")
-                .replace("{{ $labels.cluster }}", "CLUSTER")
-                .replace("{{ $labels.code }}", "CODE")
-                .replace("{{ $value | humanizeDuration }}", "TIME");
-            format!("| `{}` | {} | {summary} |\n", text(&rule["expr"]), text(&rule["for"]))
-        };
-        let rules = rules["groups"][0]["rules"].as_sequence().unwrap();
-        let rules: Vec<Value> = rules.iter().filter(|rule| rule["alert"].is_string()).cloned().collect();
-        let table =
-            format!("| expression | for | alert |\n| --- | --- | --- |\n{}", rules.iter().map(row).collect::<String>());
-        let manual = include_str!("../../../../docs/operate/monitoring.md");
-        assert!(manual.contains(&table), "docs/operate/monitoring.md must have this table:\n\n{table}");
-        for rule in rules {
-            let advice = rule["annotations"]["description"].as_str().unwrap();
-            assert!(advice.contains(": raftctl ") && advice.contains(" --cluster {{ $labels.cluster }}"), "{advice}");
-        }
+        assert_eq!(rule["spec"], serde_yaml::from_str::<Value>(&alerts::rules()).unwrap());
     }
 }

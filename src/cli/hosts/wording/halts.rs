@@ -9,6 +9,7 @@ use raftctl_cluster::plan::{Goal, has_created};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::problems::Gate;
 
 use super::Words;
 use crate::local::clusters::work_failure;
@@ -57,7 +58,7 @@ impl Words<'_> {
             WorkError::NotWritable(report) => self.start_failure.clone().unwrap_or_else(|| self.no_leader(&report)),
             WorkError::Unhealthy(report) => {
                 let cause =
-                    report.problems.first().map(|problem| problem.message.clone()).or_else(|| report.unfinished());
+                    report.blocker(Gate::Plan).map(|problem| problem.message.clone()).or_else(|| report.unfinished());
                 Failure::new(Code::StateNotReached, format!("{} is not healthy", self.hosts.cluster))
                     .cause(cause.unwrap_or_else(|| "a voter does not keep up".to_owned()))
                     .fix(raftctl("status"))

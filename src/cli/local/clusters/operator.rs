@@ -17,6 +17,7 @@ use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::problems::Gate;
 use raftctl_raft::Config;
 
 use super::{ProgressPrinter, context_of, start_failure};
@@ -156,7 +157,7 @@ impl Membership for ClusterOperator<'_> {
 /// The failure for an error of `work`, such as `the rolling restart`.
 pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure {
     let first = |report: &ClusterView, or: &str| {
-        report.problems.first().map_or_else(|| or.to_owned(), |problem| problem.message.clone())
+        report.blocker(Gate::Plan).map_or_else(|| or.to_owned(), |problem| problem.message.clone())
     };
     match error {
         // The next plan observes what has become of the request, so the user need not find that out.

@@ -5,6 +5,7 @@ use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::ready::{self, NotReady};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::problems::Gate;
 use raftctl_storage::layout;
 
 use super::{ClusterOperator, lost_failure, not_started, show_log};
@@ -44,7 +45,7 @@ pub fn wait_until_ready(
                 show_log(context, &node.name, &log);
             }
             let failure = Failure::new(Code::NoEffect, format!("{name} is running but not ready"));
-            match (ended, report.problems.first()) {
+            match (ended, report.blocker(Gate::Plan)) {
                 (Some(Failure { what, cause, fix, .. }), _) => {
                     failure.cause(format!("{what}: {}", cause.unwrap_or_default())).fix(fix.unwrap_or_default())
                 }

@@ -187,7 +187,8 @@ message! { ProblemMessage {
 
 impl Convert<ProblemMessage> for Problem {
     fn to_message(self) -> ProblemMessage {
-        let Problem { code, severity, node, since, message, fix } = self;
+        let severity = self.sent_severity();
+        let Problem { code, node, since, message, fix, .. } = self;
         ProblemMessage { code: code.to_owned(), severity: severity.to_message(), node, since, message, fix }
     }
 
@@ -195,9 +196,9 @@ impl Convert<ProblemMessage> for Problem {
     fn from_message(message: ProblemMessage) -> Result<Problem, EntryError> {
         let ProblemMessage { code: named, severity, node, since, message, fix } = message;
         let severity = Severity::from_message(severity)?;
-        let known = problems::REPORTED.iter().chain([&problems::UNKNOWN]).find(|known| **known == named);
+        let known = problems::Policy::of(&named).map(|policy| policy.code.as_str());
         let message = if known.is_some() { message } else { format!("{named}: {message}") };
-        Ok(Problem { code: known.unwrap_or(&problems::UNKNOWN), severity, node, since, message, fix })
+        Ok(Problem { code: known.unwrap_or(problems::UNKNOWN), severity, node, since, message, fix })
     }
 }
 

@@ -1,4 +1,4 @@
-# promtool test rules raftctl-rules-test.yml
+# Beside the files of `raftctl generate prometheus`: promtool test rules raftctl-rules-test.yml
 rule_files:
   - raftctl-rules.yml
 evaluation_interval: 15s
@@ -216,3 +216,21 @@ tests:
           - {labels: '{alertname="RaftctlBackupStalled",cluster="shop"}', value: 1}
           - {labels: '{alertname="RaftctlBackupDamaged",cluster="web"}', value: 1}
           - {labels: '{alertname="RaftctlBackupContested",cluster="web"}', value: 1}
+
+  - name: One node keeps crashing, one lacks the backup, and one cannot repair itself
+    interval: 1m
+    input_series:
+      - {series: 'raftctl_process_start_timestamp_seconds{cluster="web",node="n1"}', values: "0+60x40"}
+      - {series: 'raftctl_process_start_timestamp_seconds{cluster="web",node="n2"}', values: "0x20 1x5 2x15"}
+      - {series: 'raftctl_backup_complete_timestamp_seconds{cluster="web",node="n1"}', values: "0+60x40"}
+      - {series: 'raftctl_backup_enabled{cluster="web",node="n1"}', values: "1x40"}
+      - {series: 'raftctl_backup_enabled{cluster="web",node="n2"}', values: "0x40"}
+      - {series: 'raftctl_backup_enabled{cluster="shop",node="n1"}', values: "0x40"}
+      - {series: 'raftctl_problem{cluster="web",node="n3",code="E0761"}', values: "1x40"}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertstate="firing"}) by (alertname, node)'
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RaftctlRestarting",node="n1"}', value: 1}
+          - {labels: '{alertname="RaftctlBackupMissing",node="n2"}', value: 1}
+          - {labels: '{alertname="RaftctlStateDamaged",node="n3"}', value: 1}

@@ -56,15 +56,6 @@ groups:
           summary: "{{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} tolerates no more failures"
           description: "If one more voter fails, writes stop. To find the voter that does not keep up, see: raftctl status --cluster {{ $labels.cluster }}"
 
-      # Nodes check the witness once a minute. `raftctl_witness_usable` shows the last result.
-      - alert: RaftctlWitnessUnusable
-        expr: raftctl_problem{code="E0737"} > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot rely on the witness"
-          description: "If one of the two voters fails, writes may stop. For the cause, see: raftctl status --cluster {{ $labels.cluster }}"
-
       - alert: RaftctlBackupStalled
         expr: max(raftctl_backup_enabled) by (cluster, namespace) > 0 unless max(raftctl_backup_complete_timestamp_seconds) by (cluster, namespace) > time() - 180
         for: 5m
@@ -72,22 +63,6 @@ groups:
         annotations:
           summary: "The backup of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} is stalled"
           description: "New writes do not reach the archive. For the cause, see: raftctl status --cluster {{ $labels.cluster }}"
-
-      - alert: RaftctlBackupDamaged
-        expr: max(raftctl_problem{code="E0756"}) by (cluster, namespace) > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "The archive of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} is damaged"
-          description: "Some earlier states cannot be restored. For the cause, see: raftctl status --cluster {{ $labels.cluster }}"
-
-      - alert: RaftctlBackupContested
-        expr: max(raftctl_problem{code="E0758"}) by (cluster, namespace) > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "Another archive competes with that of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }}"
-          description: "A restore would not choose this cluster by itself. For the ways out, see: raftctl status --cluster {{ $labels.cluster }}"
 
       - alert: RaftctlWorksAlone
         expr: raftctl_works_alone > 0
@@ -106,22 +81,6 @@ groups:
           summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} is more than a minute behind"
           description: "It has not applied {{ $value }} entries that were committed a minute ago. Its disk, network or CPU may be too slow. See: raftctl status --cluster {{ $labels.cluster }}"
 
-      - alert: RaftctlDiskFull
-        expr: raftctl_problem{code="E0713"} > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} accepts no new entries: its disk is nearly full"
-          description: "Free up space, or delete keys. For how much it needs, see: raftctl status --cluster {{ $labels.cluster }}"
-
-      - alert: RaftctlDiskLow
-        expr: raftctl_problem{code="E0709"} > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} is low on disk space"
-          description: "Free up space before it stops accepting entries. For how much it needs, see: raftctl status --cluster {{ $labels.cluster }}"
-
       - alert: RaftctlSlowDisk
         expr: histogram_quantile(0.99, rate(raftctl_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m
@@ -129,14 +88,6 @@ groups:
         annotations:
           summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} syncs slowly: {{ $value | humanizeDuration }}"
           description: "Every write waits for the disks of a majority, and slow ones can cause elections. Compare the nodes: raftctl top --cluster {{ $labels.cluster }}"
-
-      - alert: RaftctlOpenFiles
-        expr: raftctl_problem{code="E0623"} > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} is close to its open file limit"
-          description: "It will refuse clients. Close idle connections or raise the limit. For the numbers, see: raftctl status --cluster {{ $labels.cluster }}"
 
       # Nodes renew their certificates when a third of their lifetime is left, which is usually 30 days.
       - alert: RaftctlCertificateExpires
@@ -146,14 +97,6 @@ groups:
         annotations:
           summary: "The certificate of {{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} expires in {{ $value | humanizeDuration }}"
           description: "The automatic renewal failed, or an external CA has to sign. See: raftctl cert show --cluster {{ $labels.cluster }}"
-
-      - alert: RaftctlClientCertificateExpires
-        expr: max(raftctl_problem{code="E0751"}) by (cluster, namespace) > 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "A client certificate of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} expires soon"
-          description: "Renew, replace or revoke it. For its name, see: raftctl cert show --cluster {{ $labels.cluster }}"
 
       - alert: RaftctlAuthorityExpires
         expr: min(raftctl_authority_expiry_timestamp_seconds) by (cluster, namespace) - time() < 30 * 86400
@@ -172,11 +115,19 @@ groups:
           summary: "The clocks of {{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} and of Prometheus differ by {{ $value | humanizeDuration }}"
           description: "With a difference of some minutes, nodes reject new certificates. Synchronise the clock, then run: raftctl status --cluster {{ $labels.cluster }}"
 
-      # The omitted codes have their own alerts.
-      - alert: RaftctlProblem
-        expr: raftctl_problem{code!="E0623",code!="E0701",code!="E0702",code!="E0707",code!="E0709",code!="E0713",code!="E0718",code!="E0737",code!="E0751",code!="E0756",code!="E0758"} > 0
-        for: 5m
+      - alert: RaftctlBackupMissing
+        expr: raftctl_backup_enabled < 1 and on (cluster, namespace) raftctl_backup_enabled > 0
+        for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} reports {{ $labels.code }}"
-          description: "For the details, see: raftctl status --cluster {{ $labels.cluster }}. For the code, see: raftctl explain {{ $labels.code }}"
+          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} lacks the backup settings of the others"
+          description: "The backup stops while it leads. See: raftctl status --cluster {{ $labels.cluster }}"
+
+      # An upgrade restarts each node twice.
+      - alert: RaftctlRestarting
+        expr: changes(raftctl_process_start_timestamp_seconds[30m]) > 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} keeps restarting"
+          description: "Its log has the cause. See also: raftctl status --cluster {{ $labels.cluster }}"
