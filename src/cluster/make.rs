@@ -17,7 +17,9 @@ use raftctl_storage::bootstrap::{self, Bootstrap, BootstrapError};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 use raftctl_storage::restore::{self, Loaded};
 use raftctl_transport::free_port;
-use raftctl_transport::identity::{Authority, ClientRole, Declarations, Handover, IdentityError, LOCAL_ADMIN, host_of};
+use raftctl_transport::identity::{
+    Authority, ClientRole, Declarations, Handover, IdentityError, LOCAL_ADMIN, address_hosts,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -208,7 +210,7 @@ fn write_files(
             None => bootstrap::bootstrap(&dir, &founding)?,
             Some(backup) => restore::bootstrap_from_snapshot(&dir, &founding, &backup.loaded)?,
         }
-        let hosts = [host_of(&member.address).to_owned(), address.ip().to_string()];
+        let hosts = address_hosts(&member.address, &address.to_string());
         let identity_dir = layout::identity_dir(&dir);
         authority.issue_node(member.id, &hosts)?.save(&identity_dir)?;
         if external_ca {

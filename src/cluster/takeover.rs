@@ -2,7 +2,8 @@
 //!
 //! A successor serves the old clients, and old nodes retire when they meet it. A copy has nothing that either trusts.
 
-use std::collections::BTreeSet;
+mod wording;
+
 use std::path::Path;
 
 use raftctl_admin::certificates::declare_known;
@@ -14,15 +15,12 @@ use raftctl_raft::{
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_transport::identity::{
-    Authority, Declarations, Handover, IdentityError, LOCAL_ADMIN, NODE_ADMIN, Origin, Predecessor, Replaced, Rights,
+    Authority, Declarations, Handover, IdentityError, Inheritance, LOCAL_ADMIN, NODE_ADMIN, Origin, Replaced, Rights,
     Succession, authority_hash, authority_text,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::declared::client_text;
-
-/// Maximum number of clients that a message names.
-const NAMED_MAX: usize = 20;
+pub use wording::{Outlook, list_of_clients};
 
 /// Why a new cluster is a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -159,7 +157,7 @@ impl Takeover {
         let mut origin = Origin::new(source, last.index.0, digest, wall_ms);
         origin.is_requested_copy = self.copy == Some(CopyReason::Requested);
         let revoked = revocations(&handover, wall_ms);
-        let Some(spare) = &handover.spare else {
+        let Some(inheritance) = Inheritance::of(&handover, wall_ms) else {
             let declarations = declarations_of_copy(&handover);
             return Ok(Founding {
                 authority: Authority::create(name, id)?,
@@ -170,12 +168,21 @@ impl Takeover {
             });
         };
         let replaced = Replaced::new(handover.cluster_id, last, wall_ms);
-        let authority = Authority::take_over(name, id, spare, &handover.authorities, replaced)?;
+        let authority = Authority::take_over(name, id, &inheritance.spare, &handover.authorities, replaced)?;
         origin.authority = authority_text(&authority_hash(&authority.certificates()[0])?);
-        origin.predecessors = handover.origin.map(|earlier| earlier.predecessors).unwrap_or_default();
-        origin.predecessors.retain(|earlier| spare.replaced().iter().any(|one| one.cluster_id == earlier.cluster_id));
-        origin.predecessors.push(Predecessor::new(handover.cluster_id, handover.authorities, wall_ms));
-        Ok(Founding { authority, origin, revoked, declarations: handover.declarations, known: handover.known })
+        let known = served_clients(&handover, &inheritance);
+        origin.predecessors = inheritance.served;
+        // The last entry says which cluster this one has replaced, even if the chain leaves out its CA.
+        origin.predecessors.extend(inheritance.dropped.into_iter().filter(|one| one.cluster_id == handover.cluster_id));
+        Ok(Founding { authority, origin, revoked, declarations: handover.declarations, known })
+    }
+
+    /// The takeover once the data is known, which may show that the spare CA has ended. `of_data`: as in `found`.
+    #[must_use]
+    pub fn with_data(self, of_data: &Handover) -> Takeover {
+        let handover = self.merged(of_data);
+        let copy = self.copy.or(handover.spare.is_none().then_some(CopyReason::NoSpareCa));
+        Takeover { handover: self.handover.and(Some(handover)), copy, succession: self.succession }
     }
 
     pub(crate) fn merged(&self, of_data: &Handover) -> Handover {
@@ -195,56 +202,6 @@ impl Takeover {
         handover.known.retain(|client| revoked.get(&client.name).is_none_or(|until_s| client.issued_s > *until_s));
         handover
     }
-
-    /// What the clients of the old cluster can expect of the new one, in lines. `of_data`: as in `found`.
-    pub fn describe(&self, name: &str, of_data: Option<&Handover>) -> String {
-        let handover = of_data.or(self.handover()).map(|of_data| self.merged(of_data));
-        let clients = handover.as_ref().map(list_of_clients).unwrap_or_default();
-        let lacks_spare = handover.as_ref().is_some_and(|handover| handover.spare.is_none());
-        let Some(reason) = self.copy.or(lacks_spare.then_some(CopyReason::NoSpareCa)) else {
-            let handover = handover.expect("a successor has a handover");
-            let hash = handover.authorities.first().and_then(|der| authority_hash(der).ok()).unwrap_or_default();
-            let left: BTreeSet<&str> =
-                handover.clients_left_behind().iter().map(|client| client.name.as_str()).collect();
-            let left = if left.is_empty() {
-                String::new()
-            } else {
-                format!(
-                    "\nit no longer serves the certificates of earlier clusters, which these clients have: {}\n\
-                     to issue new ones: raftctl cert issue --cluster {name} --all --force --out DIR",
-                    Vec::from_iter(left).join(", ")
-                )
-            };
-            return format!(
-                "{name} is the successor of the cluster {}, and accepts the certificates of its CA {}{clients}{left}",
-                handover.cluster_id,
-                authority_text(&hash)
-            );
-        };
-        // Only declarations let `--all` know the clients.
-        let are_declared = !clients.is_empty() && reason != CopyReason::OldBinary;
-        let issue = if are_declared { "--all --out DIR" } else { "--role ROLE --name NAME --out DIR" };
-        format!(
-            "{name} is a copy, and refuses the certificates of the old cluster, because {}{clients}\n\
-             to issue new ones: raftctl cert issue --cluster {name} {issue}",
-            reason.text()
-        )
-    }
-}
-
-impl CopyReason {
-    fn text(self) -> &'static str {
-        match self {
-            CopyReason::Requested => "you have asked for one",
-            CopyReason::OtherName => "it has another name",
-            CopyReason::BackupFile => "a backup file has no spare CA",
-            CopyReason::NoSpareCa => {
-                "its source has no spare CA; only voters with the CA key and encrypted archives of 0.4.0 have one"
-            }
-            CopyReason::ExternalCa => "its nodes get no CA key",
-            CopyReason::OldBinary => "a successor needs 0.4.0 or later, and no open upgrade from an earlier version",
-        }
-    }
 }
 
 /// The handover of the node in this directory; none if the directory has no identity, as in a bundle.
@@ -258,28 +215,10 @@ pub fn handover_in(directory: &Path) -> Result<Option<Handover>, IdentityError> 
     Handover::of_node(&identity, file.cluster_id, index, &config).map(Some)
 }
 
-/// The clients that a handover knows, each on a line of its own that begins with a line break.
-pub fn list_of_clients(handover: &Handover) -> String {
-    let declarations = Declarations::from_text(&declarations_of_copy(handover));
-    let is_revoked =
-        |name: &str| handover.revoked.contains_key(name) && handover.known.iter().all(|one| one.name != name);
-    let line = |(name, client): (&String, _)| {
-        let revoked = if is_revoked(name) { "; its revocation stays" } else { "" };
-        format!("\n  {name}: {}{revoked}", client_text(client))
-    };
-    let mut lines: Vec<String> = declarations.clients.iter().map(line).collect();
-    if lines.len() > NAMED_MAX {
-        let more = lines.split_off(NAMED_MAX).len();
-        lines.push(format!("\n  and {more} more"));
-    }
-    lines.extend(
-        declarations
-            .client_ca
-            .facts()
-            .iter()
-            .map(|authority| format!("\n  client_ca, whose certificates keep working: {authority}")),
-    );
-    lines.concat()
+/// The known certificates that keep working.
+fn served_clients(handover: &Handover, inheritance: &Inheritance) -> Vec<KnownClient> {
+    let issuers: Vec<String> = inheritance.served.iter().flat_map(|one| one.authority_names()).collect();
+    handover.known.iter().filter(|client| issuers.contains(&client.issuer)).cloned().collect()
 }
 
 /// A copy refuses the old certificates, so only declarations can keep the rights of their holders.
@@ -314,6 +253,22 @@ mod tests {
     use raftctl_raft::Index;
 
     use super::*;
+
+    #[test]
+    fn data_with_the_end_of_a_rotation_makes_a_copy_and_a_warning() {
+        let old = Authority::create("demo", ClusterId(7)).unwrap();
+        let mut config = Config::default();
+        let mut handover = Handover::of_config(old.cluster(), Index(1), &config);
+        handover.add_spare(&old).unwrap();
+        let takeover = Takeover::new(Some(handover), None, None);
+        assert_eq!(takeover.outlook("demo", None).lockout, None);
+
+        config.trust.authorities = Authority::succeed(&old).unwrap().certificates()[..1].to_vec();
+        let of_data = Handover::of_config(old.cluster(), Index(2), &config);
+        let takeover = takeover.with_data(&of_data);
+        assert!(!takeover.is_successor());
+        assert!(takeover.outlook("demo", Some(&of_data)).lockout.unwrap().starts_with("demo is a copy"));
+    }
 
     #[test]
     fn a_new_cluster_inherits_every_revocation() {

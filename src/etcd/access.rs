@@ -197,7 +197,7 @@ impl Access {
         tokio::select! {
             () = follow_rules => {}
             () = self.until_users_end(), if caller.login.needs_password() => {}
-            () = self.until_tokens_end(caller) => {}
+            () = self.until_rotation_ends(caller) => {}
         }
     }
 
@@ -208,11 +208,15 @@ impl Access {
     }
 
     /// Completes when `oldest_authority` has changed since the client connected, if its open calls may rest on a token.
-    async fn until_tokens_end(&self, caller: &Caller) {
+    /// A client of the company's CA must connect again, too, so that an outdated `ca.pem` fails now and not weeks later.
+    async fn until_rotation_ends(&self, caller: &Caller) {
         let mut rules = self.rules.clone();
         let uses_token = || caller.login.needs_password() || caller.has_used_token.load(Ordering::SeqCst);
+        let is_external = || caller.rules.certificate_in(&caller.chain).is_some_and(|facts| facts.external.is_some());
         if rules
-            .wait_for(|rules| rules.authorities.last() != caller.rules.authorities.last() && uses_token())
+            .wait_for(|rules| {
+                rules.authorities.last() != caller.rules.authorities.last() && (uses_token() || is_external())
+            })
             .await
             .is_err()
         {

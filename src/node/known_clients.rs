@@ -13,11 +13,12 @@ use raftctl_kv::api::problems::{CLIENT_EXPIRES, Problem, ROTATION_OPEN, Severity
 use raftctl_kv::api::{Answer, ClientId, Refused, Right};
 use raftctl_kv::codec::client::{WireAnswer, WireResponse};
 use raftctl_observe::{Level, Log};
-use raftctl_raft::{Index, Member};
+use raftctl_raft::{Index, Member, NodeId};
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::layout::files;
 use raftctl_system::threads::Threads;
 use raftctl_transport::LocalNode;
+use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::{
     CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Subject, authority_hash, authority_text,
 };
@@ -108,7 +109,9 @@ impl ClientList {
     }
 
     /// Takes the list of another member.
-    fn merge(&self, mut other: KnownClients) {
+    fn merge(&self, sender: NodeId, mut other: KnownClients) {
+        let hosts = other.member_hosts.remove(&sender.0).unwrap_or_default();
+        self.0.send_if_modified(|state| state.note_hosts(sender, hosts));
         other.certificates.truncate(CLIENTS_MAX);
         // Both lists are nearly the same, and each addition goes through the whole list.
         let own: BTreeMap<_, _> = self
@@ -135,7 +138,10 @@ impl EventLoop {
             state.identity = self.membership.access.identity().clone();
             state.signing = signing_name(&state.identity);
             state.peers = members.map(endpoint).collect();
-            !state.known.certificates.is_empty()
+            let core = self.replica.core();
+            state.known.member_hosts.retain(|id, _| core.config().is_member(NodeId(*id)));
+            let has_new_hosts = state.note_hosts(core.id(), state.identity.facts().hosts.clone());
+            has_new_hosts || state.known != KnownClients::default()
         });
     }
 
@@ -147,6 +153,7 @@ impl EventLoop {
             report.certificates = self.known_clients();
             report.is_full = principals.list.0.borrow().known.certificates.len() >= CLIENTS_MAX;
             report.loads = principals.meter.loads();
+            report.inherited_hosts = self.membership.access.identity().inherited_hosts();
             report.quotas = self.quotas.report();
             serde_json::to_vec(&report).expect("a report is plain data")
         });
@@ -155,11 +162,12 @@ impl EventLoop {
 
     pub(crate) fn take_shared_clients(&mut self, client: ClientId, id: u64, json: &[u8]) {
         let members = &self.replica.core().config().members;
-        let list = match members.iter().any(|member| self.membership.access.is_node(client, member.id)) {
-            true => serde_json::from_slice(json).map_err(|error| Refused::Invalid { because: error.to_string() }),
-            false => Err(Refused::Denied { because: "only members share their lists of clients".to_owned() }),
+        let merged = match members.iter().find(|member| self.membership.access.is_node(client, member.id)) {
+            Some(sender) => serde_json::from_slice(json)
+                .map(|list| self.services.principals.list.merge(sender.id, list))
+                .map_err(|error| Refused::Invalid { because: error.to_string() }),
+            None => Err(Refused::Denied { because: "only members share their lists of clients".to_owned() }),
         };
-        let merged = list.map(|list| self.services.principals.list.merge(list));
         self.answer_about_clients(client, id, merged.map(|()| Vec::new()));
     }
 
@@ -304,6 +312,16 @@ impl State {
             is_news |= self.known.add(client, &self.signing, now_s());
         }
         is_news
+    }
+
+    /// Returns whether they have changed.
+    fn note_hosts(&mut self, member: NodeId, mut hosts: Vec<String>) -> bool {
+        hosts.retain(|host| !is_loopback(host));
+        let has_changed = self.known.member_hosts.remove(&member.0).unwrap_or_default() != hosts;
+        if !hosts.is_empty() {
+            self.known.member_hosts.insert(member.0, hosts);
+        }
+        has_changed
     }
 
     fn json(&self) -> Vec<u8> {

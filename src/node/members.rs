@@ -13,6 +13,7 @@ use raftctl_observe::Level;
 use raftctl_raft::{Change, Config, Index, NodeId, Registration, Time};
 use raftctl_replica::{ChangeOutcome, ChangeTicket, Input, Replica};
 use raftctl_storage::layout::NodeFile;
+use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::{CertificateFacts, ClientRules, Identity};
 use raftctl_transport::{JoinerId, Membership, PeerAddress};
 use tokio::sync::{mpsc, watch};
@@ -93,11 +94,14 @@ impl MembershipSync {
     ) -> MembershipSync {
         let named = &access.identity().facts().hosts;
         let lacks_host = needed.iter().any(|host| !named.contains(host));
+        // A name that was removed ends now, and not weeks later at the next renewal.
+        let has_removed_host =
+            !needed.is_empty() && named.iter().any(|host| !hosts.contains(host) && !is_loopback(host));
         let renewal_state = RenewalState {
             identity: access.identity().clone(),
             directory: access.directory().to_path_buf(),
             wants_authority_key: false,
-            renewals_requested: u64::from(lacks_host),
+            renewals_requested: u64::from(lacks_host || has_removed_host),
             voters: Vec::new(),
             hosts,
         };
@@ -287,7 +291,7 @@ impl EventLoop {
     /// Answers requests about certificates; returns all others.
     pub fn take_certificate_request(&mut self, client: ClientId, request: Request) -> Option<Request> {
         let Request { id, ask } = &request;
-        let answer = match ask {
+        let mut answer = match ask {
             RequestBody::Administer(Administration::Renew) if self.membership.access.is_key_external() => {
                 // The node asks for a signature now, which `cert sign` then finds.
                 self.membership.report_to_renewal(&self.replica, true);
@@ -321,10 +325,11 @@ impl EventLoop {
                 None => return Some(request),
             },
         };
-        if let Answer::Administered(AdministrationAnswer::Certified(certified)) = &answer
+        if let Answer::Administered(AdministrationAnswer::Certified(certified)) = &mut answer
             && let Some(Ok(certificate)) = certified.chain.first().map(|der| CertificateFacts::of(der))
         {
             self.services.principals.list.note_issued(&certificate);
+            certified.authorities.extend(self.membership.client_rules().earlier_authorities(&certificate));
         }
         self.answer(client, Response { id: *id, answer });
         None

@@ -23,7 +23,7 @@ use raftctl_storage::{Journal, JournalOptions, OpenError, Recovered, SyncMode};
 use raftctl_story::{NodeEvent, Record};
 use raftctl_system::parent::end_with_parent;
 use raftctl_transport::identity::ClientRules;
-use raftctl_transport::identity::{Identity, IdentityError, Subject, host_of};
+use raftctl_transport::identity::{Identity, IdentityError, Subject, address_hosts, host_of};
 use raftctl_transport::{
     BindError, SharedPort, TcpPort, Transport, TransportEvent, TransportSetup, connection_threads, open_files,
 };
@@ -335,7 +335,7 @@ fn hosts_of(dir: &Path, file: &NodeFile) -> Result<(Vec<String>, Vec<String>), N
     });
     let others = layout::other_hosts(dir).map_err(NodeError::RunFile)?;
     let needed: Vec<String> = served_at.into_iter().chain(others).collect();
-    let mut hosts = vec![own];
+    let mut hosts = address_hosts(&file.advertise, &file.listen);
     for host in &needed {
         if !hosts.contains(host) {
             hosts.push(host.clone());

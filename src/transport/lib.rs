@@ -488,6 +488,10 @@ impl Transport {
     /// The identity cannot be used for TLS. Nothing has changed.
     pub fn set_identity(&mut self, identity: &Identity) -> Result<(), BindError> {
         self.trust(identity, &self.shared.client_rules().other_cas())?;
+        if self.identity.trusted().iter().any(|authority| !identity.trusted().contains(authority)) {
+            let clients = self.shared.clients.lock().expect("no holder of this lock panics");
+            clients.values().for_each(|client| client.close_if_external());
+        }
         self.identity = identity.clone();
         Ok(())
     }

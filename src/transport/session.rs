@@ -176,6 +176,14 @@ impl ClientSlot {
         }
     }
 
+    /// Makes a client of the company's CA verify this node again. With an outdated `ca.pem`, it would otherwise fail only
+    /// at some later reconnect.
+    pub(crate) fn close_if_external(&self) {
+        if self.facts.external.is_some() {
+            self.connection.close(CloseCode::Replaced, "the CA of the cluster has been replaced");
+        }
+    }
+
     /// Closes the connection if the client is a node that `is_removed`. It waits a little, because the node may have
     /// requested its removal and must get that answer.
     pub(crate) fn close_if_removed(&self, is_removed: impl FnOnce(NodeId) -> bool) {

@@ -109,6 +109,17 @@ impl<'a> ExternalAuthority<'a> {
             .transpose()
     }
 
+    /// Removes the former authority from the directory, so that it is in no further chain or `ca.pem`.
+    pub(super) fn forget_former(&self) -> Result<(), Failure> {
+        let certificates = self.authority.certificates();
+        if certificates.len() == 1 {
+            return Ok(());
+        }
+        Authority::from_parts(&certificates[..1], &self.authority.key())
+            .and_then(|alone| alone.save(self.directory))
+            .map_err(|error| unusable(&format!("the CA in {}", self.directory.display()), &error))
+    }
+
     /// The authority that signs for the cluster: this one, or its successor.
     pub(super) fn or_successor(self, trusted: &Authorities) -> Result<ExternalAuthority<'a>, Failure> {
         Ok(ExternalAuthority { directory: self.directory, authority: trusted.signing(self.authority, self.directory)? })

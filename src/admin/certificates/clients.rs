@@ -20,6 +20,8 @@ pub struct ClientList {
     pub gaps: Vec<String>,
     /// Whether a list was full or did not arrive. The other gaps are normal for an older cluster or a limited identity.
     pub has_failed: bool,
+    /// The hosts of predecessors that none of these members has as its own.
+    pub inherited_hosts: Vec<String>,
 }
 
 /// The clients that the end of a rotation would lock out.
@@ -27,6 +29,8 @@ pub struct Lockouts {
     pub clients: Vec<Lockout>,
     /// Reasons why there may be further ones.
     pub gaps: Vec<String>,
+    /// The names to which no node answers afterwards.
+    pub hosts: Vec<String>,
 }
 
 /// A certificate of the old authority.
@@ -55,6 +59,9 @@ impl Admin<'_> {
             Ok(report) => report.is_full,
             Err(error) => !matches!(error, ClientError::Invalid { .. } | ClientError::Forbidden { .. }),
         });
+        let inherited = || reports.iter().flatten().map(|report| &report.inherited_hosts);
+        let mut inherited_hosts = inherited().next().cloned().unwrap_or_default();
+        inherited_hosts.retain(|host| inherited().all(|hosts| hosts.contains(host)));
         for ((_, name), report) in members.iter().zip(reports) {
             match report {
                 Ok(report) => {
@@ -70,7 +77,7 @@ impl Admin<'_> {
         }
         gaps.extend(members.is_empty().then(|| "no member answers".to_owned()));
         gaps.dedup();
-        ClientList { clients: merged.certificates, gaps, has_failed }
+        ClientList { clients: merged.certificates, gaps, has_failed, inherited_hosts }
     }
 }
 
@@ -92,6 +99,7 @@ impl<A: Access> Session<'_, A> {
         Some(Lockouts {
             clients: locked_out(&known.clients, &authorities.names[0], &self.own.facts().serial),
             gaps: known.gaps,
+            hosts: known.inherited_hosts,
         })
     }
 }

@@ -8,7 +8,7 @@ use raftctl_client::Aim;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, MemberChange};
-use raftctl_raft::{AUTHORITIES_MAX, NodeId, TrustChange};
+use raftctl_raft::{AUTHORITIES_MAX, ENTRY_VERSION_OF_SUCCESSION, NodeId, TrustChange};
 use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, authority_text};
 
 use super::authorities::install;
@@ -137,6 +137,14 @@ pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>
         let only_new = TrustChange::Authorities(authorities.certificates[..1].to_vec());
         session.admin().change(FINISH, MemberChange::Trust(only_new)).await?;
     }
+    // Also without an open rotation, so that the same command completes an interrupted one.
+    if let Some(external) = &external {
+        external.forget_former()?;
+    }
+    if authorities.is_rotating() {
+        wait_until_applied(&mut session, TIMEOUT).await?;
+        renewed.extend(renew_older_nodes(&mut session).await);
+    }
     session.close().await;
     let signing = &authorities.names[0];
     access.report(if authorities.is_rotating() {
@@ -151,6 +159,40 @@ pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>
         access.report(CertificateEvent::OldAuthorityRefused);
     }
     Ok(Rotated { also_trusted: Vec::new(), ..authorities.rotated(renewed) })
+}
+
+/// Waits until every member has applied the present configuration. Until then, a node trusts and shows the old CA.
+pub async fn wait_until_applied(session: &mut Session<'_, impl Access>, timeout: Duration) -> Result<(), Failure> {
+    let deadline = Instant::now() + session.admin().timeout_or(timeout);
+    let entry = session.admin().configuration().await?.at.index;
+    loop {
+        let statuses = session.admin().client().status_of_all(&[], STATUS_TIMEOUT).await;
+        let late = statuses.iter().find(|(_, status)| !status.as_ref().is_ok_and(|status| status.applied >= entry));
+        let Some((node, _)) = late else { return Ok(()) };
+        if Instant::now() >= deadline {
+            let what = format!("{} may still trust the old CA", session.view.name(node.id));
+            return Err(Failure::new(Code::OldCaNeeded, what).fix((raftctl("status"), " shows why it is behind")));
+        }
+        session.admin().pause(POLL_INTERVAL).await;
+    }
+}
+
+/// A node of 0.4.0 shows the link to the old CA for as long as it has its certificate. Any member may run that version, or
+/// return to it, until the entry version rises. Returns the names of the renewed nodes.
+async fn renew_older_nodes(session: &mut Session<'_, impl Access>) -> Vec<String> {
+    let mut renewed = Vec::new();
+    if session.view.config.entry_version >= ENTRY_VERSION_OF_SUCCESSION {
+        return renewed;
+    }
+    for member in session.view.config.members.clone() {
+        if session.admin().administer(FINISH, Administration::Renew, Aim::Node(member.id)).await.is_ok() {
+            session.access.report(CertificateEvent::NodeRenewed(&member.name));
+            renewed.push(member.name);
+        } else {
+            session.access.report(CertificateEvent::OldAuthorityShown(&member.name));
+        }
+    }
+    renewed
 }
 
 /// Fails unless every member is known to have a certificate of the signing authority.

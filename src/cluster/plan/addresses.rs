@@ -64,14 +64,15 @@ fn reached_at(site: &Site) -> Option<IpAddr> {
     site.host.reached_at.map(|ip| ip.to_canonical()).filter(|ip| !ip.is_loopback())
 }
 
-/// The name that a certificate gets by default, because applications know a machine by its name in the file.
+/// The name that a certificate gets besides `etcd_name`, because applications know a machine by its name in the file.
 pub(super) fn default_etcd_name(route: &Route) -> Option<String> {
     certificate_host(host_name(&route.destination))
 }
 
 pub(super) fn with_host_name(route: &Route, mut config: NodeConfig) -> NodeConfig {
-    if config.etcd_names.is_empty() && config.etcd.is_some_and(|etcd| !etcd.socket().ip().is_loopback()) {
-        config.etcd_names.extend(default_etcd_name(route));
+    if config.etcd.is_some_and(|etcd| !etcd.socket().ip().is_loopback()) {
+        let missing = default_etcd_name(route).filter(|name| !config.etcd_names.contains(name));
+        config.etcd_names.extend(missing);
     }
     config
 }

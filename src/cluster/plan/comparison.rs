@@ -13,7 +13,7 @@ use crate::declared;
 use crate::host_record::AppliedFiles;
 use crate::present::{CurrentMember, PresentState};
 use crate::record::FlatSettings;
-use crate::spec::{MemberRole, NodeConfig, NodeSpec, OF_NODE, Spec};
+use crate::spec::{MemberRole, NodeConfig, NodeSpec, Spec};
 
 const ETCD_NAME: &str = "etcd_name";
 
@@ -191,30 +191,35 @@ fn members_on_hosts(hosts: &Observed, files: &AppliedFiles, spec: &Spec) -> Vec<
     listed.chain(others.map(|name| CurrentMember { name: name.to_owned(), ..CurrentMember::default() })).collect()
 }
 
-/// The settings of a node, without the name that its certificate has by default. That name may be of an earlier
-/// destination, so it is recognised by its absence from all files.
+/// The settings of a node, without the name that its certificate has by default.
 fn compared_config(files: &AppliedFiles, site: &Site, node: &Node, wanted: &NodeSpec) -> NodeConfig {
-    let mut config = node.config.clone();
-    if let ([name], []) = (&config.etcd_names[..], &wanted.own.etcd_names[..]) {
-        let is_default = addresses::default_etcd_name(&site.route).as_ref() == Some(name);
-        if is_default || !is_etcd_name_set(files) {
-            config.etcd_names.clear();
-        }
-    }
-    config
+    NodeConfig { etcd_names: explicit_names(files, site, node, &wanted.own.etcd_names), ..node.config.clone() }
 }
 
-fn is_etcd_name_set(files: &AppliedFiles) -> bool {
-    let unset =
-        OF_NODE.iter().find(|setting| setting.key == ETCD_NAME).map(|setting| setting.text(&NodeConfig::default()));
+/// The names of a node without that of its host. It may also have the name of an earlier destination, which is recognised
+/// by its absence from all files.
+fn explicit_names(files: &AppliedFiles, site: &Site, node: &Node, wanted: &[String]) -> Vec<String> {
+    let default = addresses::default_etcd_name(&site.route);
+    let mut names = node.config.etcd_names.clone();
+    if names != wanted {
+        names.pop_if(|name| Some(&*name) == default.as_ref());
+    }
+    if matches!(names.strip_prefix(wanted), Some([name]) if !is_etcd_name_in(files, name)) {
+        names.pop();
+    }
+    names
+}
+
+fn is_etcd_name_in(files: &AppliedFiles, name: &str) -> bool {
     let mut values = files.unfinished.iter().chain([&files.applied]).flatten();
-    values.any(|(key, value)| key.ends_with(ETCD_NAME) && Some(value) != unset.as_ref())
+    values.any(|(key, value)| key.ends_with(ETCD_NAME) && value.split(',').any(|listed| listed == name))
 }
 
 /// The reverse of `compared_config`, for the new settings of a present node.
 pub(super) fn written_config(files: &AppliedFiles, site: &Site, compared: &NodeConfig) -> NodeConfig {
     let mut config = compared.clone();
-    if let Some(node) = site.node().filter(|_| config.etcd_names.is_empty() && !is_etcd_name_set(files)) {
+    let wanted = &compared.etcd_names;
+    if let Some(node) = site.node().filter(|node| explicit_names(files, site, node, wanted) == *wanted) {
         config.etcd_names.clone_from(&node.config.etcd_names);
     }
     addresses::with_host_name(&site.route, config)

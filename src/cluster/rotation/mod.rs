@@ -9,9 +9,9 @@ mod measures;
 mod survey;
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use raftctl_admin::certificates::rotation::{self, POLL_INTERVAL, STATUS_TIMEOUT};
+use raftctl_admin::certificates::rotation;
 use raftctl_admin::certificates::{Access, ExternalAuthority, Rotated, Session};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -56,7 +56,7 @@ pub async fn lock_out(
     // Until now, an admin of the old CA could create tokens.
     let mut session = Session::open(access).await?;
     revoke_grants(&mut session, confirmed).await?;
-    wait_until_applied(&mut session).await?;
+    rotation::wait_until_applied(&mut session, TIMEOUT).await?;
     session.close().await;
     Ok(Rotated { renewed, ..finished })
 }
@@ -95,20 +95,4 @@ fn refuse_newcomers(present: &[Member], confirmed: &[Member]) -> Result<(), Fail
 
 fn thief_may_renew(cause: String) -> Failure {
     Failure::new(Code::ThiefMayRenew, "a stolen machine could get the new CA").cause(cause)
-}
-
-/// A node trusts the old CA until it has applied the configuration without it.
-async fn wait_until_applied(session: &mut Session<'_, impl Access>) -> Result<(), Failure> {
-    let deadline = Instant::now() + session.admin().timeout_or(TIMEOUT);
-    let entry = session.view.at.index;
-    loop {
-        let statuses = session.admin().client().status_of_all(&[], STATUS_TIMEOUT).await;
-        let late = statuses.iter().find(|(_, status)| !status.as_ref().is_ok_and(|status| status.applied >= entry));
-        let Some((node, _)) = late else { return Ok(()) };
-        if Instant::now() >= deadline {
-            let what = format!("{} may still trust the old CA", session.view.name(node.id));
-            return Err(Failure::new(Code::OldCaNeeded, what).fix((raftctl("status"), " shows why it is behind")));
-        }
-        session.admin().pause(POLL_INTERVAL).await;
-    }
 }

@@ -25,6 +25,8 @@ pub struct Survey {
     pub locked_out: Vec<KnownClient>,
     /// Reasons why `locked_out` may be incomplete.
     pub gaps: Vec<String>,
+    /// The names of predecessors, which end with the old CA.
+    pub inherited_hosts: Vec<String>,
     pub stolen_secrets: Vec<StolenSecret>,
 }
 
@@ -57,6 +59,7 @@ pub async fn survey(
         unreported: names_with(&members, Readiness::Unreported),
         locked_out: known.clients.into_iter().filter(|client| client.serial != *own_serial).collect(),
         gaps: known.gaps,
+        inherited_hosts: known.inherited_hosts,
         stolen_secrets: measures::stolen_secrets(&facts),
     };
     session.close().await;

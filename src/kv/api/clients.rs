@@ -3,6 +3,8 @@
 //! These lists only inform the operator. They grant nothing, because a certificate is valid by its signature. So they
 //! need no consensus: members send each other their lists, and merge them.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of certificates that a node remembers, and of clients whose load it counts.
@@ -54,6 +56,9 @@ pub struct KnownClient {
 #[non_exhaustive]
 pub struct KnownClients {
     pub certificates: Vec<KnownClient>,
+    /// The hosts in the certificate of each member, by its id. Clients know the cluster by them, so a successor needs them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub member_hosts: BTreeMap<u64, Vec<String>>,
 }
 
 /// Cost of a request in addition to its content, in bytes whose handling takes about as long.
@@ -111,6 +116,9 @@ pub struct ClientReport {
     /// Empty unless the node leads.
     #[serde(default)]
     pub quotas: Vec<QuotaUse>,
+    /// The hosts of predecessors to which the node answers until the end of a CA rotation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inherited_hosts: Vec<String>,
 }
 
 impl KnownClient {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftctl_transport::identity::{CertificateFacts, ClientRules, Identity};
+use raftctl_transport::identity::{CertificateFacts, ClientRules, Identity, pem_of};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
@@ -39,7 +39,8 @@ impl Expectation {
         };
         // The same archive may be restored again, and that cluster would refuse the certificates of this one.
         let is_inherited = self.rules.predecessor(facts.name.cluster).is_some() && !self.is_rotating;
-        let is_of_present_ca = has_present_ca && facts.is_issued_by(&self.signing);
+        let is_of_present_ca =
+            (has_present_ca || *authorities == self.ca_file(Some(&facts))) && facts.is_issued_by(&self.signing);
         let ttl_s = facts.not_after.as_second() - facts.issued_s();
         let reasons = [
             (!is_inherited && !is_of_present_ca, "the CA has changed"),
@@ -54,8 +55,14 @@ impl Expectation {
         reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
     }
 
+    fn ca_file(&self, certificate: Option<&CertificateFacts>) -> Vec<u8> {
+        let earlier = certificate.map(|facts| self.rules.earlier_authorities(facts)).unwrap_or_default();
+        [self.authorities.clone(), pem_of(&earlier)].concat()
+    }
+
     pub fn content(&self, identity: Option<&Identity>) -> Content {
-        let mut content = Content::from(CA.map(|name| (name.to_owned(), self.authorities.clone())));
+        let ca_file = self.ca_file(identity.map(Identity::facts));
+        let mut content = Content::from(CA.map(|name| (name.to_owned(), ca_file.clone())));
         for (file, bytes, _) in identity.into_iter().flat_map(Identity::files) {
             let names = [CERTIFICATE, KEY].into_iter().filter(|names| names[0] == file).flatten();
             content.extend(names.map(|name| (name.to_owned(), bytes.clone())));

@@ -14,12 +14,13 @@ use raftctl_archive::folder::FolderName;
 use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::remains::Log;
+use raftctl_cluster::replacing::danger::Danger;
 use raftctl_cluster::replacing::evidence::{
     Caller, Evidence, Found, Intent, Life, Medium, OldNodes, Restored, Start, folders_of,
 };
 use raftctl_cluster::replacing::{Decision, Source, decide};
 use raftctl_cluster::spec::{RestorePolicy, Spec};
-use raftctl_cluster::takeover::{Takeover, handover_in};
+use raftctl_cluster::takeover::{Outlook, Takeover, handover_in};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::wall_ms;
 use raftctl_raft::ClusterId;
@@ -70,8 +71,8 @@ pub struct Verdict {
     pub takeover: Takeover,
     /// The kind and the text of each danger.
     pub warnings: Vec<(&'static str, String)>,
-    /// What the old clients can expect; none without such clients.
-    pub clients: Option<String>,
+    /// What the old clients can expect; empty without such clients.
+    pub clients: Outlook,
 }
 
 impl Replacer {
@@ -247,12 +248,17 @@ impl Replacer {
     }
 
     fn verdict(&self, decision: Decision) -> Verdict {
-        let Decision { source, takeover, dangers, .. } = decision;
+        let Decision { source, mut takeover, mut dangers, .. } = decision;
+        let of_data = self.gathered.borrow().of_data.clone();
+        if let Some(of_data) = &of_data {
+            takeover = takeover.with_data(of_data);
+        }
+        dangers.retain(|danger| takeover.is_successor() || *danger != Danger::RotationOpen);
         let mut warnings: Vec<_> = dangers.iter().filter_map(|danger| self.warning(danger)).collect();
         warnings.dedup();
-        let of_data = self.gathered.borrow().of_data.clone();
         let has_clients = source.cluster_id().is_some_and(|id| id != ETCD_CLUSTER);
-        let clients = has_clients.then(|| takeover.describe(&self.intent.name, of_data.as_ref()));
+        let clients =
+            if has_clients { takeover.outlook(&self.intent.name, of_data.as_ref()) } else { Outlook::default() };
         Verdict { source, takeover, warnings, clients }
     }
 }

@@ -24,7 +24,7 @@ use super::names::{ClientRole, Subject, URI_START, any_server_name, is_client_na
 use super::parameters::{AUTHORITY_VALID_DAYS, certificate_params};
 use super::request::{SigningRequest, new_key};
 use super::rights::Rights;
-use super::spare::{PREDECESSORS_MAX, SpareCa};
+use super::spare::SpareCa;
 use super::statement::{RENEW_URI, Replaced};
 use super::{AUTHORITIES_FILE, AUTHORITY_KEY_FILE, Identity, IdentityError, LEAF_VALID_DAYS, SPARE_CA_FILE};
 use super::{marks, renewable};
@@ -77,19 +77,17 @@ impl Authority {
         Ok(Authority { cluster, certificates, issuer, spare })
     }
 
-    /// The spare CA for a cluster that replaces this one. If the chain is full, it serves either the clients of this CA
-    /// or those of the predecessors.
+    /// The spare CA for a cluster that replaces this one.
     ///
     /// # Errors
     /// It cannot be made.
-    pub fn spare_for_successor(&self, has_own_clients: bool) -> Result<SpareCa, IdentityError> {
-        // During a rotation, a new spare CA would lock out the clients that know only the old CA.
+    pub fn spare_for_successor(&self) -> Result<SpareCa, IdentityError> {
         let is_rotating = self.certificates.len() > 1;
-        let room = if is_rotating { PREDECESSORS_MAX + 1 } else { PREDECESSORS_MAX };
-        match self.spare.clone() {
-            Some(spare) if spare.served_count() < room => Ok(spare),
-            Some(spare) if !has_own_clients => Ok(spare.skipping_holder()),
-            _ => SpareCa::create(&self.issuer),
+        match self.spare.clone().filter(|spare| !spare.has_expired(jiff::Timestamp::now())) {
+            // Its chain leads to the old CA, which has made the shortcuts.
+            Some(spare) if is_rotating => Ok(spare),
+            Some(spare) => spare.with_shortcuts(&self.issuer),
+            None => SpareCa::create(&self.issuer),
         }
     }
 
@@ -103,7 +101,7 @@ impl Authority {
     /// # Errors
     /// As `succeed`.
     pub fn succeed_with_spare(old: &Authority) -> Result<Authority, IdentityError> {
-        let spare = old.spare.clone().map_or_else(|| SpareCa::create(&old.issuer), Ok)?;
+        let spare = old.spare_for_successor()?;
         Ok(Authority { spare: Some(spare), ..Authority::succeed(old)? })
     }
 
@@ -328,6 +326,12 @@ impl Authority {
             return Ok(Vec::new());
         };
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        for host in &spare.hosts {
+            let name = host_name(host)?;
+            if !params.subject_alt_names.contains(&name) {
+                params.subject_alt_names.push(name);
+            }
+        }
         for replaced in spare.replaced() {
             params.subject_alt_names.extend([dns(&any_server_name(replaced.cluster_id))?, any_uri(replaced.uri())?]);
         }

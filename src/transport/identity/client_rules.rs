@@ -14,7 +14,8 @@ use raftctl_raft::{ClusterId, Config};
 use super::BACKDATE_MINUTES;
 use super::client_ca::ClientCa;
 use super::declarations::Declarations;
-use super::facts::{CertificateFacts, authority_hash};
+use super::external::External;
+use super::facts::{CertificateFacts, authority_hash, expiry_of};
 use super::names::{ClientRole, NODE_ADMIN, Subject};
 use super::origin::Predecessor;
 use super::revocations::Revocations;
@@ -101,6 +102,15 @@ impl ClientRules {
         self.predecessors.iter().find(|predecessor| predecessor.cluster_id == cluster)
     }
 
+    /// The CAs of the predecessors, for the `ca.pem` beside this certificate. With them, a program needs only the first
+    /// intermediate CA of the chain, as before the restore, and nginx accepts no more by default.
+    pub fn earlier_authorities(&self, certificate: &CertificateFacts) -> Vec<Vec<u8>> {
+        let is_client = matches!(certificate.name.subject, Subject::Client { .. });
+        let authorities = self.predecessors.iter().flat_map(|predecessor| &predecessor.authorities);
+        // OpenSSL fails at an expired CA in that file, even if the chain goes on to a valid one.
+        authorities.filter(|der| is_client && expiry_of(der) > Some(certificate.not_after)).cloned().collect()
+    }
+
     /// A known certificate with the rights that it has now; none if it is refused.
     pub fn known(&self, client: &KnownClient) -> Option<KnownClient> {
         let own = Some(Rights::of_known(client)).filter(|_| !client.declared);
@@ -124,12 +134,11 @@ impl ClientRules {
                 return Err(ClientRefusal::OfReplacedCluster);
             }
         }
-        // A revocation must outlast a new name for the client.
-        let covers = |entry: &str| self.revocations.cover_name(entry, certificate.issued_s(), None);
-        let is_revoked = |name: &String| covers(name) || covers(&Revocations::entry_for_external(name));
         let name = match &certificate.external {
-            Some(external) if external.names.iter().any(is_revoked) => return Err(ClientRefusal::Revoked),
-            Some(external) => self.declared_name(&external.names)?,
+            Some(external) if self.revocations.cover_external(external, certificate.issued_s()) => {
+                return Err(ClientRefusal::Revoked);
+            }
+            Some(external) => self.declared_name(external)?,
             None => name,
         };
         let own = Rights::in_certificate(certificate).filter(|_| !certificate.follows_declaration);
@@ -171,10 +180,14 @@ impl ClientRules {
         revoked.max(self.declarations.removed.get(name).copied())
     }
 
-    /// The client to which these names in a certificate of the company's CA belong.
-    fn declared_name(&self, names: &[String]) -> Result<&String, ClientRefusal> {
-        let has_name = |wanted: &str| names.iter().any(|name| name == wanted);
+    /// The client to which a certificate of the company's CA belongs.
+    fn declared_name(&self, external: &External) -> Result<&String, ClientRefusal> {
         let clients = &self.declarations.clients;
+        // Declared names may differ only in case, so the same spelling comes first.
+        let mut declared_names = clients.iter().filter_map(|(name, declared)| declared.external_name(name));
+        let is_exact = declared_names.any(|wanted| external.has_exact_name(wanted));
+        let has_name =
+            |wanted: &str| if is_exact { external.has_exact_name(wanted) } else { external.has_name(wanted) };
         let mut found = clients.iter().filter(|(name, declared)| declared.external_name(name).is_some_and(has_name));
         match (found.next(), found.next()) {
             (Some((name, _)), None) => return Ok(name),
@@ -186,7 +199,7 @@ impl ClientRules {
         let admin = clients.iter().find(|(name, declared)| declared.external_name(name).is_none() && has_name(name));
         Err(match admin {
             Some((name, _)) => ClientRefusal::AdminNotNamed(name.clone()),
-            None => ClientRefusal::Undeclared(super::external::listed(names)),
+            None => ClientRefusal::Undeclared(super::external::listed(&external.names)),
         })
     }
 }
@@ -247,6 +260,13 @@ mod tests {
     }
 
     #[test]
+    fn a_revocation_covers_a_dns_name_in_any_case() {
+        let certificate = Company::new().issue("shop", &["Shop.example.com"]).facts();
+        let revocations = Revocations(vec![(Revocations::entry_for_external("shop.EXAMPLE.com"), i64::MAX)]);
+        assert_eq!(judged(&ClientRules { revocations, ..rules() }, &certificate), "Revoked");
+    }
+
+    #[test]
     fn a_certificate_of_the_company_counts_only_for_one_declared_name() {
         let company = Company::new();
         let issued = |common_name: &str, others: &[&str]| company.issue(common_name, others).facts();
@@ -254,6 +274,10 @@ mod tests {
             (issued("shop", &[]), "client shop shop/ cart/"),
             (issued("", &["shop", "shop.example.com"]), "client shop shop/ cart/"),
             (issued("", &["spiffe://example.com/web"]), "reader web "),
+            (issued("", &["SHOP"]), "client shop shop/ cart/"),
+            (issued("SHOP", &[]), r#"Undeclared("SHOP")"#),
+            (issued("", &["SHOP", "bob@example.com"]), "admin bob "),
+            (issued("", &["spiffe://example.com/WEB"]), r#"Undeclared("spiffe://example.com/WEB")"#),
             (issued("web", &[]), r#"Undeclared("web")"#),
             (issued("cli", &[]), r#"Undeclared("cli")"#),
             (issued("ann", &[]), r#"AdminNotNamed("ann")"#),

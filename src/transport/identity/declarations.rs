@@ -102,6 +102,21 @@ impl Declarations {
         Declarations::from_text(config.extension(Extension::Declarations).unwrap_or_default())
     }
 
+    /// The clients without an identity of raftctl, for a message. They verify the nodes with a copy of the CA.
+    pub fn clients_with_copied_ca(&self) -> Option<String> {
+        let mut groups = Vec::new();
+        if !self.client_ca.is_empty() {
+            let eligible = self.clients.iter().filter(|(name, declared)| declared.external_name(name).is_some());
+            let names: Vec<&str> = eligible.map(|(name, _)| name.as_str()).collect();
+            let names = if names.is_empty() { String::new() } else { format!(" (any of {})", names.join(", ")) };
+            groups.push(format!("clients with a certificate of `client_ca`{names}"));
+        }
+        if self.etcd_password_login {
+            groups.push("etcd users with only a password".to_owned());
+        }
+        (!groups.is_empty()).then(|| groups.join(" and "))
+    }
+
     /// Reads what `text` has returned.
     pub fn from_text(text: &str) -> Declarations {
         if text.is_empty() {

@@ -13,6 +13,8 @@ const LISTED_NAMES_MAX: usize = 4;
 pub struct External {
     /// The common name, and then the DNS names, URIs and email addresses among the subject alternative names.
     pub names: Vec<String>,
+    /// The DNS names among them, whose case means nothing.
+    dns_names: Vec<String>,
     /// The name of the CA that has signed it.
     pub issuer: String,
 }
@@ -23,7 +25,17 @@ impl External {
             common_names(certificate).chain(alternative_names(certificate)).map(str::to_owned).collect();
         names.retain(|name| !name.is_empty());
         names.dedup();
-        External { names, issuer: printable(&certificate.issuer().to_string()) }
+        let dns_names = alternative_names(certificate).filter(|name| NameKind::of(name) == NameKind::Dns);
+        let dns_names = dns_names.map(str::to_owned).collect();
+        External { names, dns_names, issuer: printable(&certificate.issuer().to_string()) }
+    }
+
+    pub(super) fn has_exact_name(&self, wanted: &str) -> bool {
+        self.names.iter().any(|name| name == wanted)
+    }
+
+    pub(super) fn has_name(&self, wanted: &str) -> bool {
+        self.has_exact_name(wanted) || self.dns_names.iter().any(|name| name.eq_ignore_ascii_case(wanted))
     }
 }
 
@@ -31,7 +43,9 @@ impl External {
 pub(crate) fn has_own_common_name(der: &[u8]) -> bool {
     let Ok((_, certificate)) = X509Certificate::from_der(der) else { return false };
     let alternatives: Vec<&str> = alternative_names(&certificate).collect();
-    common_names(&certificate).any(|name| !name.is_empty() && !alternatives.contains(&name))
+    let is_same =
+        |one: &str, other: &str| one == other || NameKind::of(one) == NameKind::Dns && one.eq_ignore_ascii_case(other);
+    common_names(&certificate).any(|name| !name.is_empty() && !alternatives.iter().any(|other| is_same(name, other)))
 }
 
 fn common_names<'a>(certificate: &'a X509Certificate<'_>) -> impl Iterator<Item = &'a str> {

@@ -165,6 +165,18 @@ pub(super) fn issuer_of(certificate: &[u8]) -> Option<[u8; ISSUER_HASH_BYTES]> {
     issuer_in(&X509Certificate::from_der(certificate).ok()?.1)
 }
 
+/// The one of these CAs that a certificate names as its issuer. It does not check the signature.
+pub(crate) fn signer_among<'a, Der: AsRef<[u8]>>(authorities: &'a [Der], certificate: &[u8]) -> Option<&'a Der> {
+    let issuer = issuer_of(certificate)?;
+    authorities.iter().find(|der| authority_hash(der.as_ref()).is_ok_and(|hash| hash.starts_with(&issuer)))
+}
+
+/// As `CertificateFacts::not_after`, for any certificate.
+pub(crate) fn expiry_of(certificate: &[u8]) -> Option<jiff::Timestamp> {
+    let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
+    jiff::Timestamp::from_second(parsed.validity().not_after.timestamp()).ok()
+}
+
 fn issuer_in(parsed: &X509Certificate<'_>) -> Option<[u8; ISSUER_HASH_BYTES]> {
     parsed.extensions().iter().find_map(|extension| match extension.parsed_extension() {
         ParsedExtension::AuthorityKeyIdentifier(found) => found.key_identifier.as_ref()?.0.try_into().ok(),

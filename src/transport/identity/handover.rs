@@ -2,7 +2,7 @@
 //!
 //! It describes the present, so a restore to an earlier time undoes neither a revocation nor a CA rotation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::authority::Authority;
 use super::client_rules::ClientRules;
 use super::facts::{authority_hash, authority_text};
-use super::names::ClientRole;
+use super::names::host_of;
 use super::origin::Origin;
 use super::spare::SpareCa;
 use super::succession::Succession;
@@ -46,6 +46,9 @@ pub struct Handover {
     /// On Kubernetes: `NAMESPACE/STATEFULSET`.
     #[serde(default)]
     pub deployment: Option<String>,
+    /// The host names and IP addresses by which clients may know the nodes.
+    #[serde(default)]
+    pub hosts: BTreeSet<String>,
 }
 
 impl Handover {
@@ -63,6 +66,7 @@ impl Handover {
             trusted: short_names(&config.trust.authorities),
             succession: Succession::of(config),
             deployment: None,
+            hosts: config.members.iter().map(|member| host_of(&member.address).to_owned()).collect(),
         }
     }
 
@@ -81,6 +85,7 @@ impl Handover {
         let rules = ClientRules::of(config);
         let known = read_known_clients(directory)?;
         handover.known = known.current(jiff::Timestamp::now().as_second()).filter_map(|one| rules.known(one)).collect();
+        handover.hosts.extend(known.member_hosts.into_values().flatten());
         match Authority::load(directory) {
             Ok(authority) => handover.add_spare(&authority)?,
             // During a rotation, a voter may not have the new key yet.
@@ -91,28 +96,14 @@ impl Handover {
         Ok(handover)
     }
 
-    /// Adds the trusted CAs, and a spare CA that suits the known clients.
+    /// Adds the trusted CAs, and a spare CA.
     ///
     /// # Errors
     /// The spare CA cannot be made.
     pub fn add_spare(&mut self, authority: &Authority) -> Result<(), IdentityError> {
         self.authorities = authority.certificates();
-        let has_own_clients = self.applications().any(|client| is_issuer(&self.authorities, client));
-        self.spare = Some(authority.spare_for_successor(has_own_clients)?);
+        self.spare = Some(authority.spare_for_successor()?);
         Ok(())
-    }
-
-    /// The clients of predecessors that a successor cannot serve, because its chain would be too long.
-    pub fn clients_left_behind(&self) -> Vec<&KnownClient> {
-        let begins_anew = self.spare.as_ref().is_some_and(|spare| spare.replaced().is_empty());
-        let predecessors = self.origin.iter().flat_map(|origin| &origin.predecessors);
-        let earlier: Vec<Vec<u8>> = predecessors.flat_map(|one| one.authorities.clone()).collect();
-        self.applications().filter(|client| begins_anew && is_issuer(&earlier, client)).collect()
-    }
-
-    /// The known clients without the admins, who get new certificates from the command, or over SSH.
-    fn applications(&self) -> impl Iterator<Item = &KnownClient> {
-        self.known.iter().filter(|client| client.role != ClientRole::Admin.to_string())
     }
 
     /// Whether its spare CA would bring back a CA that a `later` state of the cluster no longer trusts.
@@ -132,6 +123,7 @@ impl Handover {
     /// Adds the revocations of this cluster or of a predecessor, and takes its declarations if they are newer.
     pub fn merge(&mut self, other: &Handover) {
         self.add_revocations(other);
+        self.hosts.extend(other.hosts.iter().cloned());
         if other.config_index > self.config_index {
             self.config_index = other.config_index;
             self.declarations.clone_from(&other.declarations);
@@ -155,12 +147,8 @@ impl KeepRequest {
     }
 }
 
-fn short_names(authorities: &[Vec<u8>]) -> Vec<String> {
+pub(super) fn short_names(authorities: &[Vec<u8>]) -> Vec<String> {
     authorities.iter().filter_map(|der| Some(authority_text(&authority_hash(der).ok()?))).collect()
-}
-
-fn is_issuer(authorities: &[Vec<u8>], client: &KnownClient) -> bool {
-    short_names(authorities).contains(&client.issuer)
 }
 
 fn read_deployment(directory: &Path) -> Result<Option<String>, IdentityError> {

@@ -16,6 +16,7 @@ mod external;
 mod facts;
 mod files;
 mod handover;
+mod inheritance;
 mod latest;
 mod marks;
 mod names;
@@ -43,6 +44,7 @@ use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
+use crate::trust::Chain;
 use files::{
     PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, check_private, malformed, pem_certificates, pem_key,
     read_external_key, read_key, read_private_file, write_files,
@@ -55,13 +57,15 @@ pub use declarations::{DECLARED_CLIENTS_MAX, Declaration, DeclarationChange, Dec
 pub use external::External;
 pub(crate) use external::has_own_common_name;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};
+pub(crate) use facts::{expiry_of, signer_among};
 pub use files::{pem_of, read_certificates};
 pub use handover::{Handover, KeepRequest};
+pub use inheritance::Inheritance;
 pub(crate) use latest::SUCCESSOR_FILE;
 pub use marks::{BACKUPS, DECLARED};
 pub use names::{
-    CLIENT_NAME_LENGTH_MAX, CertificateError, ClientRole, LOCAL_ADMIN, NODE_ADMIN, PeerName, Subject, any_server_name,
-    host_of, is_client_name, is_for_others, name_in, node_server_name,
+    CLIENT_NAME_LENGTH_MAX, CertificateError, ClientRole, LOCAL_ADMIN, NODE_ADMIN, PeerName, Subject, address_hosts,
+    any_server_name, host_of, is_client_name, is_for_others, name_in, node_server_name,
 };
 pub use origin::{Origin, Predecessor};
 pub use parameters::AUTHORITY_VALID_DAYS;
@@ -134,6 +138,8 @@ pub struct Identity {
     chain: Vec<CertificateDer<'static>>,
     /// All that are trusted, at least one.
     authorities: Vec<CertificateDer<'static>>,
+    /// As `ClientRules::earlier_authorities` returns them. They are in `ca.pem` only for other programs.
+    earlier_authorities: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
     reset_key: [u8; RESET_KEY_BYTES],
     /// The directory from which it was read.
@@ -154,6 +160,7 @@ impl Clone for Identity {
             facts: self.facts.clone(),
             chain: self.chain.clone(),
             authorities: self.authorities.clone(),
+            earlier_authorities: self.earlier_authorities.clone(),
             key: self.key.clone_key(),
             reset_key: self.reset_key,
             directory: self.directory.clone(),
@@ -174,7 +181,11 @@ impl Identity {
         let key = pem_key(&self.key);
         [
             (RESET_KEY_FILE, self.reset_key.to_vec(), PRIVATE_FILE_MODE),
-            (AUTHORITIES_FILE, pem_certificates(&self.authorities), PUBLIC_FILE_MODE),
+            (
+                AUTHORITIES_FILE,
+                pem_certificates(&[&self.authorities[..], &self.earlier_authorities].concat()),
+                PUBLIC_FILE_MODE,
+            ),
             (CERTIFICATE_FILE, pem_certificates(&self.chain), PUBLIC_FILE_MODE),
             (KEY_FILE, key.into_bytes(), PRIVATE_FILE_MODE),
         ]
@@ -212,7 +223,17 @@ impl Identity {
         drop(lock);
         let reset_key = read_reset_key(directory)?;
         let directory = Some(directory.to_owned());
-        Ok(Identity { facts, chain, authorities, key, reset_key, directory, has_met_new_authority: Arc::default() })
+        let (authorities, earlier_authorities) = split_authorities(&facts, authorities);
+        Ok(Identity {
+            facts,
+            chain,
+            authorities,
+            earlier_authorities,
+            key,
+            reset_key,
+            directory,
+            has_met_new_authority: Arc::default(),
+        })
     }
 
     /// Only `ca.pem` says to which cluster such a certificate belongs. Any other CA in that file must not certify nodes.
@@ -232,7 +253,17 @@ impl Identity {
         // Only nodes use this key, and the directory belongs to another tool.
         let reset_key = UnwrapErr(SysRng).random();
         let directory = Some(directory.to_owned());
-        Ok(Identity { facts, chain, authorities, key, reset_key, directory, has_met_new_authority: Arc::default() })
+        let earlier_authorities = Vec::new();
+        Ok(Identity {
+            facts,
+            chain,
+            authorities,
+            earlier_authorities,
+            key,
+            reset_key,
+            directory,
+            has_met_new_authority: Arc::default(),
+        })
     }
 
     /// The identity that has replaced this one in its directory, if this one is about to expire, or a CA rotation may
@@ -240,13 +271,16 @@ impl Identity {
     pub(crate) fn successor(&self, now: jiff::Timestamp) -> Option<Identity> {
         let is_ending = self.expires().duration_since(now) < jiff::SignedDuration::from_hours(1);
         let is_renewable = self.facts.renewable_since_s.is_some();
-        let directory = self.directory.as_deref().filter(|_| is_ending || is_renewable || self.facts.is_managed)?;
+        let may_change = is_ending || is_renewable || self.facts.is_managed || self.facts.external.is_some();
+        let directory = self.directory.as_deref().filter(|_| may_change)?;
         let next = Identity::load(directory).ok()?;
         if next.facts.is_managed {
             // It may replace a revoked one, have another role, or come from a successor that this client has not met.
             return (next.facts != self.facts).then_some(next);
         }
-        let is_better = is_ending && next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
+        let has_new_ca_file = self.facts.external.is_some() && next.authorities != self.authorities;
+        let is_better =
+            has_new_ca_file || is_ending && next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
         let is_same_cluster = [self.cluster(), self.serving_cluster()].contains(&next.cluster());
         (next.subject() == self.subject() && is_same_cluster && is_better).then_some(next)
     }
@@ -287,7 +321,8 @@ impl Identity {
         if authorities.is_empty() {
             return Err(CertificateError::Unreadable.into());
         }
-        self.authorities = authorities.iter().map(|der| CertificateDer::from(der.clone())).collect();
+        let listed = authorities.iter().map(|der| CertificateDer::from(der.clone())).collect();
+        (self.authorities, self.earlier_authorities) = split_authorities(&self.facts, listed);
         Ok(self)
     }
 
@@ -346,9 +381,14 @@ impl Identity {
     /// The chain that a successor's node shows to the clients of its predecessors; empty once they are locked out.
     pub(crate) fn second_chain(&self) -> &[CertificateDer<'static>] {
         let second = self.chains().1;
-        let issuer = second.last().and_then(|der| facts::issuer_of(der));
-        let mut trusted = self.authorities.iter().filter_map(|der| authority_hash(der).ok());
-        if issuer.is_some_and(|issuer| trusted.any(|hash| hash.starts_with(&issuer))) { second } else { &[] }
+        if second.last().is_some_and(|top| signer_among(&self.authorities, top).is_some()) { second } else { &[] }
+    }
+
+    /// The hosts of its predecessors to which a node answers only because it is their successor.
+    pub fn inherited_hosts(&self) -> Vec<String> {
+        let second = self.second_chain().first().and_then(|leaf| CertificateFacts::of(leaf).ok());
+        let is_own = |host: &String| self.facts.hosts.iter().any(|own| own.eq_ignore_ascii_case(host));
+        second.into_iter().flat_map(|facts| facts.hosts).filter(|host| !is_own(host)).collect()
     }
 
     fn chains(&self) -> (&[CertificateDer<'static>], &[CertificateDer<'static>]) {
@@ -367,6 +407,17 @@ impl Identity {
     /// restart the peers learn at once that the old process is gone.
     pub(crate) fn reset_key(&self) -> &[u8; RESET_KEY_BYTES] {
         &self.reset_key
+    }
+}
+
+/// Separates the CAs of a client's own cluster from those of its predecessors.
+fn split_authorities(holder: &CertificateFacts, listed: Chain) -> (Chain, Chain) {
+    let is_own = |der: &CertificateDer<'_>| !name_in(der).is_ok_and(|name| name.cluster != holder.name.cluster);
+    let is_client = matches!(holder.name.subject, Subject::Client { .. });
+    if is_client && listed.first().is_some_and(is_own) {
+        listed.into_iter().partition(is_own)
+    } else {
+        (listed, Vec::new())
     }
 }
 

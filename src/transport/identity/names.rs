@@ -176,6 +176,14 @@ pub fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
 }
 
+/// The hosts that the first certificate of a node with these addresses names, and so every later one.
+pub fn address_hosts(advertise: &str, listen: &str) -> Vec<String> {
+    let addresses = core::iter::once(advertise).chain(Some(listen).filter(|listen| is_for_others(listen)));
+    let mut hosts: Vec<String> = addresses.map(|address| host_of(address).to_owned()).collect();
+    hosts.dedup();
+    hosts
+}
+
 /// Whether other machines could connect to `address`: `0.0.0.0` and `[::]` stand for all addresses of a machine, and
 /// port 0 for any port.
 pub fn is_for_others(address: &str) -> bool {

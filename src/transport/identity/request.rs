@@ -59,6 +59,7 @@ impl SigningRequest {
             facts,
             chain: own(chain),
             authorities: Vec::new(),
+            earlier_authorities: Vec::new(),
             key,
             reset_key,
             directory: None,

@@ -2,8 +2,11 @@
 
 use raftctl_raft::Config;
 
+use super::external::External;
 use super::facts::CertificateFacts;
 use super::names::Subject;
+
+const EXTERNAL_START: &str = "client_ca:";
 
 /// Names of clients, and the issue time up to which their certificates are refused, in seconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -16,7 +19,13 @@ impl Revocations {
 
     /// The entry for a `certificate_name`. No client has such a name, so it covers only certificates of `client_ca`.
     pub fn entry_for_external(certificate_name: &str) -> String {
-        format!("client_ca:{certificate_name}")
+        format!("{EXTERNAL_START}{certificate_name}")
+    }
+
+    /// Whether any name in a certificate of `client_ca` was revoked. That must outlast a new name for the client.
+    pub(super) fn cover_external(&self, external: &External, issued_s: i64) -> bool {
+        let mut later = self.0.iter().filter(|(_, until_s)| issued_s <= *until_s);
+        later.any(|(entry, _)| external.has_name(entry.strip_prefix(EXTERNAL_START).unwrap_or(entry)))
     }
 
     /// Whether this is a client's certificate that was revoked.

@@ -13,7 +13,7 @@ fn take_over(old: &Authority, spare: &SpareCa, id: ClusterId) -> Authority {
 
 /// An identity of the cluster of `old` that its spare CA has signed, with a chain that leads to `old`.
 fn forged(old: &Authority, subject: &Subject) -> Identity {
-    let spare = old.spare_for_successor(true).unwrap();
+    let spare = old.spare_for_successor().unwrap();
     let forger = old.signing_with(spare.issuer().unwrap());
     let identity = match subject {
         Subject::Node(id) => node_identity(&forger, id.0),
@@ -54,7 +54,7 @@ fn a_predecessor_certifies_only_the_clients_that_it_had() {
     rules_at(now_ms - 600_000).judge(app.facts()).expect_err("returning nodes have issued it");
     rules_at(now_ms).judge(client(&old, NODE_ADMIN).facts()).expect_err("it belongs to an old node");
 
-    let new = take_over(&old, &old.spare_for_successor(true).unwrap(), ClusterId(0xd2));
+    let new = take_over(&old, &old.spare_for_successor().unwrap(), ClusterId(0xd2));
     let of_old_key = old.signing_for(new.cluster()).issue_client(ClientRole::Admin, "eve").unwrap();
     let impostor = (Caller::Program, &of_old_key);
     handshake(impostor, &node_identity(&new, 1), &rules_at(now_ms)).expect_err("the old CA has no say in the new id");
@@ -63,7 +63,7 @@ fn a_predecessor_certifies_only_the_clients_that_it_had() {
 #[tokio::test]
 async fn an_old_node_that_calls_its_successor_learns_what_was_kept() {
     let old = authority();
-    let new = take_over(&old, &old.spare_for_successor(true).unwrap(), OTHER_CLUSTER);
+    let new = take_over(&old, &old.spare_for_successor().unwrap(), OTHER_CLUSTER);
     let successor = TransportSetup { cluster: OTHER_CLUSTER, ..setup(&new, 1, loopback(0), Vec::new()) };
     let mut successor = Node::start(successor);
     let predecessors = vec![Predecessor::new(CLUSTER, old.certificates(), 1)];

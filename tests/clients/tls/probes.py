@@ -73,7 +73,7 @@ def with_nginx(port: str, identity: Path, depth: str | None = None) -> str:
     with tempfile.TemporaryDirectory() as prefix, socket.socket(socket.AF_UNIX) as connection:
         setting = f"proxy_ssl_verify_depth {depth};" if depth else ""
         Path(prefix, "conf").write_text(NGINX.format(prefix=prefix, port=port, identity=identity, setting=setting))
-        nginx = subprocess.Popen(["/usr/sbin/nginx", "-p", prefix, "-c", "conf", "-e", "stderr"], stderr=subprocess.PIPE)
+        nginx = subprocess.Popen(["nginx", "-p", prefix, "-c", "conf", "-e", "stderr"], stderr=subprocess.PIPE)
         try:
             connection.settimeout(TIMEOUT_S)
             while connection.connect_ex(f"{prefix}/socket"):

@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::access::sharing::assert_prints;
 use crate::common::{Home, Reader, raftctl, wait_until};
 
+mod chains;
 mod company;
 mod passwords;
 mod quotas;

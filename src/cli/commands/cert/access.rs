@@ -6,7 +6,7 @@ use raftctl_admin::Admin;
 use raftctl_admin::certificates::{Access, CertificateEvent};
 use raftctl_client::{Client, ClientOptions};
 use raftctl_diagnostic::Failure;
-use raftctl_diagnostic::advice::Advice;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_transport::identity::Identity;
 
 use crate::Context;
@@ -54,6 +54,10 @@ impl Access for CommandAccess<'_> {
             CertificateEvent::IdentityNotUpdated(failure) => {
                 printer.alert(format_args!("{}: {}", failure.what, failure.cause.as_deref().unwrap_or_default()));
             }
+            CertificateEvent::OldAuthorityShown(name) => printer.alert(printer.worded((
+                format!("if {name} runs 0.4.0, a client with the old ca.pem fails only at its next renewal; renew it now: "),
+                raftctl("cert rotate").with(name),
+            ))),
             CertificateEvent::OldAuthorityRefused => printer.note(
                 "the nodes refuse the old CA now; a client whose ca.pem still lists it trusts it until its identity is \
                  replaced",

@@ -6,6 +6,7 @@ use raftctl_admin::certificates::{ExternalAuthority, RenewalScope, Rotated, Sess
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_transport::identity::{Declarations, Identity, Subject};
+use serde::Serialize;
 
 use super::access::CommandAccess;
 use super::{clients, theft};
@@ -15,6 +16,7 @@ use crate::base::facts;
 use crate::connection::{members, remote};
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
+use crate::terminal::plan::Finding;
 use crate::text::hints::issue_options;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -64,13 +66,24 @@ pub struct Args {
     pub yes: bool,
 }
 
+/// `raftctl.rotation/v1`
+#[derive(Serialize)]
+struct Outcome {
+    #[serde(flatten)]
+    rotated: Rotated,
+    warnings: Vec<Finding>,
+}
+
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     // The request itself reports an identity that cannot be read.
     if let (Some(_), Ok(own)) = (&arguments.ca, Identity::load(&selection::target(context)?.identity)) {
         refuse_external(&own)?;
     }
-    let rotated = match &arguments.ca {
-        None => remote::block_on_request("the renewal", renew(context, arguments))?,
+    let outcome = match &arguments.ca {
+        None => Outcome {
+            rotated: remote::block_on_request("the renewal", renew(context, arguments))?,
+            warnings: Vec::new(),
+        },
         Some(directory) if arguments.after_theft => {
             return theft::run(context, directory.as_deref(), arguments.new_secret.as_deref(), arguments.yes);
         }
@@ -78,34 +91,39 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         Some(directory) => begin(context, directory.as_deref(), arguments.yes)?,
     };
     if !context.printer.is_table() {
-        context.printer.document("raftctl.rotation/v1", &rotated)?;
+        context.printer.document("raftctl.rotation/v1", &outcome)?;
     }
     Ok(Exit::Done)
 }
 
-fn begin(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Rotated, Failure> {
-    clients::warn_of_copied_ca(context, &Declarations::of(&members::look(context)?.config));
+fn begin(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Outcome, Failure> {
+    let declarations = Declarations::of(&members::look(context)?.config);
+    let warnings = Vec::from_iter(clients::warn_of_copied_ca(context, &declarations, "before --finish"));
     confirm(context, yes, &format!("replacing the CA of {}", selected(context)?))?;
     let external = ExternalAuthority::load(directory)?;
     let rotated = remote::block_on_request(rotation::BEGIN, rotation::begin(&CommandAccess(context), external))?;
     context
         .printer
         .note("join tokens and any shared secret stay valid; after a theft, follow docs/emergencies/stolen-machine.md");
+    context
+        .printer
+        .note("each program must load the new ca.pem; a Java truststore needs every certificate in that file");
     let old = rotated.also_trusted.join(" ");
     context.printer.next_step((
         format!("{old} stays trusted; when all clients have new identities, run: "),
         raftctl("cert rotate").with("--ca --finish"),
     ));
-    Ok(rotated)
+    Ok(Outcome { rotated, warnings })
 }
 
-fn finish(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Rotated, Failure> {
+fn finish(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Outcome, Failure> {
     let question = format!("distrusting the old CA of {}", selected(context)?);
-    let locked_out = remote::block_on_read("the request for the clients", clients::warn_of_lockouts(context))?;
+    let (locked_out, warnings) =
+        remote::block_on_read("the request for the clients", clients::warn_of_lockouts(context))?;
     confirm(context, yes, &question)?;
     let external = ExternalAuthority::load(directory)?;
     let rotated = remote::block_on_request(rotation::FINISH, rotation::finish(&CommandAccess(context), external))?;
-    Ok(Rotated { locked_out: Some(locked_out), ..rotated })
+    Ok(Outcome { rotated: Rotated { locked_out: Some(locked_out), ..rotated }, warnings })
 }
 
 /// The selected cluster, and how it was selected.

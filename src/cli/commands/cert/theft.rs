@@ -22,6 +22,7 @@ use crate::base::files::unreadable;
 use crate::connection::remote;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
+use crate::terminal::plan::Finding;
 use crate::text::hints::issue_options;
 
 /// `raftctl.rotation/v1` after a theft.
@@ -32,6 +33,7 @@ struct RotatedAfterTheft {
     /// Kinds of secrets that the user still has to replace.
     secrets_to_replace: Vec<&'static str>,
     issue_options: Vec<String>,
+    warnings: Vec<Finding>,
 }
 
 /// `external`: the directory of a CA whose key the nodes do not have.
@@ -48,6 +50,8 @@ pub(super) fn run(
     let survey = remote::block_on_read("the check of the members", survey(&access, fingerprint.as_deref(), &on_event))?;
     let issue_options = options_of(&survey.locked_out);
     print_survey(context, &survey, &issue_options);
+    let mut warnings = Vec::from_iter(clients::warn_of_copied_ca(context, &survey.declarations, "afterwards"));
+    warnings.extend(clients::warn_of_hosts(context, &survey.inherited_hosts));
     let target = selection::target(context)?;
     let cluster = target.name.as_deref().unwrap_or("the cluster");
     confirm(
@@ -66,7 +70,6 @@ pub(super) fn run(
         let issue = raftctl("cert issue").with("--all --out DIR");
         context.printer.next_step(("for all declared clients at once: ", issue));
     }
-    clients::warn_of_copied_ca(context, &survey.declarations);
     if !survey.declarations.client_ca.is_empty() {
         let text = "certificates of `client_ca` still work; if the thief has one, revoke it at that CA, and with `";
         context.printer.alert(context.printer.worded((text, raftctl("cert revoke").with("NAME"), "`")));
@@ -82,7 +85,7 @@ pub(super) fn run(
     }
     if !context.printer.is_table() {
         let secrets_to_replace = survey.stolen_secrets.iter().map(StolenSecret::kind).collect();
-        let document = RotatedAfterTheft { rotated, secrets_to_replace, issue_options };
+        let document = RotatedAfterTheft { rotated, secrets_to_replace, issue_options, warnings };
         context.printer.document("raftctl.rotation/v1", &document)?;
     }
     Ok(Exit::Done)

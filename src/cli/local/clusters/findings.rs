@@ -7,6 +7,7 @@ use raftctl_backends::local::failures::wrong_placement;
 use raftctl_cluster::declared;
 use raftctl_cluster::differences::{Cost, Difference};
 use raftctl_cluster::plan::finding::{Question, Refusal, Warning};
+use raftctl_cluster::takeover::Outlook;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_recovery::replacer::Verdict;
@@ -63,11 +64,15 @@ impl Findings {
         for (kind, message) in &verdict.warnings {
             self.add(context, Finding::warning(kind, message.clone()));
         }
-        let Some(text) = verdict.clients.clone() else { return };
-        if verdict.takeover.is_successor() {
-            self.note_once(context, text);
-        } else {
-            self.add(context, Finding::warning("clients-locked-out", text));
+        let Outlook { served, lockout, settings } = &verdict.clients;
+        if let Some(text) = served {
+            self.note_once(context, text.clone());
+        }
+        if let Some(text) = settings {
+            self.add(context, Finding::advice("client-settings", text.clone().into()));
+        }
+        if let Some(text) = lockout {
+            self.add(context, Finding::warning("clients-locked-out", text.clone()));
         }
     }
 
@@ -80,6 +85,7 @@ impl Findings {
 pub fn print_verdict(context: &Context, verdict: &Verdict) {
     if !context.printer.is_table() && !context.global.verbose {
         verdict.warnings.iter().for_each(|(_, message)| context.printer.alert(message));
+        verdict.clients.lockout.iter().for_each(|message| context.printer.alert(message));
     }
     Findings::default().add_verdict(context, verdict);
 }

@@ -24,7 +24,7 @@ struct Cluster {
     last: u64,
     /// The clusters whose clients it must serve, the newest last.
     predecessors: Vec<ClusterId>,
-    /// The certificates of its own CAs.
+    /// The certificates that it has issued or inherited.
     issued: Vec<KnownClient>,
     is_drill: bool,
 }
@@ -144,6 +144,7 @@ impl World {
         self.tell(format!("{name} gets a certificate"));
         let identity = self.production().authority.issue_client(ClientRole::Client, &name).unwrap();
         let mut known = KnownClient::default();
+        known.name = name;
         known.role = "client".to_owned();
         known.issuer = signing_ca(&self.production().authority);
         self.production().issued.push(known);
@@ -163,9 +164,6 @@ impl World {
     fn rotate(&mut self) {
         let old = &self.clusters[self.production].authority;
         let certificates = old.certificates();
-        if self.clusters[self.production].predecessors.len() > PREDECESSORS_MAX {
-            return;
-        }
         if certificates.len() == 1 {
             let new = Authority::succeed_with_spare(old).unwrap();
             self.tell("a rotation begins");
@@ -196,16 +194,29 @@ impl World {
         let mut cluster = Cluster::new(founding.authority, config, source.last + 1_000);
         cluster.is_drill = copy.is_some();
         if !cluster.is_drill {
-            cluster.predecessors.clone_from(&source.predecessors);
-            let is_full = cluster.predecessors.len() >= PREDECESSORS_MAX && source.authority.certificates().len() == 1;
-            let has_own_clients = source.issued.iter().any(|client| client.issuer == signing_ca(&source.authority));
-            if is_full && has_own_clients {
-                cluster.predecessors.clear();
-            }
-            cluster.predecessors.extend((!is_full || has_own_clients).then_some(source.id()));
+            let warning = takeover.outlook(NAME, Some(&of_data)).lockout.unwrap_or_default();
+            cluster.issued = founding.known;
+            cluster.predecessors = self.generations_after(&warning);
         }
         self.clusters.push(cluster);
         self.clusters.len() - 1
+    }
+
+    /// The clusters whose clients the successor of production must serve: all that its warning does not name.
+    fn generations_after(&self, warning: &str) -> Vec<ClusterId> {
+        let source = &self.clusters[self.production];
+        let generations =
+            self.clusters.iter().filter(|one| one.id() == source.id() || source.predecessors.contains(&one.id()));
+        let (dropped, kept): (Vec<_>, Vec<_>) =
+            generations.partition(|one| warning.contains(&signing_ca(&one.authority)));
+        self.assert(kept.len() == PREDECESSORS_MAX.min(source.predecessors.len() + 1), "only a full chain drops a CA");
+        for client in self.clients.iter().filter(|client| !client.is_revoked && !client.is_outdated) {
+            let is_named =
+                warning.split([',', ':', '\n']).any(|part| part.trim() == client.identity.subject().to_string());
+            let is_dropped = dropped.iter().any(|one| one.id() == client.identity.cluster());
+            self.assert(is_named == is_dropped, "the warning names exactly the clients that it locks out");
+        }
+        kept.into_iter().map(Cluster::id).collect()
     }
 
     fn lose_production(&mut self) {
@@ -258,20 +269,32 @@ impl World {
 }
 
 #[test]
-fn a_full_chain_drops_its_predecessors_only_for_a_cluster_with_its_own_clients() {
-    for (has_own_clients, predecessors) in [(false, PREDECESSORS_MAX), (true, 1)] {
-        let mut world = World::new(0);
-        for _ in 0..PREDECESSORS_MAX {
+fn a_full_chain_drops_only_the_generation_with_the_fewest_clients() {
+    for smallest in 0..=PREDECESSORS_MAX {
+        let mut world = World::new(100 + smallest as u64);
+        for generation in 0..=PREDECESSORS_MAX {
             world.issue();
-            world.lose_production();
+            if generation != smallest {
+                world.issue();
+            }
+            world.production = world.restore(None);
         }
-        if has_own_clients {
+        let dropped = world.clusters[smallest].id();
+        assert!(!world.production().predecessors.contains(&dropped));
+        world.lose_production();
+    }
+}
+
+#[test]
+fn a_client_outlasts_more_restores_than_a_statement_can_name() {
+    let mut world = World::new(200);
+    for generation in 0..20 {
+        if [0, 6].contains(&generation) {
             world.issue();
         }
         world.lose_production();
-
-        assert_eq!(world.production().predecessors.len(), predecessors);
     }
+    assert_eq!(world.production().issued.len(), 2);
 }
 
 #[test]

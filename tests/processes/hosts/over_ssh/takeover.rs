@@ -85,7 +85,7 @@ fn a_node_that_was_taken_over_gets_new_certificates() {
     let Some(machines) = set_up_by_hand("--listen 10.0.0.1:7101 --etcd-name old.example", "") else { return };
     machines.write("etcd.yaml", &(ONE.replace("h1", "h1, etcd: '10.0.0.1:2379'") + "etcd_name: [etcd.example]"));
     machines.ok("cluster up etcd.yaml --yes");
-    assert_eq!(machines.on(1, "cat /var/lib/n1/identity/names"), "etcd.example\n");
+    assert_eq!(machines.on(1, "cat /var/lib/n1/identity/names"), "etcd.example\nh1\n");
     let said = machines.run("doctor -v --cluster prod").stdout;
     assert!(said.contains("accepts TLS at https://10.0.0.1:2379") && !said.contains("cannot reach"), "{said}");
 
