@@ -317,7 +317,7 @@ fn the_replica_has_its_methods_in_one_file_and_no_large_struct() {
     let (mut wrong, mut structs) = (Vec::new(), 0);
     for source in sources().into_iter().filter(|source| source.module == "replica") {
         let (shown, text) = (source.path.display(), production(&source.text));
-        if !source.path.ends_with("replica/step.rs") && source.text.contains("impl Replica") {
+        if !source.path.to_string_lossy().contains("replica/step") && source.text.contains("impl Replica") {
             wrong.push(format!("{shown}: impl Replica"));
         }
         if is_for_tests(&source.path) {

@@ -7,10 +7,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use raftctl_kv::codec::entry::{configure, decode_command, decode_config, decode_stamp};
+use raftctl_kv::codec::entry::{decode_command, decode_config, decode_stamp};
 use raftctl_kv::codec::record::LINK_ORIGIN;
-use raftctl_kv::codec::{EntryError, Kind, Settings};
+use raftctl_kv::codec::{EntryError, Kind, Settings, apply_entry};
 use raftctl_kv::state_machine::{Applied, Entry, KeyRange, SessionLimits, StateMachine};
 use raftctl_raft::{Index, LogId, SnapshotMeta};
 use raftctl_storage::reader::{Damage, DamageKind, Item, Walk, WalkError};
@@ -279,7 +278,7 @@ impl<'a> Replay<'a> {
         let applied = match self.builds {
             Builds::Position => check_understood(&entry).map(|()| None),
             Builds::State if is_of_etcd(&entry.header) => self.etcd.apply(&mut self.machine, &entry.header),
-            Builds::State => apply(&mut self.machine, &entry),
+            Builds::State => apply_entry(&mut self.machine, entry.header.id, entry.header.kind, &entry.payload),
         };
         let applied = applied.map_err(|source| ReplayError::NotUnderstood { id: entry.header.id, source })?;
         self.at = entry.header.id;
@@ -445,23 +444,7 @@ pub fn changes<'a>(from: &'a StateMachine, to: &'a StateMachine) -> impl Iterato
     })
 }
 
-fn apply(machine: &mut StateMachine, entry: &StoredEntry) -> Result<Option<Applied>, EntryError> {
-    let (id, payload): (LogId, &Bytes) = (entry.header.id, &entry.payload);
-    match entry.header.kind {
-        Kind::Noop => machine.skip(id.index.0, 0),
-        Kind::Tick => machine.skip(id.index.0, decode_stamp(payload)?),
-        Kind::Config => {
-            let (config, settings) = decode_config(payload)?;
-            configure(machine, &config, &settings);
-            machine.skip(id.index.0, 0);
-        }
-        Kind::Command => return Ok(Some(decode_command(payload)?.apply(machine, id.index.0, id.term.0, payload))),
-        Kind::Unknown(byte) => return Err(EntryError::UnknownKind(byte)),
-    }
-    Ok(None)
-}
-
-/// Fails where `apply` would.
+/// Fails where `apply_entry` would.
 fn check_understood(entry: &StoredEntry) -> Result<(), EntryError> {
     match entry.header.kind {
         Kind::Noop => Ok(()),

@@ -66,6 +66,7 @@ impl EventLoop {
     /// Gives the replica the newest reports about which nodes can reach each other, and logs the problems.
     pub fn take_contacts(&mut self) {
         let Some(contacts) = self.transport.take_contacts() else { return };
+        self.take_check_reports(&contacts);
         self.replica.step(self.clock.now(), wall_ms(), Input::Contacts(contacts));
         for problem in self.replica.reach_problems().iter().filter(|problem| problem.severity > Severity::Info) {
             self.log.problem(Level::Warn, problem.code, &problem.message);

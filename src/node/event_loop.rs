@@ -132,6 +132,7 @@ pub struct EventLoop {
     /// The user's program, if this node runs one.
     pub program: Option<Program>,
     pub noted_version: NotedVersion,
+    pub(crate) logged_checks: crate::self_checks::LoggedChecks,
     pub witness: WitnessLink,
     pub noted_witness: NotedWitness,
     pub new_witness: NewWitness,
@@ -627,6 +628,7 @@ impl EventLoop {
         self.answer_story_requests(now);
         self.transport.flush();
         self.hand_to_workers(outputs);
+        self.follow_checks();
         for event in outputs.events.drain(..) {
             self.counts.snapshots_taken += u64::from(matches!(event, Event::SnapshotTaken { .. }));
             // Most events are not logged, and building a sentence takes time.

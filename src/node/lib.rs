@@ -38,6 +38,7 @@ mod noted_version;
 mod noted_witness;
 mod old_volume;
 mod pacing;
+mod peer_snapshot;
 mod pending_signatures;
 mod principal;
 pub mod program;
@@ -51,6 +52,7 @@ mod round_trips;
 /// Programs of users in Rust: `raftctl::program`.
 pub mod rust_program;
 mod scheduling;
+mod self_checks;
 mod services;
 mod shutdown;
 mod start;

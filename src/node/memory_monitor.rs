@@ -84,6 +84,10 @@ pub struct MemoryMonitor {
     pub is_history_long: bool,
 }
 
+fn state_bytes(machine: &StateMachine) -> u64 {
+    machine.bytes() + machine.map().len() as u64 * KEY_BYTES
+}
+
 impl MemoryMonitor {
     pub fn new(pending_bytes_max: u64) -> MemoryMonitor {
         MemoryMonitor {
@@ -121,6 +125,11 @@ impl MemoryMonitor {
         matches!(self.reported, MemoryLeft::Out { .. }) && self.tightest.as_ref().is_some_and(is_larger)
     }
 
+    /// Whether another state of this size fits, as of the last look.
+    pub fn has_room_for_second(&self, machine: &StateMachine) -> bool {
+        self.tightest.as_ref().is_none_or(|room| room.free_bytes > state_bytes(machine))
+    }
+
     /// The state of the memory, if it has changed and the replica must know.
     fn next_change(&mut self, now: Time, machine: &StateMachine) -> Option<MemoryLeft> {
         let is_idle = self.reported == MemoryLeft::Enough && self.applied == machine.applied();
@@ -128,8 +137,7 @@ impl MemoryMonitor {
             return None;
         }
         (self.applied, self.next_idle_check) = (machine.applied(), now + IDLE_CHECK_INTERVAL);
-        let state_bytes = machine.bytes() + machine.map().len() as u64 * KEY_BYTES;
-        self.find_tightest(self.limits.look(), state_bytes);
+        self.find_tightest(self.limits.look(), state_bytes(machine));
         let left = self.memory_left();
         self.next_check = now + if left == MemoryLeft::Enough { CHECK_INTERVAL } else { SHORT_MEMORY_CHECK_INTERVAL };
         if core::mem::discriminant(&left) == core::mem::discriminant(&self.reported) {

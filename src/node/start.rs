@@ -430,6 +430,7 @@ async fn run_until_stopped(
     introduce_itself(&mut replica, clock.now(), &file, (lineage.clone(), client_url, speaks));
     let mut event_loop = EventLoop {
         noted_witness: recall_witness(&options.dir, &log, &mut replica, clock.now()),
+        logged_checks: super::self_checks::start(&options.dir, &file, &log, &mut replica, clock.now()),
         old_nodes: super::former_nodes::OldNodeSearch::start(&options.dir, &log),
         program: start_program(&options, &log, &mut replica)?,
         memory: MemoryMonitor::new(replica.settings().0.max_pending_bytes),

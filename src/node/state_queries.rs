@@ -304,7 +304,7 @@ impl EventLoop {
                 let ask = RequestBody::clone(body);
                 self.wait_for_state(now, vec![query], ask);
             } else if !matches!(query.kind, QueryKind::Status(_) | QueryKind::Config(_))
-                && self.old_volume_refusal().is_some()
+                && (self.old_volume_refusal().is_some() || self.replica.refuses_reads())
             {
                 query.refuse(StateQueryError::NoLeader);
             } else if !query.is_linearizable && query.needed(shown_to) <= applied {
@@ -347,6 +347,7 @@ impl EventLoop {
         }
         let Answer::Refused(because) = answer else { return self.send_results(now, state_queries) };
         let because = match because {
+            _ if self.replica.refuses_reads() => StateQueryError::NoLeader,
             Refused::Busy => StateQueryError::Busy,
             Refused::NotLeader { .. } if self.services.state_queries.is_leaderless(now) => StateQueryError::NoLeader,
             Refused::NotLeader { .. } => StateQueryError::LeaderChanges,

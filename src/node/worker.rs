@@ -5,17 +5,18 @@
 //! reader        log files and parts of snapshots, for peers that are behind and for the replay after a start
 //! snapshotter   taking snapshots, at a low priority
 //! receiver      storing and installing those that are received, in the order in which they arrive
+//! checker       checking and repairing the state, in the order of the jobs
 //! ```
 //!
-//! There are three threads because writing a large snapshot takes seconds. Peers that are behind should not wait for
+//! There are several threads because writing a large snapshot takes seconds. Peers that are behind should not wait for
 //! that, nor should this node while it is behind itself. The replica gets one input for each job, immediately if the
 //! thread cannot take the job. A long job is rare, and gets a thread for itself.
 
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, TrySendError, channel, sync_channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use raftctl_replica::{Fetch, Input, LongJob, SnapshotJob};
+use raftctl_replica::{CheckJob, Fetch, Input, LongJob, SnapshotJob};
 use raftctl_storage::{LogReader, SnapshotStore, SnapshotWorker};
 use raftctl_system::threads::Threads;
 use tokio::sync::mpsc;
@@ -34,6 +35,9 @@ pub const SNAPSHOT_JOBS_MAX: usize = 8;
 /// one part, because a transfer cannot continue with a snapshot that was deleted and closed.
 const CLOSE_AFTER: Duration = Duration::from_secs(60);
 
+/// Maximum size of the records that a repair reads at once.
+const REPLAY_BYTES_MAX: usize = 1 << 20;
+
 /// Threads for long jobs. The replica waits for at most two; others are those that a snapshot has made useless.
 static LONG_JOBS: Threads = Threads::new("long-job", 8);
 
@@ -49,6 +53,8 @@ pub struct Worker {
     reads: SyncSender<Read>,
     takes: SyncSender<SnapshotJob>,
     receives: SyncSender<SnapshotJob>,
+    /// The replica bounds this queue: it waits for each check, and attempts only a few repairs a day.
+    checks: Sender<CheckJob>,
     answers: mpsc::Sender<Input>,
     done: mpsc::Receiver<Input>,
     reader: JoinHandle<()>,
@@ -70,9 +76,13 @@ impl Worker {
         })?);
         let (worker, received) = (SnapshotWorker::new(snapshots.clone()), answers.clone());
         drop(thread("receiver").spawn(move || work_until_closed(worker, &receives_to_do, &received))?);
+        let (checks, checks_to_do) = channel();
+        let checker =
+            Checker { files: SnapshotWorker::new(snapshots.clone()), log: reader.clone(), answers: answers.clone() };
+        drop(thread("checker").spawn(move || checker.work_until_closed(&checks_to_do))?);
         let (worker, read) = (SnapshotWorker::new(snapshots), answers.clone());
         let reader = thread("reader").spawn(move || read_until_closed(&reader, worker, &reads_to_do, &read))?;
-        Ok(Worker { reads, takes, receives, answers, done, reader })
+        Ok(Worker { reads, takes, receives, checks, answers, done, reader })
     }
 
     /// Queues a read of log files. Returns the answer when the queue is full.
@@ -116,6 +126,19 @@ impl Worker {
         });
     }
 
+    pub fn check(&self, job: CheckJob) {
+        self.checks.send(job).expect("the checker runs as long as the node");
+    }
+
+    /// Begins a download on a thread of its own. Its answer comes like all others.
+    pub fn download(&self, download: impl FnOnce() -> Input + Send + 'static) -> Result<(), String> {
+        static DOWNLOADS: Threads = Threads::new("state-fetch", 4);
+        let answers = self.answers.clone();
+        // Sending fails only if the node has stopped meanwhile.
+        let begun = DOWNLOADS.call(move || drop(answers.blocking_send(download())));
+        begun.map(drop).map_err(|error| format!("cannot start a thread for it: {error}"))
+    }
+
     pub async fn done(&mut self) -> Option<Input> {
         self.done.recv().await
     }
@@ -130,6 +153,23 @@ impl Worker {
         done.close();
         // The runtime has printed a panic of the reader; there is nothing left to save here.
         let _ = reader.join();
+    }
+}
+
+struct Checker {
+    files: SnapshotWorker,
+    log: LogReader,
+    answers: mpsc::Sender<Input>,
+}
+
+impl Checker {
+    fn work_until_closed(mut self, jobs: &Receiver<CheckJob>) {
+        let read_log = |first, last| self.log.read(first, last, REPLAY_BYTES_MAX).map_err(|error| describe(&error));
+        while let Ok(job) = jobs.recv() {
+            if self.answers.blocking_send(job.carry_out(&mut self.files, &read_log)).is_err() {
+                return;
+            }
+        }
     }
 }
 

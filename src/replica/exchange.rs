@@ -16,6 +16,7 @@ use raftctl_raft::{
     WitnessSeen, WriteSeq,
 };
 
+use crate::checks::CheckInput;
 use crate::clients::WatchSearch;
 use crate::members::MemoryLeft;
 use crate::program::{ProgramFetch, ProgramJob};
@@ -121,6 +122,8 @@ pub enum Input {
     TakeSnapshot,
     /// The file of the newest snapshot is damaged, so the state in memory must be written again.
     SnapshotDamaged,
+    /// The answer to a part of `CheckWork`, or new reports of peers about their checks.
+    Checked(Box<CheckInput>),
     /// Whether the disk has too little room for new entries. The node still accepts deletions.
     DiskLow(bool),
     /// Whether the disk has too little room even for deletions.

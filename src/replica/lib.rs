@@ -7,7 +7,7 @@
 //! memory, applies what is committed and durable, and answers the clients that wait. Every request is answered exactly
 //! once, unless its client is gone.
 //!
-//! `exchange` has what goes in and out, and `step` the order of the work in a turn. The work itself is in six parts,
+//! `exchange` has what goes in and out, and `step` the order of the work in a turn. The work itself is in seven parts,
 //! whose fields no other part sees. A method gets the other parts that it needs as arguments.
 //!
 //! | part | owns | is given |
@@ -17,6 +17,7 @@
 //! | `state` | the state machine | the recent entries |
 //! | `snapshots` | taking, sending and receiving snapshots; backups | `state` |
 //! | `program` | calls of the user's program, the health of its copy | `members`, `state`, `snapshots`, the recent entries |
+//! | `checks` | checks of the state, comparisons with peers, repairs | `log`, `state`, `snapshots` |
 //! | `clients` | waiting writes, reads and watches | `members`, `log`, `program`, the state machine |
 //!
 //! Any part may also be given the core, and `Out`, which collects the outputs of the turn.
@@ -24,6 +25,7 @@
 #![forbid(unsafe_code)]
 
 mod answers;
+mod checks;
 mod clients;
 mod exchange;
 mod log;
@@ -37,6 +39,7 @@ mod state;
 mod status;
 mod step;
 
+pub use checks::{CheckInput, CheckJob, CheckSetup, CheckWork, StateFetch};
 pub use clients::WatchSearch;
 pub use exchange::{ChangeOutcome, ChangeTicket, Fetch, FetchId, Input, LongJob, Outputs, Sends};
 pub use members::MemoryLeft;

@@ -1,24 +1,23 @@
 //! The replica: its parts, and the order of their work in one turn.
 //!
-//! `step` takes one input, and `take_outputs` decides about all inputs of a turn. Only this file sees all parts. It
+//! `step` takes one input, and `take_outputs` decides about all inputs of a turn. Only this module sees all parts. It
 //! passes values between them, and keeps no state of a feature: that belongs in the part that it concerns.
 
-use std::collections::BTreeMap;
+mod checking;
+mod questions;
 
 use bytes::Bytes;
-use raftctl_kv::api::problems::Problem;
-use raftctl_kv::api::{
-    Administration, Answer, ClientId, Consistency, Hint, NodeFacts, NodeStatus, Refused, Request, RequestBody,
-};
+use raftctl_kv::api::{Administration, Answer, ClientId, Consistency, Refused, Request, RequestBody};
 use raftctl_kv::codec::entry::decode_command;
-use raftctl_kv::codec::{DirectoryMeta, PeerMessage, RECORD_HEADER_BYTES, RecordHeader, Settings};
-use raftctl_kv::state_machine::{Applied, KeyValueMap, StateMachine};
+use raftctl_kv::codec::{DirectoryMeta, PeerMessage, RECORD_HEADER_BYTES, RecordHeader};
+use raftctl_kv::state_machine::Applied;
 use raftctl_raft::event::Event;
-use raftctl_raft::{ClusterId, Core, Effects, Fault, Index, LogId, Message, NodeId, Time};
+use raftctl_raft::{ClusterId, Core, Effects, Fault, Index, Message, NodeId, Time};
 
 use crate::answers::{self, LEADER_ITSELF};
+use crate::checks::Checks;
 use crate::clients::{Clients, WaitingRead, Watch, answer_to};
-use crate::exchange::{ChangeOutcome, FetchId, Input, Outputs, move_all};
+use crate::exchange::{FetchId, Input, Outputs, move_all};
 use crate::log::Log;
 use crate::members::{Caller, Members, SettingsChange, core_options};
 use crate::out::Out;
@@ -26,7 +25,6 @@ use crate::program::{Program, Verdict};
 use crate::setup::{BootError, Setup};
 use crate::snapshots::{Part, Snapshots};
 use crate::state::{Image, Outcome, State};
-use crate::status;
 
 /// Everything that one node knows and decides, without its disk, network and clock.
 #[derive(Debug)]
@@ -39,6 +37,8 @@ pub struct Replica {
     members: Members,
     snapshots: Snapshots,
     program: Program,
+    /// None unless the caller has started them.
+    checks: Option<Box<Checks>>,
     out: Out,
     /// Buffers for the output of the core, which are reused. None while `take_outputs` works with them.
     effects: Option<Box<Effects>>,
@@ -79,6 +79,7 @@ impl Replica {
             clients: Clients::new(found.shown_to, &limits),
             snapshots,
             program: Program::new(&limits),
+            checks: None,
             out: Out::default(),
             effects: Some(Box::default()),
             has_stopped: false,
@@ -141,7 +142,8 @@ impl Replica {
             Input::PersistFailed(what) => core.persist_failed(what),
             Input::Fetched { id, result } => self.take_fetched(id, result),
             Input::SnapshotTaken(Ok(taken)) => snapshots.finish(now, taken, core, state),
-            Input::SnapshotTaken(Err(because)) => snapshots.fail(now, because, out),
+            Input::SnapshotTaken(Err(because)) => self.take_failed_snapshot(now, because),
+            Input::Checked(input) => self.take_check_input(now, wall_ms, *input),
             Input::ChunkFetched { id, result } => snapshots.take_part(now, id, result, core, out),
             Input::ChunkStored { snapshot, result } => self.take_stored_chunk(now, snapshot, result),
             Input::SnapshotInstalled(result) => self.take_installed(now, result),
@@ -181,6 +183,13 @@ impl Replica {
             Input::HandOver => members.begin_hand_over(),
         }
         self.members.follow_settings(now, &mut self.core);
+    }
+
+    fn take_failed_snapshot(&mut self, now: Time, because: String) {
+        self.snapshots.fail(now, because, &mut self.out);
+        if let Some(checks) = &mut self.checks {
+            checks.note_failed_snapshot();
+        }
     }
 
     fn forget_client(&mut self, client: ClientId) {
@@ -243,6 +252,9 @@ impl Replica {
     }
 
     fn take_request(&mut self, now: Time, wall_ms: u64, client: ClientId, request: Request) {
+        if let Some(because) = self.refusal_after_failed_check(&request.ask) {
+            return self.out.answers.refuse(client, request.id, because);
+        }
         let (Request { id, ask }, answers) = (request, &mut self.out.answers);
         match ask {
             RequestBody::Write(command) => self.take_write(client, id, command),
@@ -346,6 +358,9 @@ impl Replica {
         self.members.restart_settings(now, image.settings.clone(), &mut self.core);
         self.state.replace(&meta, *image, &mut self.out);
         self.snapshots.note_installed(&meta, self.state.machine());
+        if let Some(checks) = &mut self.checks {
+            checks.note_installed(&self.state);
+        }
         // Writes of this node from when it led. The snapshot may have them.
         self.clients.give_up_writes(|_| false, &mut self.out.answers);
         self.program.load(&mut self.state, &mut self.snapshots, &mut self.out.answers);
@@ -369,7 +384,9 @@ impl Replica {
         }
         // First, because everything else depends on whether this node leads.
         self.settle_leadership(now);
+        self.settle_checks(now, wall_ms);
         self.propose_all(now);
+        self.dismiss_clients_of_wrong_state();
         self.clients.start_read_round(now, &mut self.core, self.state.machine(), &mut self.out.answers);
         // After all proposals and reads, so that the core sends them together, and writes once.
         let mut effects = self.effects.take().expect("turns are not nested");
@@ -467,8 +484,9 @@ impl Replica {
 
     /// Sends messages, and passes on what the core has decided about reads and received snapshots.
     fn carry_out(&mut self, effects: &mut Effects) {
-        let Replica { core, log, state, clients, snapshots, out, .. } = self;
-        log.send(&mut effects.send, |chunk, out| snapshots.fetch_chunk(chunk, out), core, out);
+        let Replica { core, log, state, clients, snapshots, checks, out, .. } = self;
+        let is_distrusted = |index| checks.as_ref().is_some_and(|checks| checks.distrusts(index));
+        log.send(&mut effects.send, |chunk, out| snapshots.fetch_chunk(chunk, is_distrusted, out), core, out);
         // Before entries are applied, so that this turn answers the reads that wait for them.
         for outcome in effects.reads.drain(..) {
             clients.end_read_round(outcome, core, state.machine(), &mut out.answers);
@@ -544,6 +562,9 @@ impl Replica {
                 }
             }
             (rest, count) = (remainder, count + 1);
+            if let Some(checks) = &mut self.checks {
+                checks.note_applied(&self.state);
+            }
             if self.clients.may_watches_miss_changes(self.state.machine()) {
                 self.clients.save_changes_for_watches(&self.core, self.state.machine(), &mut self.out);
                 if self.is_waiting_for_long_job() {
@@ -605,6 +626,9 @@ impl Replica {
 
     /// Takes a snapshot if one is due, or if a client or the end of this node needs one.
     fn settle_snapshots(&mut self, now: Time) {
+        if self.has_wrong_state() {
+            return self.settle_snapshots_of_wrong_state();
+        }
         self.snapshots.settle_backups(self.state.applied(), &self.core, &mut self.out.answers);
         if self.has_finished() {
             self.program.save_before_stop(&self.core, &self.state, &mut self.snapshots);
@@ -622,7 +646,7 @@ impl Replica {
     /// Moves the outputs of this turn into `outputs`, which is empty. After a fault, these are only the fault, events and
     /// answers.
     fn fill_outputs(&mut self, outputs: &mut Outputs) {
-        let Replica { core, state, clients, members, snapshots, program, out, .. } = self;
+        let Replica { core, state, clients, members, snapshots, program, checks, out, .. } = self;
         move_all(&mut out.events, &mut outputs.events);
         if let Some(fault) = out.take_fault() {
             self.has_stopped = true;
@@ -635,6 +659,9 @@ impl Replica {
             state.free_dropped_changes(out);
             out.move_work_to(outputs);
             snapshots.move_to(&mut outputs.snapshots);
+            if let Some(checks) = checks {
+                checks.save_for_clients(snapshots);
+            }
             program.move_to(outputs);
         }
         out.answers.move_to(&mut outputs.answers);
@@ -651,157 +678,10 @@ impl Replica {
     }
 }
 
-/// Questions of the caller.
-impl Replica {
-    /// The latest time at which the caller must call `step` with `Input::Tick`.
-    pub fn next_deadline(&self) -> Option<Time> {
-        if self.has_stopped {
-            return None;
-        }
-        let Replica { core, log, state, clients, members, snapshots, program, .. } = self;
-        let can_take_snapshot = || program.why_no_snapshot(state.last().id.index).is_none();
-        let deadlines = [
-            core.next_deadline(),
-            log.next_tick(core, state.machine(), members),
-            clients.next_deadline(),
-            members.next_reconcile(),
-            snapshots.next_retry(state.applied()).filter(|_| can_take_snapshot()),
-            program.next_check(),
-        ];
-        deadlines.into_iter().flatten().min()
-    }
-
-    /// Whether the node may stop after `Input::HandOver`: another node leads, or none can, all accepted writes are
-    /// answered, and the state of the program is saved.
-    pub fn may_stop(&self) -> bool {
-        let is_saved = || self.program.is_saved_for_stop(&self.core, &self.state, &self.snapshots);
-        self.has_stopped || self.has_finished() && self.out.answers.is_empty() && is_saved()
-    }
-
-    pub fn is_leader(&self) -> bool {
-        self.core.is_leader()
-    }
-
-    pub fn core(&self) -> &Core {
-        &self.core
-    }
-
-    /// The state machine after the last applied entry.
-    pub fn machine(&self) -> &StateMachine {
-        self.state.machine()
-    }
-
-    /// The state machine's map.
-    pub fn map(&self) -> &KeyValueMap {
-        self.machine().map()
-    }
-
-    /// As `Core::conflicts_with_leader`, and also if only the checksums of the two logs differ.
-    pub fn conflicts_with_leader(&self) -> bool {
-        self.core.conflicts_with_leader() || self.out.conflicts_with_leader
-    }
-
-    /// The status, with the fields that the core and the state machine know. All others have their defaults.
-    pub fn status(&self, now: Time) -> NodeStatus {
-        status::status(now, self.cluster, &self.core, self.machine(), &self.members)
-    }
-
-    /// The facts that the node sends with its status.
-    pub fn facts(&self, now: Time) -> NodeFacts {
-        status::facts(now, &self.core, self.machine(), &self.members, &self.program, &self.snapshots)
-    }
-
-    /// Number of entries applied since the start, without those that a snapshot has brought.
-    pub fn entries_applied(&self) -> u64 {
-        self.state.entries_applied()
-    }
-
-    /// The index from which on this node may answer stale reads after a start. Before, they would lack what clients have
-    /// seen here before a crash.
-    pub fn shown_to(&self) -> Index {
-        self.clients.shown_to()
-    }
-
-    /// Log time, including what has passed since the last stamp. Only a leader knows it.
-    pub fn log_time_now_ms(&self, now: Time) -> Option<u64> {
-        if self.is_leader() { self.log.time_now_ms(now) } else { None }
-    }
-
-    /// Bytes that a snapshot would need on the disk; none unless it would free at least as many bytes of log. While
-    /// there is still room for it, such a snapshot makes more room, even if it is not due yet.
-    pub fn early_snapshot_bytes(&self) -> Option<u64> {
-        self.snapshots.early_bytes(&self.state, self.program.state_bytes())
-    }
-
-    /// The settings in force, and the log id of the configuration that they are stored with.
-    pub fn settings(&self) -> (&Settings, LogId) {
-        (self.members.settings(), self.core.config_id())
-    }
-
-    /// # Errors
-    /// Some members are too old for these settings.
-    pub fn may_change_settings(&self, wanted: &Settings) -> Result<(), Refused> {
-        self.members.may_change_settings(wanted, &self.core)
-    }
-
-    /// Checks whether the cluster can get another witness now, or do without one (R141, R148).
-    ///
-    /// # Errors
-    /// This node does not lead, a member is too old, or the cluster needs its witness now.
-    pub fn may_change_witness(&self, now: Time) -> Result<(), Refused> {
-        self.members.may_change_witness(now, &self.core)
-    }
-
-    /// # Errors
-    /// This node does not lead, or a member would ignore `what`, which needs this entry version.
-    pub fn may_record(&self, what: &str, version: u16) -> Result<(), Refused> {
-        self.members.may_record(what, version, &self.core)
-    }
-
-    /// Whether this leader has heard a member lately.
-    pub fn is_heard(&self, now: Time, id: NodeId) -> bool {
-        self.members.is_heard(now, id, &self.core)
-    }
-
-    /// URLs at which programs written for etcd find members, in the form of `Config::client_urls`.
-    pub fn client_urls(&self) -> BTreeMap<NodeId, String> {
-        self.members.client_urls(&self.core)
-    }
-
-    /// The problem of each member that does not answer at the address that it advertises.
-    pub fn reach_problems(&self) -> Vec<Problem> {
-        self.members.reach_problems(&self.core)
-    }
-
-    /// The leader that this node knows, with its address (R112).
-    pub fn leader_hint(&self) -> Option<Hint> {
-        answers::hint(self.core.config(), self.core.leader())
-    }
-
-    /// The answer to a client that has asked for a change.
-    pub fn answer_change(&self, outcome: ChangeOutcome) -> Answer {
-        answers::change_outcome(self.core.config(), outcome)
-    }
-
-    /// Why the program of this node cannot answer now; none if it can.
-    pub fn program_blocked(&self) -> Option<&str> {
-        self.program.blocked_because()
-    }
-
-    /// Whether a snapshot of the present state has the state of the user's program.
-    pub fn has_program_state(&self) -> bool {
-        self.program.has_state() || self.machine().program().is_some()
-    }
-
-    /// The index up to which this node's copy of the program has received all calls. A copy that has taken over a state
-    /// may be ahead of its node.
-    pub fn program_calls_given_up_to(&self) -> Index {
-        self.program.given_up_to(self.state.applied())
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use raftctl_kv::api::problems::Problem;
+
     use super::*;
 
     /// For tests of the parts, and for those that put a replica into a state to which no input leads.

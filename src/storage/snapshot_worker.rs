@@ -8,7 +8,7 @@
 
 use bytes::Bytes;
 use raftctl_kv::codec::Settings;
-use raftctl_kv::codec::checks::RepairFiles;
+use raftctl_kv::codec::checks::{CheckRecord, RepairFiles};
 use raftctl_kv::codec::snapshot::{Image, SnapshotFiles};
 use raftctl_raft::{Index, LogId, SnapshotId, SnapshotMeta};
 
@@ -97,6 +97,12 @@ impl SnapshotFiles for SnapshotWorker {
 }
 
 impl RepairFiles for SnapshotWorker {
+    type Error = SnapshotError;
+
+    fn record(&mut self, record: &CheckRecord) -> Result<(), SnapshotError> {
+        self.store.write_record(record)
+    }
+
     fn list(&mut self) -> Result<Vec<LogId>, SnapshotError> {
         self.store.list().map_err(|source| self.store.failed(self.store.dir(), source))
     }

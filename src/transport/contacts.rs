@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::BytesMut;
 use quinn::Connection;
+use raftctl_kv::codec::checks::CheckReport;
 use raftctl_kv::codec::contacts::{
     CONTACTS_BYTES_MAX, Contact, ProgramReport, WitnessReport, decode_contacts, encode_contacts,
 };
@@ -88,6 +89,11 @@ impl Transport {
     /// Reports to all peers the state of this node's copy of the user's program.
     pub fn report_program(&self, report: ProgramReport) {
         self.report_itself(|own| own.program = Some(report));
+    }
+
+    /// Reports to all peers the results of the checks of this node's state.
+    pub fn report_checks(&self, report: CheckReport) {
+        self.report_itself(|own| own.checks = Some(report));
     }
 
     /// Reports to all peers whether this node has lately handed over because it was slow.

@@ -171,7 +171,7 @@ pub const OF_NODE: &[Setting<NodeConfig>] = &[
     setting(
         "storage.on_corruption",
         |own| Slot::Word(&mut own.storage.on_corruption, &["recover", "refuse"]),
-        "What a node does when its log is damaged",
+        "What a node does when it finds damage",
     ),
     setting(
         "backup.to",

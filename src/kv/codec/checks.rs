@@ -1,10 +1,61 @@
-//! What a node records about the checks of its state, and the files that a repair needs.
+//! What a node reports and records about the checks of its state, and the files that a repair needs.
 
 use raftctl_raft::{Index, LogId, SnapshotMeta};
 use serde::{Deserialize, Serialize};
 
-use super::snapshot::{Image, SnapshotFiles};
+use super::messages::message;
+use super::snapshot::Image;
 use super::{Loaded, Settings};
+
+/// What a node tells its peers about its state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CheckReport {
+    /// The version of raftctl. Only reports of the same version are compared.
+    pub version: String,
+    /// The oldest first.
+    pub checkpoints: Vec<Checkpoint>,
+    /// The index at which the state last matched its digests.
+    pub verified_to: Index,
+    /// Whether the state has failed a check, and its repair has not ended.
+    pub is_wrong: bool,
+    /// Whether the state came from another member, and no majority has confirmed it since.
+    pub is_copy: bool,
+}
+
+/// The digest of a state after one entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Checkpoint {
+    pub index: Index,
+    /// The checksum of that entry, which depends on the whole log before it.
+    pub check: u32,
+    pub digest: u64,
+}
+
+impl Checkpoint {
+    pub fn new(index: Index, check: u32, digest: u64) -> Checkpoint {
+        Checkpoint { index, check, digest }
+    }
+}
+
+message! {
+    CheckReport = CheckReportMessage {
+        version: string = 1,
+        checkpoints: message repeated<CheckpointMessage> = 2,
+        verified_to: uint64 = 3,
+        is_wrong: bool = 4,
+        is_copy: bool = 5,
+    }
+}
+
+message! {
+    Checkpoint = CheckpointMessage {
+        index: uint64 = 1,
+        check: uint32 = 2,
+        digest: uint64 = 3,
+    }
+}
 
 /// The results of checks that must survive a restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +66,8 @@ pub struct CheckRecord {
     pub agreed_to: Index,
     /// Whether a majority has had another state since, and this node has no snapshot of a repaired state yet.
     pub outvoted: bool,
+    /// As `CheckReport::is_copy`.
+    pub copied: bool,
     /// The newest ranges in which this node may have written wrong snapshots. An archive may have copies of them.
     pub distrusted: Vec<DistrustedRange>,
     /// The newest attempts to repair the state, the oldest first.
@@ -59,14 +112,19 @@ impl RecordedRepair {
 }
 
 /// The snapshots of a node as a repair needs them. Every call blocks, and fails if the disk does.
-pub trait RepairFiles: SnapshotFiles {
+pub trait RepairFiles {
+    type Error: core::error::Error;
+
+    /// Replaces the record durably.
+    fn record(&mut self, record: &CheckRecord) -> Result<(), Self::Error>;
+
     /// The last entries of all snapshots, rising.
     fn list(&mut self) -> Result<Vec<LogId>, Self::Error>;
 
     /// Verifies and reads a snapshot.
     fn load(&mut self, last: LogId) -> Result<Loaded, Self::Error>;
 
-    /// Writes a wrong state as evidence, in place of earlier evidence. No start uses the file, but `read` finds it.
+    /// Writes a wrong state as evidence, in place of earlier evidence. No start uses the file, but clients can read it.
     fn take_unverified(
         &mut self,
         meta: &SnapshotMeta,

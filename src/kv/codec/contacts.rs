@@ -8,6 +8,8 @@ use core::time::Duration;
 use prost::Message as _;
 use raftctl_raft::{Index, MEMBERS_MAX, NodeId, Term, WitnessId};
 
+use super::checks::{CheckReport, CheckReportMessage};
+use super::convert::Convert;
 use super::entry::EntryError;
 use super::frame::ADDRESS_BYTES_MAX;
 use super::messages::message;
@@ -36,6 +38,8 @@ pub struct Contact {
     pub round_trip_ms: Option<u32>,
     /// Whether the node has lately handed over because it was slow. Only the sender's own contact has this field.
     pub was_slow: bool,
+    /// The checks of the node's state; none from older versions. Only the sender's own contact has this field.
+    pub checks: Option<CheckReport>,
 }
 
 /// Why a leader hands over.
@@ -148,6 +152,7 @@ pub fn encode_contacts(contacts: &[Contact], exit: Option<&ExitPort>) -> Vec<u8>
         has_room: one.has_room,
         round_trip_ms: one.round_trip_ms,
         was_slow: one.was_slow,
+        checks: one.checks.clone().map(Convert::to_message),
         program: one.program.as_ref().map(program_to_message),
         witness: one.witness.map(|WitnessReport { id, version, is_usable }| WitnessMessage {
             id: id.0,
@@ -179,6 +184,7 @@ pub fn decode_contacts(bytes: &[u8]) -> Result<(Vec<Contact>, Option<ExitPort>),
         has_room: one.has_room,
         round_trip_ms: one.round_trip_ms,
         was_slow: one.was_slow,
+        checks: one.checks.and_then(|message| CheckReport::from_message(message).ok()),
         program: one.program.map(program_from_message),
         witness: one.witness.map(|WitnessMessage { id, version, is_usable }| WitnessReport {
             id: WitnessId(id),
@@ -254,7 +260,9 @@ message! { ContactMessage {
     has_room: bool optional = 6,
     witness: message optional<WitnessMessage> = 7,
     round_trip_ms: uint32 optional = 8,
-    was_slow: bool = 9,
+            was_slow: bool = 9,
+        checks: message optional<CheckReportMessage> = 10,
+
 } }
 
 message! { WitnessMessage {
@@ -294,6 +302,13 @@ mod tests {
             has_room: Some(id == 3),
             round_trip_ms: (id == 2).then_some(40),
             was_slow: id == 3,
+            checks: (id == 2).then(|| CheckReport {
+                version: "0.5.0".to_owned(),
+                checkpoints: vec![crate::codec::checks::Checkpoint::new(Index(9), 7, u64::MAX)],
+                verified_to: Index(8),
+                is_wrong: true,
+                is_copy: true,
+            }),
             witness: (id == 1).then_some(WitnessReport { id: WitnessId(9), version: 7, is_usable: true }),
             program: (id == 1).then(|| ProgramReport {
                 is_run: true,

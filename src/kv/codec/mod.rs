@@ -6,6 +6,7 @@
 //!
 //! Begin with `record`, the format of a log entry, and `entry`, which decodes its payload.
 
+mod applying;
 pub mod batch;
 pub mod bolt;
 pub mod changes;
@@ -31,6 +32,7 @@ pub mod text;
 pub mod token;
 mod users;
 
+pub use applying::apply_entry;
 pub use batch::WriteBatch;
 pub use entry::{Entry, EntryError, decode_entry};
 pub use peer::PeerMessage;

@@ -39,7 +39,6 @@ use self::running::RunningProgram;
 
 mod call_files;
 mod feeder;
-mod fetch;
 pub mod lines;
 mod listener;
 mod memory_pipe;
@@ -219,7 +218,12 @@ impl Program {
         let endpoint = Endpoint { id: member.id, name: member.name.clone(), address: member.address.clone() };
         let (dir, sender) = (self.dir.clone(), self.sender.clone());
         let fetch = move || {
-            let fetched = fetch::fetch(wanted, endpoint, identity, &dir);
+            let loaded = crate::peer_snapshot::fetch(endpoint, wanted.at_least, identity, &dir.join("fetched.snap"));
+            let fetched = loaded.and_then(|loaded| {
+                let state =
+                    loaded.image.program().ok_or("the snapshot of the other node has no state of the program")?;
+                Ok((loaded.meta.last.index, Arc::clone(state)))
+            });
             // An error means that the event loop has ended.
             let _ = sender.blocking_send(Input::ProgramStateFetched(fetched));
         };

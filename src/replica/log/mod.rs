@@ -72,6 +72,11 @@ impl Log {
         }
     }
 
+    /// Forgets the durable records up to an applied entry, whatever the size of the tail.
+    pub(crate) fn forget_up_to(&mut self, applied: Index, core: &Core) {
+        self.tail.release(applied.min(core.durable()), 0);
+    }
+
     /// Begins again after an installed snapshot.
     pub(crate) fn restart_after(&mut self, meta: &SnapshotMeta) {
         self.tail = RecentEntries::new(meta.last.index.next(), meta.link);

@@ -1,6 +1,6 @@
 //! Whether this node leads, and its attempt to give the leadership away before it stops gracefully.
 
-use raftctl_raft::{Core, Term, Time};
+use raftctl_raft::{Core, NodeId, Term, Time};
 
 use super::Members;
 
@@ -56,6 +56,20 @@ impl Members {
     pub(crate) fn begin_hand_over(&mut self) {
         if self.leadership.hand_over == HandOver::NotAsked {
             self.leadership.hand_over = HandOver::Asked;
+        }
+    }
+
+    /// Transfers the leadership to the voter with the longest log among those that are heard and `is_better`.
+    pub(crate) fn hand_over_to(&self, now: Time, is_better: impl Fn(NodeId) -> bool, core: &mut Core) {
+        if !self.may_transfer(core) {
+            return;
+        }
+        let may_lead = |id: NodeId| core.config().voters.contains(&id) && self.is_heard(now, id, core) && is_better(id);
+        if let Some(target) =
+            core.peers().filter(|peer| may_lead(peer.id)).max_by_key(|peer| peer.matched).map(|peer| peer.id)
+        {
+            // If the core refuses, the caller tries again in its next turn.
+            let _ = core.transfer(now, Some(target));
         }
     }
 

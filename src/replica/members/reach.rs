@@ -61,6 +61,7 @@ impl ContactReports {
         let is_broken = |program: &ProgramReport| program.stuck.is_some() || program.out.is_some();
         self.own(node).is_none_or(|own| {
             !own.was_slow
+                && !own.checks.as_ref().is_some_and(|checks| checks.is_wrong)
                 && !own.lacks_memory
                 && own.has_room != Some(false)
                 && !own.program.as_ref().is_some_and(is_broken)

@@ -71,10 +71,7 @@ impl Snapshots {
         }
         // A client that asks with `at_least` 0 accepts any snapshot.
         if let Some(newest) = self.readable(core).map(SnapshotMeta::id) {
-            for Waiting { request, .. } in self.backups.waiting.extract_if(.., |one| one.at_least <= newest.last.index)
-            {
-                answers.give(request.client, request.id, Answer::Snapshot(newest));
-            }
+            self.backups.offer(newest, answers);
         }
         if self.backups.lack_snapshot(applied) {
             self.request();
@@ -121,6 +118,13 @@ impl Snapshots {
 }
 
 impl Backups {
+    /// Answers the clients for which this snapshot has enough entries.
+    pub(super) fn offer(&mut self, snapshot: SnapshotId, answers: &mut Answers) {
+        for Waiting { request, .. } in self.waiting.extract_if(.., |one| one.at_least <= snapshot.last.index) {
+            answers.give(request.client, request.id, Answer::Snapshot(snapshot));
+        }
+    }
+
     /// Whether a client waits for a snapshot that could be taken now.
     pub(super) fn lack_snapshot(&self, applied: Index) -> bool {
         self.waiting.iter().any(|waiting| waiting.at_least <= applied)

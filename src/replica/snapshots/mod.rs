@@ -9,6 +9,7 @@ mod backups;
 mod jobs;
 mod taking;
 mod transfers;
+mod unverified;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -25,6 +26,7 @@ use crate::out::Out;
 use crate::setup::Limits;
 use taking::Taking;
 use transfers::Arrived;
+use unverified::Unverified;
 
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
@@ -37,6 +39,7 @@ pub(crate) struct Snapshots {
     /// Chunks on their way out that wait for their bytes; at most one window for each peer.
     fetching: BTreeMap<FetchId, Envelope>,
     backups: Backups,
+    unverified: Unverified,
     jobs: Vec<SnapshotJob>,
 }
 

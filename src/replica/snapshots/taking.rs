@@ -47,7 +47,7 @@ pub(super) struct Taking {
     tried_bytes: u64,
     /// Bytes of the state at that index, without that of the user's program.
     held_bytes: u64,
-    is_taking: bool,
+    pub(super) is_taking: bool,
     /// Time at which the node began to take its last snapshot.
     began_at: Time,
     /// Earliest time at which an unreadable snapshot is written again.
@@ -221,6 +221,11 @@ impl Snapshots {
         self.taking.unreadable = core.snapshot().map(SnapshotMeta::id);
     }
 
+    /// Tries a snapshot that could not be written again at once, because its cause may be repaired.
+    pub(crate) fn end_rest(&mut self) {
+        self.taking.is_requested |= self.taking.write_failure.take().is_some();
+    }
+
     /// Takes a snapshot in place of the newest one, which counts as missing until then.
     pub(crate) fn rewrite_newest(&mut self, core: &Core) {
         self.distrust_newest(core);
@@ -263,22 +268,18 @@ impl Snapshots {
         let applied = state.last();
         let (index, log_bytes) = (applied.id.index, applied.log_bytes);
         assert_eq!(log_bytes, core.log_bytes(index), "the core and the applier count the same bytes");
-        let meta = SnapshotMeta {
-            last: applied.id,
-            config: applied.config.clone(),
-            config_index: applied.config_index,
-            size_bytes: 0,
-            digest: 0,
-            link: applied.check,
-            log_bytes,
-        };
+        self.unverified.is_taking = false;
         self.taking.note_begin(now, applied, state.machine());
-        (meta, Box::new(state.image()))
+        (applied.snapshot_meta(), Box::new(state.image()))
     }
 
     /// Asks for the file of the snapshot that was begun.
     pub(crate) fn write(&mut self, meta: SnapshotMeta, image: Box<Image>) {
-        self.jobs.push(SnapshotJob::Take { meta, image });
+        if self.unverified.is_taking {
+            self.unverified.complete = Some((meta, image));
+        } else {
+            self.jobs.push(SnapshotJob::Take { meta, image });
+        }
     }
 
     /// Notes that the snapshot that was begun is durable.

@@ -4,7 +4,9 @@ use bytes::Bytes;
 use raftctl_kv::codec::PeerMessage;
 use raftctl_raft::event::Event;
 use raftctl_raft::message::Snapshot;
-use raftctl_raft::{ChunkToStore, Core, Envelope, Installation, Message, NodeId, SnapshotId, SnapshotMeta, Time};
+use raftctl_raft::{
+    ChunkToStore, Core, Envelope, Index, Installation, Message, NodeId, SnapshotId, SnapshotMeta, Time,
+};
 
 use super::{SnapshotJob, Snapshots, report_failure};
 use crate::exchange::FetchId;
@@ -22,11 +24,15 @@ pub(super) struct Arrived {
 impl Snapshots {
     /// Asks for the bytes of a chunk that the core wants to send.
     #[cold]
-    pub(crate) fn fetch_chunk(&mut self, envelope: Envelope, out: &mut Out) {
+    pub(crate) fn fetch_chunk(&mut self, envelope: Envelope, is_distrusted: impl Fn(Index) -> bool, out: &mut Out) {
         let Message::Snapshot(Snapshot { meta, offset, length, .. }) = &envelope.message else {
             unreachable!("only chunks wait for their bytes");
         };
         let (snapshot, offset, length) = (meta.id(), *offset, *length);
+        if is_distrusted(snapshot.last.index) {
+            // The core takes the chunk for lost, and asks again later.
+            return;
+        }
         let id = out.new_fetch_id();
         // If the core has gone back, it asks for the later chunks again.
         let is_earlier = |message: &Message| matches!(message, Message::Snapshot(chunk) if chunk.meta.id() == snapshot && chunk.offset < offset);

@@ -30,6 +30,8 @@ const PAGES_MAX: usize = 2;
 pub(super) struct Applier {
     /// The last entry that may be applied.
     to: Index,
+    /// An entry after which a repair replaces the state, so that later ones must wait.
+    limit: Option<Index>,
     /// The old records to apply next, without gaps.
     pages: VecDeque<Bytes>,
     /// Index of the last record that was ever in `pages`.
@@ -44,6 +46,10 @@ pub(super) struct Applier {
 const _: () = assert!(LINK_ORIGIN == 0, "an applier starts with the link of the first entry");
 
 impl Applier {
+    fn end(&self) -> Index {
+        self.limit.map_or(self.to, |limit| limit.min(self.to))
+    }
+
     pub(super) fn after(meta: &SnapshotMeta) -> Applier {
         Applier { to: meta.last.index, read_to: meta.last.index, read_check: meta.link, ..Applier::default() }
     }
@@ -84,7 +90,15 @@ impl State {
     }
 
     pub(crate) fn has_unapplied(&self) -> bool {
-        self.applied() < self.applier.to
+        self.applied() < self.applier.end()
+    }
+
+    pub(crate) fn limit_applying(&mut self, limit: Option<Index>) {
+        self.applier.limit = limit;
+    }
+
+    pub(crate) fn is_at_limit(&self) -> bool {
+        self.applier.limit == Some(self.applied())
     }
 
     /// Whether the answers to the writes of this turn are as large as they may be.
@@ -140,12 +154,13 @@ impl State {
     /// from a file first.
     pub(crate) fn next_piece(&mut self, bytes_max: usize, records_max: usize, tail: &RecentEntries) -> Option<Bytes> {
         let next = Index(self.machine.applied()).next();
+        let end = self.applier.end();
         if next >= tail.first() {
-            let last = self.applier.to.min(next + (records_max as u64 - 1));
+            let last = end.min(next + (records_max as u64 - 1));
             return Some(tail.piece(next, tail.page_end(next, last, bytes_max)));
         }
         let page = self.applier.pages.front_mut()?;
-        let piece = page.split_to(page_length(page, self.applier.to, bytes_max, records_max));
+        let piece = page.split_to(page_length(page, end, bytes_max, records_max));
         if !page.has_remaining() {
             self.applier.pages.pop_front();
         }

@@ -58,6 +58,19 @@ impl LastApplied {
         LastApplied { id: *last, check: *link, log_bytes: *log_bytes, config, config_index }
     }
 
+    /// The metadata of a snapshot that ends here, without the size and the digest of its file.
+    pub(crate) fn snapshot_meta(&self) -> SnapshotMeta {
+        SnapshotMeta {
+            last: self.id,
+            config: self.config.clone(),
+            config_index: self.config_index,
+            size_bytes: 0,
+            digest: 0,
+            link: self.check,
+            log_bytes: self.log_bytes,
+        }
+    }
+
     fn advance(&mut self, header: &RecordHeader) {
         (self.id, self.check) = (header.id, header.check);
         self.log_bytes += header.total_bytes() as u64;
@@ -69,7 +82,7 @@ impl State {
     pub(crate) fn boot(snapshot: Option<Loaded>, settings: &Settings, limits: &Limits) -> State {
         let mut state = State {
             limits: limits.clone(),
-            machine: StateMachine::new(settings.max_value_size, limits.sessions).with_history(limits.history),
+            machine: empty_machine(settings, limits),
             last: LastApplied::default(),
             settings: Settings::default(),
             applier: Applier::default(),
@@ -87,7 +100,6 @@ impl State {
         &self.machine
     }
 
-    #[cfg(test)]
     pub(crate) fn machine_mut(&mut self) -> &mut StateMachine {
         &mut self.machine
     }
@@ -116,6 +128,19 @@ impl State {
         out.free_later(Box::new(old));
     }
 
+    /// The state before entry 1.
+    pub(crate) fn empty_machine(&self) -> StateMachine {
+        empty_machine(&self.settings, &self.limits)
+    }
+
+    /// Replaces the state machine by another one of the same index. The state of the user's program stays.
+    pub(crate) fn repair(&mut self, mut machine: StateMachine, out: &mut Out) {
+        assert_eq!(machine.applied(), self.machine.applied(), "a repair does not move the applied index");
+        self.large_entries.give_up(out);
+        machine.set_program(self.machine.set_program(None));
+        out.free_later(Box::new(mem::replace(&mut self.machine, machine)));
+    }
+
     /// Takes the state of the user's program that a snapshot has brought.
     pub(crate) fn take_program_state(&mut self) -> Option<Arc<ProgramState>> {
         self.machine.set_program(None)
@@ -138,4 +163,8 @@ impl State {
         (self.applier, self.last, self.settings) = (Applier::after(meta), LastApplied::of(meta), settings);
         mem::replace(&mut self.machine, machine)
     }
+}
+
+fn empty_machine(settings: &Settings, limits: &Limits) -> StateMachine {
+    StateMachine::new(settings.max_value_size, limits.sessions).with_history(limits.history)
 }

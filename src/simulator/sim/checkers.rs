@@ -90,6 +90,8 @@ pub(super) struct ObservedNode {
 pub struct Checkers {
     /// The true time.
     pub now: Time,
+    /// Whether states are damaged on purpose, and judged elsewhere.
+    pub(super) tolerates_wrong_states: bool,
     nodes: Vec<ObservedNode>,
     /// By index, every entry ever seen there.
     known: Vec<Vec<Known>>,
@@ -417,7 +419,7 @@ impl Checkers {
             let configs_in_force = self.configs_since(at, config_before).into_iter().chain(in_force_before).collect();
             self.check_commit(at, id, term, (commit_before, commit), configs_in_force)?;
         }
-        if applied > applied_before {
+        if applied > applied_before && !self.tolerates_wrong_states {
             self.check_state(id, applied, state_sum(replica))?;
         }
         Ok(())

@@ -29,6 +29,8 @@ mod client_links;
 pub mod clients;
 mod copies;
 mod counts;
+#[cfg(test)]
+mod damage_tests;
 mod decay;
 mod delivery;
 pub mod disk;

@@ -18,7 +18,7 @@ use super::process::{DIRECTORY, Machine};
 use super::world::{SimEvent, SimulatedCluster};
 
 /// Lowest client number of a node that asks for a state; its place is added.
-const FIRST: usize = 3_000;
+pub(super) const FIRST: usize = 3_000;
 
 /// Time for the whole answer.
 const TIMEOUT: Duration = Duration::from_secs(10);

@@ -7,6 +7,7 @@ use raftctl_kv::codec::snapshot::Image;
 use raftctl_raft::{Index, SnapshotMeta};
 
 use super::{SnapshotStore, list};
+use crate::check_record::{self, CheckRecord};
 use crate::snapshot_file::{SnapshotError, SnapshotHead};
 use crate::{disk, layout};
 
@@ -22,6 +23,12 @@ impl SnapshotStore {
         let meta = evidence.write(head, image)?;
         evidence.prune(head.last, |last| last == head.last).map_err(failed)?;
         Ok(meta)
+    }
+
+    pub(crate) fn write_record(&self, record: &CheckRecord) -> Result<(), SnapshotError> {
+        let data_dir = disk::parent(&self.dir);
+        check_record::write(self.disk.as_ref(), data_dir, record)
+            .map_err(|source| self.failed(&check_record::path(data_dir), source))
     }
 
     /// Durably removes the snapshots that end between these two entries. The kept logs come second, because the journal

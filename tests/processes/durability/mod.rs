@@ -5,4 +5,5 @@ mod losses;
 mod moved_files;
 mod permissions;
 mod power_cuts;
+mod self_checks;
 mod survival;

@@ -71,7 +71,9 @@ impl KeyValueMap {
             let revision = entry.revision().min(self.applied).max(1);
             let numbers = [entry.created().clamp(1, revision), revision, entry.version().max(1)];
             let lease = if map.leases.lease(entry.lease()).is_some() { entry.lease() } else { LeaseId::NONE };
-            let entry = Entry::restored(&mut map.scratch, numbers, entry.key(), entry.value(), lease);
+            let sound = Entry::restored(&mut map.scratch, numbers, entry.key(), entry.value(), lease);
+            // Sharing the intact entries saves the memory of a second state.
+            let entry = if sound == *entry { entry.clone() } else { sound };
             map.leases.attach(lease, entry.key());
             map.account(None, Some(&entry));
             map.entries.insert(&entry);

@@ -1,0 +1,356 @@
+//! Checks this node's state against its own digests and against other members, and repairs it if it is wrong.
+//!
+//! This file decides when to check, `comparison` who is right, and `repair` what a wrong node does. The rules and their
+//! reasons are decision 31 in `docs/internals/decisions.md`.
+
+mod comparison;
+mod jobs;
+mod problems;
+mod repair;
+
+use core::mem;
+use core::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
+
+use comparison::{Verdict, compare};
+pub use jobs::{CheckInput, CheckJob, CheckWork, StateFetch};
+use jobs::{Outcome, Task};
+use raftctl_kv::codec::checks::{CheckRecord, CheckReport, Checkpoint};
+use raftctl_kv::state_machine::{Damage, StateMachine};
+use raftctl_raft::{Core, Index, NodeId, Time};
+use repair::{Cause, Stage, Wrong};
+
+use crate::log::Log;
+use crate::out::Out;
+use crate::snapshots::Snapshots;
+use crate::state::State;
+
+/// Number of checkpoints that a node keeps and reports. A member that lags further is not compared.
+const CHECKPOINTS_MAX: usize = 32;
+/// Number of intervals between two passes over a small state.
+const PASS_INTERVALS: u32 = 4;
+/// Number of keys and changes above which the pause grows with the state, so that passes take a fixed share of the time.
+const ITEMS_PER_PAUSE: u64 = 400_000;
+/// Bytes that take about as long to hash as an item takes to find.
+const BYTES_PER_ITEM: u64 = 512;
+/// Factor by which the pause is shorter while there is a reason for doubt.
+const DOUBT_FACTOR: u32 = 16;
+
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CheckSetup {
+    /// What the node's disk says about earlier checks.
+    pub record: CheckRecord,
+    /// False with `on_corruption: refuse`.
+    pub repairs: bool,
+    /// Only members of the same version are compared.
+    pub version: String,
+    /// Time between two comparisons. It is the same for all members of one version.
+    pub interval: Duration,
+}
+
+impl CheckSetup {
+    pub fn new(record: CheckRecord, repairs: bool) -> CheckSetup {
+        CheckSetup { record, repairs, version: env!("CARGO_PKG_VERSION").to_owned(), interval: Duration::from_secs(5) }
+    }
+}
+
+/// The time of a turn, and the other parts of the replica.
+pub(crate) struct Turn<'a> {
+    pub(crate) now: Time,
+    pub(crate) wall_ms: u64,
+    pub(crate) core: &'a Core,
+    pub(crate) log: &'a mut Log,
+    pub(crate) state: &'a mut State,
+    pub(crate) snapshots: &'a mut Snapshots,
+    pub(crate) out: &'a mut Out,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Checks {
+    interval: Duration,
+    repairs: bool,
+    record: CheckRecord,
+    /// The record that the disk has, or is about to get. None after a failed write.
+    written: Option<CheckRecord>,
+    own: CheckReport,
+    sent: CheckReport,
+    /// The connected peers. Earlier versions send no report.
+    peers: BTreeMap<NodeId, Option<CheckReport>>,
+    /// The index up to which each member last reported a good state, even if it is no longer connected.
+    good_to: BTreeMap<NodeId, Index>,
+    /// None while nothing is known against the state.
+    wrong: Option<Wrong>,
+    /// Rises when the state is found wrong or is replaced. Results of earlier jobs then no longer count.
+    generation: u64,
+    /// Log time from which on the next entry makes a checkpoint.
+    next_checkpoint_ms: u64,
+    next_comparison: Time,
+    /// When the last pass over the memory ended. None if the next one is due at once.
+    last_pass: Option<Time>,
+    is_passing: bool,
+    is_in_doubt: bool,
+    is_removing: bool,
+    is_recording: bool,
+    has_news: bool,
+    /// Whether the problems may have changed since the caller last took the work.
+    has_settled: bool,
+    /// Members that serve another state, and since when there are such members.
+    differing: Option<(BTreeSet<NodeId>, Time)>,
+    memory_passed_ms: Option<u64>,
+    compared_ms: Option<u64>,
+    /// The wall clock at the last comparison.
+    wall_ms: u64,
+    work: CheckWork,
+}
+
+impl Checks {
+    pub(crate) fn start(setup: CheckSetup, now: Time, state: &State) -> Checks {
+        let CheckSetup { record, repairs, version, interval } = setup;
+        let mut checks = Checks { interval, repairs, next_comparison: now, has_news: true, ..Checks::default() };
+        checks.own.version = version;
+        checks.own.is_copy = record.copied;
+        checks.wrong = record.outvoted.then(|| Wrong::after_restart(state.applied()));
+        checks.written = Some(record.clone());
+        checks.record = record;
+        checks.forget_state(state.machine());
+        checks
+    }
+
+    /// Called after each entry. Log time is replicated, so all members make their checkpoints at the same entries.
+    #[inline]
+    pub(crate) fn note_applied(&mut self, state: &State) {
+        if state.machine().log_time_ms() >= self.next_checkpoint_ms {
+            self.add_checkpoint(state);
+            self.plan_checkpoint(state.machine());
+        }
+    }
+
+    /// The state may be the reason why a snapshot could not be written.
+    pub(crate) fn note_failed_snapshot(&mut self) {
+        self.last_pass = None;
+        self.has_news = true;
+    }
+
+    pub(crate) fn take_input(&mut self, input: CheckInput, turn: &mut Turn<'_>) {
+        self.has_news = true;
+        match input.outcome {
+            Outcome::Reports(reports) => self.take_reports(reports, turn.core),
+            Outcome::Recorded(Ok(())) => self.is_recording = false,
+            Outcome::Recorded(Err(because)) => {
+                self.is_recording = false;
+                self.written = None;
+                self.work.warnings.push(format!("cannot record the results of the checks: {because}"));
+            }
+            Outcome::Saved { result, for_clients: true } => turn.snapshots.finish_unverified(result, turn.out),
+            Outcome::Saved { result, for_clients: false } => {
+                self.work.warnings.extend(result.err().map(|because| format!("cannot keep the evidence: {because}")));
+            }
+            outdated if input.generation != self.generation => turn.out.free_later(Box::new(outdated)),
+            Outcome::Verified(index, result) => self.end_pass(index, result, turn),
+            Outcome::Rebuilt(result) => self.take_rebuilt(result, turn),
+            Outcome::Fetched(result) => self.take_fetched(result, turn),
+            Outcome::Removed(result) => self.end_removal(result),
+        }
+    }
+
+    /// Whether `settle` has anything to do. In most turns it has not.
+    #[inline]
+    pub(crate) fn is_due(&self, now: Time) -> bool {
+        self.has_news || now >= self.next_comparison || self.wrong.is_some()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Time {
+        self.next_comparison
+    }
+
+    pub(crate) fn settle(&mut self, turn: &mut Turn<'_>) {
+        let is_time = turn.now >= self.next_comparison;
+        if is_time {
+            self.next_comparison = turn.now + self.interval;
+            self.wall_ms = turn.wall_ms;
+            // The members of a quiet cluster all stand at this entry.
+            self.add_checkpoint(turn.state);
+        }
+        let has_news = mem::take(&mut self.has_news) || is_time;
+        self.has_settled |= has_news;
+        if has_news && self.may_be_right() {
+            self.judge(turn);
+        }
+        self.advance_repair(turn);
+        if self.may_be_right() {
+            self.begin_pass_if_due(turn);
+        }
+        if is_time {
+            self.remove_distrusted_snapshots(turn);
+        }
+        if is_time || has_news && self.written.is_some() {
+            self.write_record_if_needed(turn.core);
+        }
+        self.own.is_wrong = self.wrong.is_some();
+        let key = |report: &CheckReport| (report.is_wrong, report.is_copy, report.verified_to);
+        if is_time && self.own != self.sent || key(&self.own) != key(&self.sent) {
+            self.sent.clone_from(&self.own);
+            self.work.report = Some(self.own.clone());
+        }
+    }
+
+    /// Passes on a snapshot that was begun while the state is wrong.
+    pub(crate) fn save_for_clients(&mut self, snapshots: &mut Snapshots) {
+        if let Some((meta, image)) = snapshots.take_unverified() {
+            self.submit(Task::Save { meta, image, for_clients: true });
+        }
+    }
+
+    pub(crate) fn take_work(&mut self) -> Option<CheckWork> {
+        (mem::take(&mut self.has_settled) || !self.work.is_empty()).then(|| mem::take(&mut self.work))
+    }
+
+    /// Whether this node must give nobody its snapshot that ends at `index`.
+    pub(crate) fn distrusts(&self, index: Index) -> bool {
+        self.record.distrusts(index)
+    }
+
+    /// Whether a peer is connected, and knows nothing against its state.
+    pub(crate) fn is_good(&self, peer: NodeId) -> bool {
+        self.peers.get(&peer).is_some_and(|report| report.as_ref().is_none_or(|report| !report.is_wrong))
+    }
+
+    fn may_be_right(&self) -> bool {
+        self.wrong.as_ref().is_none_or(|wrong| matches!(wrong.stage, Stage::Confirming))
+    }
+
+    fn submit(&mut self, task: Task) {
+        self.work.jobs.push(CheckJob { generation: self.generation, task });
+    }
+
+    /// Forgets all that was known about the state, because it is wrong or was replaced.
+    fn forget_state(&mut self, machine: &StateMachine) {
+        self.generation += 1;
+        self.own.checkpoints.clear();
+        self.own.verified_to = Index(0);
+        self.last_pass = None;
+        self.is_passing = false;
+        self.is_removing = false;
+        self.differing = None;
+        self.has_news = true;
+        self.plan_checkpoint(machine);
+    }
+
+    fn plan_checkpoint(&mut self, machine: &StateMachine) {
+        let step_ms = u64::try_from(self.interval.as_millis() / 2).unwrap_or(u64::MAX).max(1);
+        self.next_checkpoint_ms = (machine.log_time_ms() / step_ms).saturating_add(1).saturating_mul(step_ms);
+    }
+
+    fn add_checkpoint(&mut self, state: &State) {
+        let new = state.checkpoint();
+        if !self.may_be_right() || new.index == Index(0) {
+            return;
+        }
+        let checkpoints = &mut self.own.checkpoints;
+        if checkpoints.pop_if(|last| last.index == new.index).is_some_and(|last| last != new) {
+            // The digest has changed without an entry, so the last pass says nothing about it.
+            self.own.verified_to = self.own.verified_to.min(new.index.prev());
+        }
+        checkpoints.push(new);
+        if checkpoints.len() > CHECKPOINTS_MAX {
+            checkpoints.remove(0);
+        }
+    }
+
+    fn take_reports(&mut self, reports: BTreeMap<NodeId, Option<CheckReport>>, core: &Core) {
+        self.peers = reports;
+        self.peers.remove(&core.id());
+        for (peer, report) in &self.peers {
+            match report.as_ref().filter(|report| !report.is_wrong) {
+                Some(report) => self.good_to.insert(*peer, report.verified_to),
+                None => self.good_to.remove(peer),
+            };
+        }
+        self.good_to.retain(|peer, _| core.config().is_member(*peer));
+    }
+
+    /// The reports of the members that run this version.
+    fn comparable(&self, core: &Core) -> BTreeMap<NodeId, &CheckReport> {
+        let reports = self.peers.iter().filter_map(|(peer, report)| Some((*peer, report.as_ref()?)));
+        reports.filter(|(peer, report)| core.config().is_member(*peer) && report.version == self.own.version).collect()
+    }
+
+    fn judge(&mut self, turn: &mut Turn<'_>) {
+        let found = compare(turn.core.id(), &self.own, self.comparable(turn.core), turn.core.config());
+        self.is_in_doubt |= found.needs_pass;
+        let since = self.differing.take().map_or(turn.now, |(_, since)| since);
+        self.differing = (!found.differing.is_empty()).then_some((found.differing, since));
+        match found.verdict {
+            Some(Verdict::Outvoted(right)) => self.find_wrong(Cause::Outvoted(right), turn),
+            Some(Verdict::Agreed(index)) => self.note_agreement(index, turn),
+            None => {}
+        }
+    }
+
+    fn note_agreement(&mut self, index: Index, turn: &mut Turn<'_>) {
+        self.own.is_copy = false;
+        if turn.core.config().members.len() > 1 && (index > self.record.agreed_to || index == turn.state.applied()) {
+            self.compared_ms = Some(turn.wall_ms);
+        }
+        if self.wrong.is_some() {
+            if self.own.verified_to > Index(0) {
+                self.end_repair(turn);
+            }
+        } else if !self.record.outvoted {
+            self.record.agreed_to = self.record.agreed_to.max(index);
+        }
+    }
+
+    fn begin_pass_if_due(&mut self, turn: &mut Turn<'_>) {
+        let machine = turn.state.machine();
+        let items = (machine.map().len() + machine.map().history().len()) as u64 + machine.bytes() / BYTES_PER_ITEM;
+        let size = u32::try_from(items.div_ceil(ITEMS_PER_PAUSE).max(1)).unwrap_or(u32::MAX);
+        let pause = self.interval * PASS_INTERVALS * size / if self.is_in_doubt { DOUBT_FACTOR } else { 1 };
+        if self.is_passing || self.last_pass.is_some_and(|last| turn.now.since(last) < pause) {
+            return;
+        }
+        self.is_passing = true;
+        self.submit(Task::Verify(Box::new(machine.clone())));
+        // Old records are dropped instead of checked. The log files have them, and each read verifies those.
+        turn.log.forget_up_to(self.own.verified_to, turn.core);
+    }
+
+    fn end_pass(&mut self, index: Index, result: Result<(), Damage>, turn: &mut Turn<'_>) {
+        self.is_passing = false;
+        self.is_in_doubt = false;
+        self.last_pass = Some(turn.now);
+        match result {
+            Ok(()) => {
+                self.own.verified_to = index;
+                self.memory_passed_ms = Some(turn.wall_ms);
+            }
+            Err(damage) => self.find_wrong(Cause::Damaged(damage), turn),
+        }
+    }
+
+    /// A later agreement is worth a write only if it confirms a snapshot.
+    fn write_record_if_needed(&mut self, core: &Core) {
+        self.record.copied = self.own.is_copy;
+        let newest = core.snapshot().map_or(Index(0), |snapshot| snapshot.last.index);
+        let is_current = self.written.as_ref().is_some_and(|written| {
+            let is_confirming = !self.is_recording && written.agreed_to < newest.min(self.record.agreed_to);
+            !is_confirming
+                && written.copied == self.record.copied
+                && written.outvoted == self.record.outvoted
+                && written.distrusted == self.record.distrusted
+                && written.repairs == self.record.repairs
+        });
+        if !is_current {
+            self.is_recording = true;
+            self.written = Some(self.record.clone());
+            self.submit(Task::Record(self.record.clone()));
+        }
+    }
+}
+
+impl State {
+    fn checkpoint(&self) -> Checkpoint {
+        Checkpoint::new(self.applied(), self.last().check, self.machine().present_digest())
+    }
+}

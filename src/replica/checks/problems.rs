@@ -1,0 +1,98 @@
+//! What a node reports about its checks and repairs.
+
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::CheckFacts;
+use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_raft::{Core, Time};
+
+use super::Checks;
+use super::repair::{ATTEMPTS_MAX, DAY_MS, Stage, Wrong};
+
+/// Number of intervals in which a majority usually decides about a difference.
+const DECISION_INTERVALS: u32 = 3;
+
+impl Checks {
+    pub(crate) fn facts(&self, core: &Core) -> CheckFacts {
+        let repairs = || self.record.repairs.iter().filter(|repair| repair.succeeded);
+        let comparable = self.comparable(core);
+        let members = self.peers.keys().copied().filter(|peer| core.config().is_member(*peer));
+        let mut facts = CheckFacts::default();
+        facts.memory_passed_ms = self.memory_passed_ms;
+        facts.compared_ms = self.compared_ms;
+        facts.not_compared = members.filter(|peer| !comparable.contains_key(peer)).collect();
+        facts.refuses_reads = self.refuses();
+        facts.needs_replacement = self.needs_replacement(core);
+        facts.repairs = u32::try_from(repairs().count()).unwrap_or(u32::MAX);
+        facts.last_repair_ms = repairs().next_back().map(|repair| repair.wall_ms);
+        facts
+    }
+
+    pub(crate) fn problems(&self, now: Time, core: &Core) -> Vec<Problem> {
+        let name = core.config().name_of(core.id());
+        let own = match &self.wrong {
+            Some(wrong) => Some(self.wrong_problem(wrong, &name, core)),
+            None => self.repaired_problem(&name),
+        };
+        own.into_iter().chain(self.difference_problem(now, &name, core)).collect()
+    }
+
+    /// An outvoted node whose log gives its own state again may be the only one that is right.
+    fn may_be_the_right_one(&self, wrong: &Wrong) -> bool {
+        self.record.outvoted && matches!(wrong.stage, Stage::Reproduced)
+    }
+
+    fn needs_replacement(&self, core: &Core) -> bool {
+        self.wrong.as_ref().is_some_and(|wrong| {
+            wrong.is_stuck()
+                && !self.may_be_the_right_one(wrong)
+                && (self.record.outvoted || self.has_proven_voter(core))
+        })
+    }
+
+    fn wrong_problem(&self, wrong: &Wrong, name: &str, core: &Core) -> Problem {
+        let Wrong { cause, failure, .. } = wrong;
+        let progress = match wrong.stage {
+            Stage::Due | Stage::Running | Stage::CatchingUp(_) => "it is repairing itself".to_owned(),
+            Stage::Confirming => "it waits until a majority confirms its present state".to_owned(),
+            Stage::Resting(_) => format!("it could not get the state of another node: {failure}"),
+            Stage::NeedsPeer(_) => format!("no majority offers a state, and it cannot rebuild its own: {failure}"),
+            Stage::Exhausted => format!("it has already tried {ATTEMPTS_MAX} repairs within a day"),
+            Stage::Reproduced => format!("{failure}, so the cause is a bug"),
+            Stage::Forbidden => "`on_corruption: refuse` forbids a repair".to_owned(),
+        };
+        if wrong.is_last_resort {
+            let message = format!("{name} serves a state that has failed its check: {cause}; {progress}");
+            let fix = "save a backup before any restart, then see: raftctl explain E0763";
+            return Problem::new(Code::StateUnverified.as_str(), Severity::Warning, Some(name), message, fix);
+        }
+        let fix = if self.needs_replacement(core) {
+            "test the memory of its machine, then replace the node: raftctl cluster up FILE; \
+             without a cluster file: raftctl explain E0761"
+        } else if self.may_be_the_right_one(wrong) {
+            "keep all data directories, because this node may be the right one: raftctl explain E0708"
+        } else if wrong.is_stuck() {
+            "no other voter is known to have a good state: raftctl explain E0761"
+        } else {
+            "wait for the repair; if it does not end, start the other voters with the same version"
+        };
+        let message = format!("{name} serves nothing, because {cause}; {progress}");
+        Problem::new(Code::StateDamaged.as_str(), Severity::Error, Some(name), message, fix)
+    }
+
+    fn repaired_problem(&self, name: &str) -> Option<Problem> {
+        let repair = self.record.repairs.last().filter(|repair| repair.wall_ms.abs_diff(self.wall_ms) < DAY_MS)?;
+        let how = if repair.succeeded { "repaired its state" } else { "restarted after a failed check" };
+        let message = format!("{name} has {how}: {}", repair.cause);
+        let fix = "test the memory of its machine, and save a new backup; this warning ends after a day";
+        Some(Problem::new(Code::StateRepaired.as_str(), Severity::Warning, Some(name), message, fix))
+    }
+
+    fn difference_problem(&self, now: Time, name: &str, core: &Core) -> Option<Problem> {
+        let is_overdue = |since: Time| now.since(since) >= self.interval * DECISION_INTERVALS;
+        let (others, _) = self.differing.as_ref().filter(|(_, since)| is_overdue(*since))?;
+        let others: Vec<String> = others.iter().map(|id| core.config().name_of(*id)).collect();
+        let message = format!("{name} has another state than {}, and no majority has decided", others.join(" and "));
+        let fix = "start all voters; if they all run: raftctl explain E0708";
+        Some(Problem::new(Code::ReplicasDiffer.as_str(), Severity::Error, Some(name), message, fix))
+    }
+}

@@ -1,0 +1,288 @@
+//! What a node does from the moment that its state is found wrong until it serves again.
+//!
+//! A repair replaces the state by another one of the same index. So the log, the vote, the applied index and the user's
+//! program all stay as they are.
+
+use core::mem;
+
+use raftctl_kv::codec::Loaded;
+use raftctl_kv::codec::checks::{Checkpoint, DistrustedRange, RecordedRepair};
+use raftctl_kv::state_machine::{Damage, StateMachine};
+use raftctl_raft::{Core, Index, NodeId, Time};
+
+use super::comparison::sources;
+use super::jobs::{Rebuild, RebuildError, StateFetch, Task};
+use super::{Checks, Turn};
+use crate::state::State;
+
+/// Maximum number of attempts within a day. A machine that needs more is broken.
+pub(super) const ATTEMPTS_MAX: usize = 3;
+pub(super) const DAY_MS: u64 = 24 * 3_600_000;
+/// Number of attempts, and of distrusted ranges, that stay on record.
+const RECORDED_MAX: usize = 32;
+/// Number of intervals after a failed download before the next attempt.
+const RETRY_INTERVALS: u32 = 6;
+const OPEN_END: Index = Index(u64::MAX);
+
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(super) enum Cause {
+    #[error(transparent)]
+    Damaged(Damage),
+    #[error("a majority of the voters had another state at entry {}", .0.index)]
+    Outvoted(Checkpoint),
+    #[error("a majority of the voters had another state before its restart")]
+    OutvotedEarlier,
+}
+
+#[derive(Debug)]
+pub(super) struct Wrong {
+    pub(super) cause: Cause,
+    /// The applied index at which it was found.
+    pub(super) at: Index,
+    pub(super) stage: Stage,
+    /// Why the last attempt has failed.
+    pub(super) failure: String,
+    /// Whether the node serves nevertheless, because no voter has a better state.
+    pub(super) is_last_resort: bool,
+    /// The evidence, until a job takes it. A rebuild goes first, because clients may wait for that.
+    evidence: Option<Task>,
+}
+
+#[derive(Debug)]
+pub(super) enum Stage {
+    /// An attempt begins when no other job works on the state.
+    Due,
+    /// A job rebuilds or downloads a state. No entry is applied meanwhile.
+    Running,
+    /// The node's own files cannot serve. It looks for a majority at this time.
+    NeedsPeer(Time),
+    /// A peer's state waits until this node has applied as many entries.
+    CatchingUp(Box<Loaded>),
+    /// The state may be right, and a majority must say so.
+    Confirming,
+    /// A download has failed. The next attempt is due at this time.
+    Resting(Time),
+    /// There were too many attempts within a day.
+    Exhausted,
+    /// The rebuilt state has the same fault, so the cause is a bug.
+    Reproduced,
+    /// `on_corruption: refuse`.
+    Forbidden,
+}
+
+impl Wrong {
+    fn new(cause: Cause, at: Index, stage: Stage) -> Wrong {
+        Wrong { cause, at, stage, failure: String::new(), is_last_resort: false, evidence: None }
+    }
+
+    pub(super) fn after_restart(applied: Index) -> Wrong {
+        Wrong::new(Cause::OutvotedEarlier, applied, Stage::Confirming)
+    }
+
+    pub(super) fn is_stuck(&self) -> bool {
+        matches!(self.stage, Stage::NeedsPeer(_) | Stage::Exhausted | Stage::Reproduced | Stage::Forbidden)
+    }
+}
+
+impl Checks {
+    pub(crate) fn is_wrong(&self) -> bool {
+        self.wrong.is_some()
+    }
+
+    /// Whether the node answers nothing from its state.
+    pub(crate) fn refuses(&self) -> bool {
+        self.wrong.as_ref().is_some_and(|wrong| !wrong.is_last_resort)
+    }
+
+    /// The last entry that may be applied to the present state; none if there is no limit.
+    pub(crate) fn apply_limit(&self, state: &State) -> Option<Index> {
+        match &self.wrong.as_ref()?.stage {
+            Stage::Due | Stage::Running => Some(state.applied()),
+            Stage::CatchingUp(loaded) => Some(loaded.meta.last.index),
+            _ => None,
+        }
+    }
+
+    /// A leader's snapshot has replaced the state.
+    pub(crate) fn note_installed(&mut self, state: &State) {
+        self.own.is_copy = true;
+        self.forget_state(state.machine());
+        self.set_stage(Stage::Confirming);
+    }
+
+    pub(super) fn find_wrong(&mut self, cause: Cause, turn: &mut Turn<'_>) {
+        if let Cause::Outvoted(right) = cause {
+            self.distrust_snapshots(right.index);
+        }
+        let stage = if self.repairs { Stage::Due } else { Stage::Forbidden };
+        let mut wrong = Wrong::new(cause, turn.state.applied(), stage);
+        let image = Box::new(turn.state.image());
+        wrong.evidence = Some(Task::Save { meta: turn.state.last().snapshot_meta(), image, for_clients: false });
+        self.wrong = Some(wrong);
+        self.forget_state(turn.state.machine());
+        turn.log.forget_up_to(turn.state.applied(), turn.core);
+    }
+
+    fn distrust_snapshots(&mut self, differs_at: Index) {
+        let record = &mut self.record;
+        record.outvoted = true;
+        record.agreed_to = record.agreed_to.min(differs_at.prev());
+        record.distrusted.pop_if(|range| range.upto == OPEN_END);
+        push_bounded(&mut record.distrusted, DistrustedRange::new(record.agreed_to, OPEN_END));
+    }
+
+    pub(super) fn advance_repair(&mut self, turn: &mut Turn<'_>) {
+        let Some(wrong) = &mut self.wrong else { return };
+        let stage = mem::replace(&mut wrong.stage, Stage::Running);
+        let is_idle = !turn.snapshots.is_taking() && !turn.state.awaits_large_entry();
+        let next = match stage {
+            Stage::Due if is_idle => self.begin_attempt(turn),
+            Stage::NeedsPeer(time) if turn.now >= time && is_idle => self.begin_fetch(turn),
+            Stage::CatchingUp(loaded) if loaded.meta.last.index <= turn.state.applied() => self.adopt(*loaded, turn),
+            Stage::Resting(time) if turn.now >= time => Stage::Due,
+            Stage::Exhausted if self.has_attempts_left(turn.wall_ms) => Stage::Due,
+            unchanged => unchanged,
+        };
+        let may_serve = self.repairs && !self.record.outvoted && !self.has_better_voter(turn.core);
+        let Some(wrong) = &mut self.wrong else { return };
+        wrong.stage = next;
+        wrong.is_last_resort = may_serve && wrong.is_stuck();
+        if let Some(evidence) = wrong.evidence.take_if(|_| !matches!(wrong.stage, Stage::Due)) {
+            self.write_record_if_needed(turn.core);
+            self.submit(evidence);
+        }
+    }
+
+    /// Whether a voter has passed a check since the entry at which this node has failed. So no bug affects all nodes.
+    pub(super) fn has_proven_voter(&self, core: &Core) -> bool {
+        let Some(wrong) = &self.wrong else { return false };
+        self.good_to.iter().any(|(peer, good_to)| core.config().is_voter(*peer) && *good_to >= wrong.at)
+    }
+
+    fn has_better_voter(&self, core: &Core) -> bool {
+        self.has_proven_voter(core) || core.config().voters.iter().any(|voter| self.is_good(*voter))
+    }
+
+    fn has_attempts_left(&self, wall_ms: u64) -> bool {
+        self.record.repairs.iter().filter(|repair| repair.wall_ms.abs_diff(wall_ms) < DAY_MS).count() < ATTEMPTS_MAX
+    }
+
+    fn begin_attempt(&mut self, turn: &mut Turn<'_>) -> Stage {
+        let wrong = self.wrong.as_ref().filter(|_| self.has_attempts_left(turn.wall_ms));
+        let Some(cause) = wrong.map(|wrong| wrong.cause) else { return Stage::Exhausted };
+        push_bounded(&mut self.record.repairs, RecordedRepair::begun(turn.wall_ms, cause.to_string()));
+        // Jobs keep their order, so an attempt counts even if it ends the process.
+        self.write_record_if_needed(turn.core);
+        self.submit(Task::Rebuild(Box::new(Rebuild {
+            empty: turn.state.empty_machine(),
+            end: turn.state.checkpoint(),
+            trusted_to: self.record.outvoted.then_some(self.record.agreed_to),
+            majority: if let Cause::Outvoted(right) = cause { Some(right) } else { None },
+        })));
+        Stage::Running
+    }
+
+    pub(super) fn take_rebuilt(&mut self, result: Result<Box<StateMachine>, RebuildError>, turn: &mut Turn<'_>) {
+        match result {
+            Ok(machine) => {
+                // The snapshots of an outvoted node are trusted only if they are older than any copy.
+                self.own.is_copy &= !self.record.outvoted;
+                self.replace_state(*machine, turn);
+                self.end_repair(turn);
+            }
+            Err(RebuildError::Unusable(because)) => self.fail(Stage::NeedsPeer(turn.now), because),
+            Err(RebuildError::Reproduced(because)) => self.fail(Stage::Reproduced, because),
+        }
+    }
+
+    fn begin_fetch(&mut self, turn: &Turn<'_>) -> Stage {
+        let sources = sources(&self.comparable(turn.core), turn.core.config());
+        // Each attempt asks another node, in case one of them cannot write a snapshot.
+        let from: Option<&NodeId> = sources.iter().cycle().nth(self.record.repairs.len());
+        let Some(&from) = from else { return Stage::NeedsPeer(turn.now + self.interval / 2) };
+        self.work.fetch = Some(StateFetch { from, at_least: turn.state.applied(), generation: self.generation });
+        Stage::Running
+    }
+
+    pub(super) fn take_fetched(&mut self, result: Result<Box<Loaded>, String>, turn: &Turn<'_>) {
+        match result {
+            Ok(loaded) => self.set_stage(Stage::CatchingUp(loaded)),
+            Err(because) => self.fail(Stage::Resting(turn.now + self.interval * RETRY_INTERVALS), because),
+        }
+    }
+
+    fn adopt(&mut self, loaded: Loaded, turn: &mut Turn<'_>) -> Stage {
+        let last = turn.state.last();
+        if loaded.meta.last != last.id || loaded.meta.link != last.check {
+            self.work.warnings.push("the snapshot of the other node does not continue this node's log".to_owned());
+            turn.out.free_later(Box::new(loaded));
+            return Stage::Due;
+        }
+        self.own.is_copy = true;
+        self.replace_state(loaded.image, turn);
+        Stage::Confirming
+    }
+
+    fn replace_state(&mut self, machine: StateMachine, turn: &mut Turn<'_>) {
+        turn.state.repair(machine, turn.out);
+        self.forget_state(turn.state.machine());
+        self.next_comparison = turn.now;
+    }
+
+    pub(super) fn end_repair(&mut self, turn: &mut Turn<'_>) {
+        let Some(wrong) = self.wrong.take() else { return };
+        if self.record.repairs.last().is_none_or(|last| last.succeeded) {
+            // A restart or a leader's snapshot has brought the right state.
+            push_bounded(&mut self.record.repairs, RecordedRepair::begun(turn.wall_ms, wrong.cause.to_string()));
+        }
+        if let Some(last) = self.record.repairs.last_mut() {
+            last.succeeded = true;
+        }
+        if let Some(range) = self.record.distrusted.last_mut().filter(|range| range.upto == OPEN_END) {
+            range.upto = turn.state.applied();
+        }
+        turn.snapshots.end_rest();
+        if self.record.outvoted || !wrong.failure.is_empty() {
+            // The next start must find the repaired state.
+            turn.snapshots.rewrite_newest(turn.core);
+        }
+    }
+
+    /// The wrong snapshots go only when a good one is durable, because a start needs one to continue the log.
+    pub(super) fn remove_distrusted_snapshots(&mut self, turn: &Turn<'_>) {
+        if self.record.outvoted
+            && self.wrong.is_none()
+            && !self.is_removing
+            && let Some(good) = turn.snapshots.readable(turn.core)
+        {
+            self.is_removing = true;
+            self.submit(Task::Remove { after: self.record.agreed_to, before: good.last.index });
+        }
+    }
+
+    pub(super) fn end_removal(&mut self, result: Result<(), String>) {
+        self.is_removing = false;
+        match result {
+            Ok(()) => self.record.outvoted = false,
+            Err(because) => self.work.warnings.push(format!("cannot remove snapshots of the wrong state: {because}")),
+        }
+    }
+
+    fn fail(&mut self, stage: Stage, because: String) {
+        if let Some(wrong) = &mut self.wrong {
+            wrong.stage = stage;
+            wrong.failure = because;
+        }
+    }
+
+    fn set_stage(&mut self, stage: Stage) {
+        if let Some(wrong) = &mut self.wrong {
+            wrong.stage = stage;
+        }
+    }
+}
+
+fn push_bounded<T>(list: &mut Vec<T>, new: T) {
+    list.push(new);
+    list.drain(..list.len().saturating_sub(RECORDED_MAX));
+}

@@ -1,0 +1,106 @@
+//! A value changes in the memory of a running node. The simulator tests the rules of repairs; these tests show that a
+//! real node carries them out. Each asks for a snapshot, which finds the damage before the next regular check.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+
+use crate::common::{Home, wait_until};
+
+const RIGHT: &str = "balance=1000";
+const WRONG: &str = "balance=9000";
+
+fn cluster(nodes: &str) -> Home {
+    let home = Home::new();
+    home.ok(&["cluster", "up", "--detach", "--name", "bank", "--nodes", nodes]);
+    home.ok(&["put", "account", RIGHT]);
+    // The value leaves the block of the log that is still being written.
+    home.ok(&["put", "filler", &"x".repeat(8_192)]);
+    home
+}
+
+fn node_dir(home: &Home, node: &str) -> PathBuf {
+    home.0.path().join("bank/nodes").join(node)
+}
+
+/// Returns the number of places that had the value.
+fn change_value(file: &File, start: u64, end: u64) -> usize {
+    let mut bytes = vec![0; (end - start) as usize];
+    // A running process may have unmapped the range.
+    let length = file.read_at(&mut bytes, start).unwrap_or(0);
+    let pages = (0..length)
+        .step_by(4_096)
+        .map(|page| page..length.min(page + 4_096))
+        .filter(|page| bytes[page.clone()].contains(&b'b'));
+    let places = pages.flatten().filter(|at| bytes[*at..].starts_with(RIGHT.as_bytes()));
+    places.filter(|at| file.write_all_at(WRONG.as_bytes(), start + *at as u64).is_ok()).count()
+}
+
+fn damage_memory(home: &Home, node: &str) {
+    home.ok(&["get", "filler", "--node", node]);
+    let run: serde_json::Value =
+        serde_json::from_slice(&fs::read(node_dir(home, node).join("run.json")).unwrap()).unwrap();
+    let process = PathBuf::from(format!("/proc/{}", run["pid"]));
+    let memory = File::options().read(true).write(true).open(process.join("mem")).unwrap();
+    let mut changed = 0;
+    for line in fs::read_to_string(process.join("maps")).unwrap().lines() {
+        if let Some((range, _)) = line.split_once(" rw-p ").filter(|_| !line.contains('/')) {
+            let (start, end) = range.split_once('-').unwrap();
+            changed +=
+                change_value(&memory, u64::from_str_radix(start, 16).unwrap(), u64::from_str_radix(end, 16).unwrap());
+        }
+    }
+    assert!(changed > 0);
+}
+
+fn damage_log(home: &Home, node: &str) {
+    let files = fs::read_dir(node_dir(home, node).join("data/log")).unwrap().map(|file| file.unwrap().path());
+    let segment = files.filter(|path| path.extension().is_some_and(|ending| ending == "seg")).min().unwrap();
+    assert_eq!(change_value(&File::options().read(true).write(true).open(segment).unwrap(), 0, 1 << 20), 1);
+}
+
+fn backup_path(home: &Home) -> String {
+    home.0.path().join("backup.snap").display().to_string()
+}
+
+fn check_until(home: &Home, node: &str, words: &str) {
+    home.run(&["snapshot", "save", &format!("{}.first", backup_path(home)), "--node", node, "--timeout", "1s"]);
+    wait_until(words, || home.run(&["status", "-o", "json"]).stdout.contains(words));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_leader_hands_over_and_rebuilds_its_state() {
+    let home = cluster("3");
+    let leader = home.ok(&["leader"]).stdout.trim().to_owned();
+    damage_memory(&home, &leader);
+    check_until(&home, &leader, "has repaired its state");
+    assert_eq!(home.ok(&["get", "account", "--node", &leader]).stdout.trim(), RIGHT);
+    assert_ne!(home.ok(&["leader"]).stdout.trim(), leader);
+    wait_until("the check passes", || home.run(&["status", "--check"]).exit == 0);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_node_whose_log_is_damaged_too_takes_the_state_of_the_majority() {
+    let home = cluster("3");
+    damage_memory(&home, "n3");
+    damage_log(&home, "n3");
+    check_until(&home, "n3", "has repaired its state");
+    assert_eq!(home.ok(&["get", "account", "--node", "n3"]).stdout.trim(), RIGHT);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn the_only_node_runs_on_without_a_good_state_and_offers_an_unverified_backup() {
+    let home = cluster("1");
+    damage_memory(&home, "n1");
+    damage_log(&home, "n1");
+    check_until(&home, "n1", "E0763");
+    assert_ne!(home.run(&["status", "--check"]).exit, 0);
+    home.ok(&["put", "later", "kept"]);
+    let saved = home.run(&["snapshot", "save", &backup_path(&home)]);
+    assert!(saved.stderr.contains("unverified"), "{}", saved.stderr);
+    home.ok(&["cluster", "up", "--detach", "--name", "next", "--nodes", "1", "--restore", &backup_path(&home)]);
+    assert_eq!(home.ok(&["get", "later", "--cluster", "next"]).stdout.trim(), "kept");
+}
