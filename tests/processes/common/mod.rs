@@ -11,6 +11,7 @@ use raftctl::storage::bootstrap::{self, Bootstrap};
 use raftctl::storage::layout::{NodeFile, StorageSection};
 
 mod bed;
+mod calendar;
 mod folders;
 mod home;
 mod needs;
@@ -27,6 +28,7 @@ mod wait;
 mod writer;
 
 pub use bed::Bed;
+pub use calendar::Calendar;
 pub use folders::{content, copy};
 pub use home::{Home, STEADY_LEADER, end_nodes};
 pub use needs::{has_program, is_given};

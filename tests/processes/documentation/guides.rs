@@ -10,10 +10,12 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
-use crate::common::{Home, Reader, TIMEOUT, free_address, is_given, wait_for, wait_until};
+use crate::common::{Calendar, Home, Reader, TIMEOUT, free_address, is_given, wait_for, wait_until};
 
 /// Folder in which `.ci/guides` installs the libraries.
 const INSTALLED: &str = "/opt/raftctl-beds/guides";
+
+const LANGUAGES: [&str; 4] = ["python", "go", "nodejs", "rust"];
 
 /// Ports of the etcd API, as the pages show them.
 const SHOWN_PORTS: [&str; 3] = ["23791", "23792", "23793"];
@@ -46,6 +48,54 @@ fn the_nodejs_program_survives_the_death_of_each_leader() {
 #[ignore = "thorough"]
 fn the_rust_program_survives_the_death_of_each_leader() {
     check("rust");
+}
+
+/// All programs share one cluster, each with its own identity and keys. Only the cluster and the commands get the stepped
+/// calendar, in which no node is renewed, so the programs can verify the nodes with the real one.
+#[test]
+#[ignore = "thorough"]
+fn all_programs_survive_a_ca_rotation_two_renewals_and_a_failover() {
+    let home = Home::new();
+    let mut reader = reader_with_free_ports(&home);
+    let Some(calendar) = Calendar::of(&mut reader) else { return };
+    reader.follow("docs/develop/go.md", &["## 2."]);
+    let mut programs = Vec::new();
+    for language in LANGUAGES {
+        let folder = home.0.path().join(".work").join(language);
+        fs::create_dir(&folder).unwrap();
+        let mut author = Reader::new(Command::new("bash"), &folder);
+        author.replacements.clone_from(&reader.replacements);
+        author
+            .replacements
+            .extend(["shop/stock", "shop-lock"].map(|key| (key.to_owned(), format!("{language}/{key}"))));
+        let Some(project) = Project::save(language, &mut author) else { return };
+        reader.ok(&format!(
+            "raftctl cert issue --role client --name {language} --out {language}/app --renewable --days 20"
+        ));
+        programs.push(project.start(&home, language));
+    }
+    programs.iter().for_each(|program| program.expect("locked"));
+    let mut stock = 0;
+    let mut all_work = || {
+        stock += 1;
+        programs.iter_mut().for_each(|program| program.add_ones(1));
+        programs.iter().for_each(|program| program.expect(&format!("watched: {stock}")));
+    };
+    let renew =
+        LANGUAGES.map(|language| format!("raftctl cert rotate --client --identity {language}/app")).join(" && ");
+    reader.ok(&format!("raftctl cert rotate --ca --yes && {renew} && raftctl cert rotate --ca --finish --yes"));
+    all_work();
+    for day in [15, 30] {
+        calendar.set(day);
+        reader.ok(&renew);
+        wait_until("no program keeps a connection with its old certificate", || {
+            all_work();
+            reader.run("raftctl status --check").1 == 0
+        });
+    }
+    calendar.set(40);
+    reader.ok("raftctl cluster kill leader");
+    all_work();
 }
 
 fn check(language: &str) {
@@ -95,22 +145,28 @@ fn check(language: &str) {
     third.expect("locked");
     let key = guide.wait_for_queue(1).remove(0);
     guide.home.ok(&["leases", "revoke", key.trim_start_matches("shop-lock/")]);
-    guide.reader.follow(&guide.page, &["## 4."]);
+    guide.reader.follow(&guide.project.page, &["## 4."]);
     third.expect_loss();
 }
 
-/// A reader who has installed the library, started the cluster and saved the program.
-struct Guide {
+fn reader_with_free_ports(home: &Home) -> Reader {
+    let mut reader = home.reader();
+    for shown in SHOWN_PORTS {
+        reader.replacements.push((shown.to_owned(), free_address().replace("127.0.0.1:", "")));
+    }
+    reader
+}
+
+/// A folder with the library and the program of a page.
+struct Project {
     page: String,
     /// Line for bash that runs the program.
     run: String,
-    project: PathBuf,
-    reader: Reader,
-    home: Home,
+    folder: PathBuf,
 }
 
-impl Guide {
-    fn follow(language: &str) -> Option<Guide> {
+impl Project {
+    fn save(language: &str, reader: &mut Reader) -> Option<Project> {
         let page = format!("docs/develop/{language}.md");
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&page)).expect("the page exists");
         let mut blocks = text.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
@@ -122,25 +178,20 @@ impl Guide {
         if !is_given(is_installed, &format!(".ci/packages has not run the install commands of {page}")) {
             return None;
         }
-        let home = Home::new();
-        let mut reader = home.reader();
         // The copy keeps the times of the files, by which Cargo knows what is compiled.
         reader.ok(&format!("cp -a {}/project/. .", bed.display()));
-        for shown in SHOWN_PORTS {
-            reader.replacements.push((shown.to_owned(), free_address().replace("127.0.0.1:", "")));
-        }
-        reader.follow(&page, &["## 2.", "## 3."]);
+        reader.follow(&page, &["## 3."]);
         let run = format!("source {}/environment; exec {run}", bed.display());
-        Some(Guide { page, run, project: reader.ok("pwd").into(), reader, home })
+        Some(Project { page, run, folder: reader.ok("pwd").into() })
     }
 
-    fn start(&self, name: &str) -> Program {
-        let errors = self.project.join(format!("{name}.stderr"));
+    fn start(&self, home: &Home, name: &str) -> Program {
+        let errors = self.folder.join(format!("{name}.stderr"));
         let mut bash = Command::new("bash");
-        bash.args(["-ec", &self.run]).current_dir(&self.project).env_clear();
+        bash.args(["-ec", &self.run]).current_dir(&self.folder).env_clear();
         bash.envs(std::env::vars().filter(|(name, _)| INHERITED.contains(&name.as_str())));
         // The home ends all processes with this variable, including a program that `go run` has started.
-        bash.env("RAFTCTL_HOME", self.home.0.path()).env("CARGO_NET_OFFLINE", "true");
+        bash.env("RAFTCTL_HOME", home.0.path()).env("CARGO_NET_OFFLINE", "true");
         bash.stdin(Stdio::piped()).stdout(Stdio::piped());
         bash.stderr(File::create(&errors).expect("the project can be written"));
         let mut process = bash.spawn().expect("there is a shell");
@@ -150,6 +201,27 @@ impl Guide {
             BufReader::new(stdout).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
         Program { process, output, errors }
+    }
+}
+
+/// A reader who has installed the library, started the cluster and saved the program.
+struct Guide {
+    project: Project,
+    reader: Reader,
+    home: Home,
+}
+
+impl Guide {
+    fn follow(language: &str) -> Option<Guide> {
+        let home = Home::new();
+        let mut reader = reader_with_free_ports(&home);
+        let project = Project::save(language, &mut reader)?;
+        reader.follow(&project.page, &["## 2."]);
+        Some(Guide { project, reader, home })
+    }
+
+    fn start(&self, name: &str) -> Program {
+        self.project.start(&self.home, name)
     }
 
     /// The keys of the lock's holder and its waiters, in this order.
