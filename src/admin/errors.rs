@@ -31,6 +31,7 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
                 .for_lack_of_nodes()
         }
         ClientError::SessionExpired => without_effect(Code::SessionExpired),
+        ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_expired() => node_expired(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_about_time() => clocks_differ(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_other_cluster() => {
             Failure::new(Code::CertificateRefused, "another cluster answers at this address")
@@ -109,6 +110,17 @@ pub fn clocks_differ(because: &(dyn std::error::Error + 'static)) -> Failure {
     Failure::new(Code::ClockSkew, "the clocks of this machine and the cluster do not match")
         .because(because)
         .fix("correct the clock that is wrong, then try again; `timedatectl` shows the clock of this machine")
+}
+
+/// The failure for a node whose certificate has expired by the clock of this machine.
+pub fn node_expired(because: &(dyn std::error::Error + 'static)) -> Failure {
+    Failure::new(Code::ClockSkew, "the certificate of a node has expired, or the clocks do not match")
+        .because(because)
+        .fix((
+            "if `timedatectl` shows the right time, copy identity/cert.pem of each node to the CA key, run `",
+            raftctl("cert sign").with("--ca DIR FILE..."),
+            "`, and copy the files back; a local cluster needs no FILE",
+        ))
 }
 
 /// The command that waits until the cluster accepts writes.

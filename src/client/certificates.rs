@@ -17,14 +17,14 @@ pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool, wording
     } else {
         wording.of(raftctl("token create").with("--replace").with(node))
     };
+    let sign = wording.of(("where the CA key is, run: ", raftctl("cert sign").with("--ca DIR")));
     let correct = "correct the clock that is wrong; `timedatectl` shows the clock of this machine".to_owned();
     let (code, fix) = match &**source {
         // It cannot ask for a new certificate with this one. A voter with the authority's key needs no other node.
         error if error.is_expired() => (
             Code::ClockSkew.as_str(),
             format!(
-                "{correct}; if both are right, {node} was off for too long to renew its certificate, and must be \
-                 replaced: {replace}"
+                "{correct}; if both are right, {node} could not renew its certificate: {sign}; or replace it: {replace}"
             ),
         ),
         error if error.is_about_time() => (Code::ClockSkew.as_str(), correct),
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_with_an_expired_certificate_is_replaced_unless_a_clock_is_wrong() {
+    fn a_node_with_an_expired_certificate_is_signed_or_replaced_unless_a_clock_is_wrong() {
         let fix = |because: &str, is_learner| {
             let because = format!("{because}; compare the clocks of both machines");
             let source = Arc::new(DialError::Untrusted { address: ([127, 0, 0, 1], 7101).into(), because });
@@ -55,6 +55,7 @@ mod tests {
         let learner = fix("expired: it was valid until 2026", true);
         assert!(learner.ends_with("raftctl member remove n4, then raftctl token create --learner"), "{learner}");
         assert!(expired.starts_with(&early) && expired.ends_with("raftctl token create --replace n4"), "{expired}");
+        assert!(expired.contains("raftctl cert sign --ca DIR"), "{expired}");
         assert!(early.starts_with("correct the clock") && !early.contains("--replace"), "{early}");
     }
 }

@@ -517,7 +517,8 @@ impl ClusterView {
             judgement.voters.iter().filter_map(|voter| self.voter_problem(voter, &problems, wording)).collect();
         problems.extend(of_voters);
         let known = || answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-        let authority = known().filter_map(|status| status.authority_expires.as_deref()).min();
+        let is_older = |status: &&NodeStatus| !evidence.facts.get(&status.id).unwrap_or(&nothing).reports_expiries;
+        let authority = known().filter(is_older).filter_map(|status| status.authority_expires.as_deref()).min();
         let renewal = wording.of(raftctl("cert rotate").with("--ca"));
         problems.extend(problems::of_certificate("the CA", None, authority, now, &renewal));
         if let Some(voters) = self.voters

@@ -50,7 +50,6 @@ pub mod present;
 pub mod private_file;
 pub mod process;
 pub mod progress;
-pub mod quoting;
 pub mod ready;
 pub mod record;
 pub mod renew;
@@ -72,5 +71,7 @@ mod testing;
 pub mod waiting;
 pub mod watched;
 pub mod work_error;
+
+pub use raftctl_diagnostic::quoting;
 
 pub use plan::{differences, order, steps};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_storage::layout;
 use raftctl_transport::identity::{
-    Authority, CertificateFacts, ClientRole, Identity, IdentityError, LOCAL_ADMIN, Subject,
+    Authority, CertificateFacts, ClientRole, Identity, IdentityError, LEAF_VALID_DAYS, LOCAL_ADMIN, Subject,
 };
 
 use super::make::CLIENT_DIRECTORY;
@@ -26,6 +26,36 @@ pub fn renew_client(
     directory: &Path,
     is_due: impl Fn(&Identity) -> bool,
 ) -> Result<Option<Identity>, IdentityError> {
+    renew(cluster, directory, newest_authority(cluster).as_ref(), is_due)
+}
+
+/// As `renew_client`, with an external CA that the identity trusts. Its admin signs only every two months, so the
+/// identity is renewed after a third of its lifetime. Returns none if it stays, or cannot be read.
+///
+/// # Errors
+/// As `renew_client`.
+pub fn renew_client_with(
+    cluster: &Path,
+    directory: &Path,
+    authority: &Authority,
+) -> Result<Option<Identity>, IdentityError> {
+    let is_due = |identity: &Identity| {
+        let before_end = jiff::SignedDuration::from_hours(LEAF_VALID_DAYS * 24 * 2 / 3);
+        let is_same_ca = identity.authorities().first() == authority.certificates().first();
+        is_same_ca && identity.until_renewal(before_end, jiff::Timestamp::now()).is_zero()
+    };
+    if !Identity::load(directory).is_ok_and(|identity| is_due(&identity)) {
+        return Ok(None);
+    }
+    renew(cluster, directory, Some(authority), is_due)
+}
+
+fn renew(
+    cluster: &Path,
+    directory: &Path,
+    authority: Option<&Authority>,
+    is_due: impl Fn(&Identity) -> bool,
+) -> Result<Option<Identity>, IdentityError> {
     let lock = cluster.join(LOCK_FILE);
     let _held = File::create(&lock)
         .and_then(|file| file.lock().map(|()| file))
@@ -34,7 +64,7 @@ pub fn renew_client(
     if !is_due(&present) {
         return Ok(Some(present));
     }
-    let (Subject::Client { role, name }, Some(authority)) = (present.subject(), newest_authority(cluster)) else {
+    let (Subject::Client { role, name }, Some(authority)) = (present.subject(), authority) else {
         return Ok(None);
     };
     // A new certificate from here would lose the limit.

@@ -32,6 +32,14 @@ pub fn raftctl(command: impl Into<Cow<'static, str>>) -> CommandLine {
     CommandLine { command: command.into(), arguments: String::new(), takes_cluster_file: false, is_for_admin: false }
 }
 
+/// The options of `cert issue` for an identity with the same rights. Advice must never drop a limit.
+pub fn issue_options(role: &str, name: &str, prefixes: &[String], backups: bool) -> String {
+    let mut options = vec![format!("--role {role} --name {name}")];
+    options.extend(prefixes.iter().map(|prefix| format!("--prefix={}", crate::quoting::quoted(prefix))));
+    options.extend(backups.then(|| "--backups".to_owned()));
+    options.join(" ")
+}
+
 impl CommandLine {
     /// Adds options or arguments at the end.
     #[must_use]

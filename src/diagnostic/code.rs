@@ -222,6 +222,8 @@ codes! {
     SlowLeader = "E0738", Done;
     RotationOpen = "E0750", Done;
     KnownClientExpiring = "E0751", Condition;
+    FormerCaExpiring = "E0752", Condition;
+    ClientCaExpiring = "E0753", Condition;
     BackupStalled = "E0755", Condition;
     BackupDamaged = "E0756", Condition;
     BackupUndeleted = "E0757", Done;

@@ -8,6 +8,7 @@ pub mod advice;
 mod code;
 mod exit;
 mod failure;
+pub mod quoting;
 
 pub use code::Code;
 pub use exit::Exit;

@@ -11,7 +11,7 @@ use raftctl_diagnostic::Code;
 use raftctl_etcd_protocol::Failure;
 use raftctl_kv::api::Right;
 use raftctl_kv::state_machine::users::ROOT;
-use raftctl_node::{EtcdSetup, Principals};
+use raftctl_node::{EtcdSetup, Port, Principals};
 use raftctl_observe::Level;
 use raftctl_transport::identity::{CertificateFacts, ClientRole, ClientRules, Holder, Identity, authority_hash};
 use raftctl_transport::trust::{Chain, Trust};
@@ -153,7 +153,7 @@ impl Access {
         let principal = self.principals.connect(
             holder.map(Holder::subject).as_ref(),
             holder.and_then(|holder| holder.rights.limit()),
-            certificate.as_ref().filter(|_| holder.is_some()),
+            certificate.as_ref().filter(|_| holder.is_some()).map(|certificate| (certificate, Port::Etcd)),
             Some(address),
         );
         let needs_password = admission == Some(Admission::Password);
@@ -256,7 +256,7 @@ impl Rules {
     }
 
     fn certificate_in(&self, chain: &Chain) -> Option<CertificateFacts> {
-        CertificateFacts::of_client(chain.first()?, self.own.cluster()).ok()
+        CertificateFacts::of_caller(chain, self.own.cluster()).ok()?
     }
 
     /// Judges a chain that a handshake has accepted. The error is the reason for the log.

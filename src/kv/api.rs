@@ -9,9 +9,11 @@ use raftctl_raft::{Index, NodeId, SnapshotId, Term};
 use crate::state_machine::Outcome;
 
 mod administration;
+mod client_use;
 pub mod clients;
 mod codes;
 pub mod connections;
+pub mod expiries;
 mod facts;
 mod faults;
 mod files;

@@ -6,7 +6,7 @@
 //! event loop gets its results.
 
 use core::time::Duration;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, CertifyRequest, Refused, Request, RequestBody};
 use raftctl_raft::NodeId;
@@ -20,10 +20,12 @@ use crate::access_control::sign_with_own_key;
 /// Divisor of a certificate's lifetime. The certificate is renewed when only that part, a third, is left.
 const RENEWED_BEFORE_END_PART: i32 = 3;
 
-/// Shortest and longest pause after a failed attempt. The pause doubles each time, because an admin who has to sign may
-/// take days.
+/// Shortest and longest pause after a failed attempt. The pause doubles each time.
 const RETRY_MIN: Duration = Duration::from_secs(1);
-const RETRY_MAX: Duration = Duration::from_secs(600);
+const RETRY_MAX: Duration = Duration::from_secs(10);
+
+/// Interval between two reports of a failure that lasts, because an admin who has to sign may take days.
+const FAILURE_REPORT_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Longest wait for the event loop to use a new certificate or key. Then the step is repeated.
 const UNUSED_RETRY_AFTER: Duration = Duration::from_secs(3_600);
@@ -75,17 +77,25 @@ pub async fn run_renewal(mut renewal_state: watch::Receiver<RenewalState>, resul
     let mut renewals_done = 0;
     let mut key = None;
     let mut retry_after = RETRY_MIN;
+    let mut next_report = Instant::now();
     loop {
         let now = renewal_state.borrow_and_update().clone();
         let due = due(&now, renewals_done, jiff::Timestamp::now());
         let mut has_failed = false;
+        let reports_failure = retry_after < RETRY_MAX || Instant::now() >= next_report;
         // All steps run, one after the other: a failed step does not hold up the rest.
         for one in &due {
             let done = carry_out(&now, *one, &mut key).await;
             if matches!(done, RenewalResult::Renewed(_)) {
                 renewals_done = now.renewals_requested;
             }
-            has_failed |= matches!(done, RenewalResult::Failed { .. });
+            if matches!(done, RenewalResult::Failed { .. }) {
+                has_failed = true;
+                if !reports_failure {
+                    continue;
+                }
+                next_report = Instant::now() + FAILURE_REPORT_INTERVAL;
+            }
             if results.send(done).await.is_err() {
                 return;
             }
@@ -157,6 +167,11 @@ async fn renew(renewal_state: &RenewalState, key: &mut Option<SigningRequest>) -
     if let Some(renewed) = sign_with_own_key(directory, identity, hosts).map_err(|error| error.to_string())? {
         return Ok(renewed);
     }
+    if let Some(installed) = installed(directory, identity) {
+        // A voter may still have a certificate for that key, which would be old by the next renewal.
+        *key = None;
+        return Ok(installed);
+    }
     let request = key.take().map_or_else(SigningRequest::create, Ok).map_err(|error| error.to_string())?;
     let certify = CertifyRequest {
         request: request.der().map_err(|error| error.to_string())?,
@@ -174,6 +189,12 @@ async fn renew(renewal_state: &RenewalState, key: &mut Option<SigningRequest>) -
             Err(because)
         }
     }
+}
+
+/// A later certificate that the admin has put into the node's directory.
+fn installed(directory: &Path, own: &Identity) -> Option<Identity> {
+    let found = Identity::load(directory).ok()?;
+    (found.facts().name == own.facts().name && found.expires() > own.expires()).then_some(found)
 }
 
 /// Sends the request to one voter after another, until one can answer it. If none can, returns the last refusal.

@@ -13,7 +13,7 @@ use raftctl_transport::identity::{
 
 use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
-use crate::principal::Principal;
+use crate::principal::{Port, Principal};
 
 impl EventLoop {
     pub(crate) fn take_client(
@@ -68,7 +68,8 @@ impl EventLoop {
         match self.membership.client_rules().judge(certificate) {
             Ok(holder) => {
                 let subject = holder.subject();
-                let principal = principals.connect(Some(&subject), holder.rights.limit(), Some(certificate), address);
+                let shown = self.native_clients.principal(client).is_none().then_some((certificate, Port::Native));
+                let principal = principals.connect(Some(&subject), holder.rights.limit(), shown, address);
                 self.membership.access.set_rights(client, subject, holder.rights.backups);
                 Some(principal)
             }

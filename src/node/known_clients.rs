@@ -9,7 +9,7 @@ use std::sync::{Arc, Weak};
 
 use raftctl_client::{Client, ClientOptions, Endpoint};
 use raftctl_kv::api::clients::{CLIENTS_MAX, ClientReport, KnownClient, KnownClients, REFRESH_S};
-use raftctl_kv::api::problems::{CLIENT_EXPIRES, Problem, ROTATION_OPEN, Severity};
+use raftctl_kv::api::problems::{Problem, ROTATION_OPEN, Severity};
 use raftctl_kv::api::{Answer, ClientId, Refused, Right};
 use raftctl_kv::codec::client::{WireAnswer, WireResponse};
 use raftctl_observe::{Level, Log};
@@ -20,19 +20,16 @@ use raftctl_system::threads::Threads;
 use raftctl_transport::LocalNode;
 use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::{
-    CertificateFacts, ClientRole, Identity, LOCAL_ADMIN, NODE_ADMIN, Subject, authority_hash, authority_text,
+    CertificateFacts, ClientRole, Identity, NODE_ADMIN, Subject, authority_hash, authority_text,
 };
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::event_loop::EventLoop;
+use crate::principal::Port;
 
 /// The file in the node's identity directory.
 const FILE: &str = files::CLIENTS.name;
-
-/// The admins that raftctl creates by itself, which the list leaves out. Each voter may have its own `cli`, and a node in
-/// a container issues a new `node-secret` for each of its duties, every second.
-const OWN_ADMINS: [&str; 2] = [LOCAL_ADMIN, NODE_ADMIN];
 
 /// Shortest interval between two saves of the list, and between two rounds of sending it.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -47,8 +44,8 @@ pub struct ClientList(Arc<watch::Sender<State>>);
 
 struct State {
     known: KnownClients,
-    /// The certificates of connections by serial. A connection holds its certificate while it is open.
-    open: BTreeMap<String, Weak<KnownClient>>,
+    /// The certificates of connections. A connection holds its certificate while it is open.
+    open: BTreeMap<(String, Port), Weak<KnownClient>>,
     /// The node's own identity, and the name of the CA that signs.
     identity: Identity,
     signing: String,
@@ -83,18 +80,22 @@ impl ClientList {
     }
 
     pub fn note_issued(&self, certificate: &CertificateFacts) {
-        if let Some(client) = entry_of(certificate) {
+        if let Subject::Client { name, .. } = &certificate.name.subject
+            && let Some(client) = entry_of(certificate, name)
+        {
             self.add(client);
         }
     }
 
     /// Notes a new connection. Its certificate counts as in use until the result is dropped.
-    pub fn note_connected(&self, certificate: &CertificateFacts) -> Option<Arc<KnownClient>> {
-        let mut client = entry_of(certificate)?;
+    pub fn note_connected(&self, certificate: &CertificateFacts, name: &str, port: Port) -> Option<Arc<KnownClient>> {
+        let mut client = entry_of(certificate, name)?;
         client.connected_ms = Some(super::wall_ms());
+        client.first_connected_ms = client.connected_ms;
+        client.needed_ms = client.connected_ms;
         let mut held = Arc::new(client.clone());
         self.0.send_if_modified(|state| {
-            let open = state.open.entry(client.serial.clone()).or_default();
+            let open = state.open.entry((key_of(&client), port)).or_default();
             match open.upgrade() {
                 Some(shared) => held = shared,
                 None => *open = Arc::downgrade(&held),
@@ -102,6 +103,22 @@ impl ClientList {
             state.known.add(client, &state.signing, now_s())
         });
         Some(held)
+    }
+
+    /// Visits the wanted certificates in the list, and those of open connections as of now. Some come twice.
+    pub(crate) fn for_each(
+        &self,
+        is_wanted: impl Fn(&KnownClient) -> bool,
+        mut visit: impl FnMut(&KnownClient, &KnownClients),
+    ) {
+        let state = self.0.borrow();
+        let open = state.open_connections(&is_wanted);
+        state
+            .known
+            .all()
+            .filter(|client| is_wanted(client))
+            .chain(&open)
+            .for_each(|client| visit(client, &state.known));
     }
 
     fn add(&self, client: KnownClient) {
@@ -113,17 +130,16 @@ impl ClientList {
         let hosts = other.member_hosts.remove(&sender.0).unwrap_or_default();
         self.0.send_if_modified(|state| state.note_hosts(sender, hosts));
         other.certificates.truncate(CLIENTS_MAX);
+        other.others.truncate(CLIENTS_MAX);
         // Both lists are nearly the same, and each addition goes through the whole list.
-        let own: BTreeMap<_, _> = self
-            .0
-            .borrow()
-            .known
-            .certificates
-            .iter()
-            .map(|client| (client.serial.clone(), client.connected_ms))
-            .collect();
-        let is_news = |client: &KnownClient| own.get(&client.serial) < Some(&client.connected_ms);
-        other.certificates.into_iter().filter(is_news).for_each(|client| self.add(client));
+        let times = |client: &KnownClient| (key_of(client), (client.connected_ms, client.needed_ms));
+        let own: BTreeMap<_, _> = self.0.borrow().known.all().map(times).collect();
+        let is_news = |client: &&KnownClient| {
+            own.get(&key_of(client)).is_none_or(|(connected_ms, needed_ms)| {
+                *connected_ms < client.connected_ms || *needed_ms < client.needed_ms
+            })
+        };
+        other.all().filter(is_news).for_each(|client| self.add(client.clone()));
     }
 }
 
@@ -151,7 +167,9 @@ impl EventLoop {
             let (principals, mut report) = (&self.services.principals, ClientReport::default());
             principals.list.0.send_if_modified(State::note_open_connections);
             report.certificates = self.known_clients();
-            report.is_full = principals.list.0.borrow().known.certificates.len() >= CLIENTS_MAX;
+            report.expiries = self.expiries();
+            let known = &principals.list.0.borrow().known;
+            report.is_full = known.certificates.len().max(known.others.len()) >= CLIENTS_MAX;
             report.loads = principals.meter.loads();
             report.inherited_hosts = self.membership.access.identity().inherited_hosts();
             report.quotas = self.quotas.report();
@@ -183,13 +201,8 @@ impl EventLoop {
     /// The certificates that the cluster has not locked out, with the rights that they have now, in the order of their
     /// expiry.
     pub(crate) fn known_clients(&self) -> Vec<KnownClient> {
-        self.clients_that(|_| true)
-    }
-
-    fn clients_that(&self, is_wanted: impl Fn(&KnownClient) -> bool) -> Vec<KnownClient> {
         let state = self.services.principals.list.0.borrow();
-        let mut clients: Vec<_> = state.known.current(now_s()).filter(|client| is_wanted(client)).cloned().collect();
-        // Each request for the status comes here, and mostly finds none.
+        let mut clients: Vec<_> = state.known.current(now_s()).cloned().collect();
         if !clients.is_empty() {
             let authorities = self.membership.access.identity().authorities();
             let rules = self.membership.client_rules();
@@ -202,38 +215,31 @@ impl EventLoop {
         clients
     }
 
-    /// An open rotation, and certificates that expire soon. They concern the whole cluster, so the leader reports them.
+    /// Certificates that expire soon, and an open rotation, which the leader reports for the whole cluster.
     pub(crate) fn client_problems(&self) -> Vec<Problem> {
-        let (mut problems, now_s) = (Vec::new(), now_s());
-        if !self.replica.is_leader() {
-            return problems;
-        }
-        if self.replica.core().config().trust.authorities.len() > 1 {
+        let mut problems = self.expiry_problems();
+        if self.replica.is_leader() && self.replica.core().config().trust.authorities.len() > 1 {
             let message = "a CA rotation is open, so the old CA is still trusted";
             let fix = "when `cert show` lists no client of the old CA, run `cert rotate --ca --finish`";
             problems.push(Problem::new(ROTATION_OPEN, Severity::Info, None, message, fix));
-        }
-        if let [first, others @ ..] = &self.clients_that(|client| client.expires_soon(now_s))[..] {
-            let verb = if first.expires_s < now_s { "expired" } else { "expires" };
-            let time = jiff::Timestamp::from_second(first.expires_s).unwrap_or_default();
-            let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
-            let message = format!("the certificate of {} {} {verb} {time}{more}", first.role, first.name);
-            let fix = "renew or replace it, or revoke it if it is no longer used; `cert show` lists all clients";
-            problems.push(Problem::new(CLIENT_EXPIRES, Severity::Warning, None, message, fix));
         }
         problems
     }
 }
 
-/// The entry for a certificate; none if the list leaves it out.
-fn entry_of(certificate: &CertificateFacts) -> Option<KnownClient> {
-    let Subject::Client { role, name } = &certificate.name.subject else { return None };
-    // The company's CA renews its certificates by itself, often daily.
-    if certificate.external.is_some() || *role == ClientRole::Admin && OWN_ADMINS.contains(&name.as_str()) {
+fn key_of(client: &KnownClient) -> String {
+    <[&str; 3]>::from(client.id()).join(" ")
+}
+
+/// The entry for a certificate of the client `name`; none if the list leaves it out.
+fn entry_of(certificate: &CertificateFacts, name: &str) -> Option<KnownClient> {
+    let Subject::Client { role, .. } = &certificate.name.subject else { return None };
+    // A node in a container issues a new one for each of its duties, every second.
+    if *role == ClientRole::Admin && name == NODE_ADMIN {
         return None;
     }
     let mut client = KnownClient::default();
-    (client.name, client.role) = (name.clone(), role.to_string());
+    (client.name, client.role) = (name.to_owned(), role.to_string());
     client.prefixes = certificate.prefix_list();
     client.backups = certificate.may_back_up;
     client.declared = certificate.follows_declaration;
@@ -241,6 +247,10 @@ fn entry_of(certificate: &CertificateFacts) -> Option<KnownClient> {
     (client.serial, client.issuer) = (certificate.serial.clone(), authority_text(&certificate.issuer));
     (client.issued_s, client.expires_s) = (certificate.issued_s(), certificate.not_after.as_second());
     client.renewable_since_s = certificate.renewable_since_s;
+    if let Some(external) = &certificate.external {
+        client.issuer = format!("{} {}", external.issuer, client.issuer);
+        client.chain.clone_from(&external.chain);
+    }
     Some(client)
 }
 
@@ -302,13 +312,15 @@ impl State {
     /// Returns whether other nodes need to hear of it. `top` asks every second, so a recent time is left as it is.
     fn note_open_connections(&mut self) -> bool {
         self.open.retain(|_, client| client.strong_count() > 0);
-        let (now_ms, mut open) = (super::wall_ms(), self.open.clone());
-        for known in self.known.certificates.iter().filter(|known| known.connected_ms > now_ms.checked_sub(RECENT_MS)) {
-            open.remove(&known.serial);
-        }
+        let since_ms = super::wall_ms().checked_sub(RECENT_MS);
+        let recent = self.known.all().filter(|known| known.connected_ms > since_ms);
+        let recent: BTreeMap<_, _> = recent.map(|known| (known.id(), known.needed_ms)).collect();
+        let mut open = self.open_connections(|_| true);
+        open.retain(|client| {
+            recent.get(&client.id()).is_none_or(|needed_ms| *needed_ms < client.needed_ms.min(since_ms))
+        });
         let mut is_news = false;
-        for mut client in open.values().filter_map(Weak::upgrade).map(Arc::unwrap_or_clone) {
-            client.connected_ms = Some(now_ms);
+        for client in open {
             is_news |= self.known.add(client, &self.signing, now_s());
         }
         is_news
@@ -324,6 +336,13 @@ impl State {
         has_changed
     }
 
+    fn open_connections(&self, is_wanted: impl Fn(&KnownClient) -> bool) -> Vec<KnownClient> {
+        let now_ms = super::wall_ms();
+        let open = self.open.iter().filter_map(|((_, port), client)| Some((*port, client.upgrade()?)));
+        let wanted = open.filter(|(_, client)| is_wanted(client));
+        wanted.map(|(port, client)| Arc::unwrap_or_clone(client).still_open(port == Port::Native, now_ms)).collect()
+    }
+
     fn json(&self) -> Vec<u8> {
         serde_json::to_vec(&self.known).expect("the list is plain data")
     }
@@ -333,6 +352,6 @@ fn signing_name(identity: &Identity) -> String {
     identity.signing_authority().map(|hash| authority_text(&hash)).unwrap_or_default()
 }
 
-fn now_s() -> i64 {
+pub(crate) fn now_s() -> i64 {
     jiff::Timestamp::now().as_second()
 }

@@ -65,7 +65,7 @@ impl NativeClients {
             connection.has_other_prefixes |= connection.principal.prefixes() != principal.prefixes();
             connection.principal.load.change_watches(connection.watches.len(), 0);
             principal.load.change_watches(0, connection.watches.len());
-            connection.principal = principal;
+            connection.principal = principal.continuing(&connection.principal);
         }
     }
 
@@ -312,7 +312,7 @@ mod tests {
         clients.admit(now, client, &mut vec![WireRequest { id: 1, ask: write(deletion()) }], true);
         assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
         clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
-        assert_eq!(meter.render("", &clients.durations, None), meter.render("", &Durations::default(), None));
+        assert_eq!(meter.render("", &clients.durations, &[]), meter.render("", &Durations::default(), &[]));
     }
 
     #[test]

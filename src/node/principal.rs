@@ -36,6 +36,14 @@ pub struct Principals {
     users: watch::Sender<Option<Arc<Users>>>,
 }
 
+/// Where a client has connected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Port {
+    /// raftctl's own protocol, over QUIC or TCP.
+    Native,
+    Etcd,
+}
+
 #[derive(Debug)]
 pub struct Principal {
     /// The name in its certificate, or `node/3` for a node.
@@ -46,7 +54,7 @@ pub struct Principal {
     prefixes: RwLock<Option<Prefixes>>,
     pub load: Arc<LoadCounter>,
     /// Keeps its certificate in the list of clients while the connection is open.
-    _in_use: Option<Arc<KnownClient>>,
+    in_use: Option<Arc<KnownClient>>,
 }
 
 impl Principals {
@@ -67,7 +75,7 @@ impl Principals {
         &self,
         subject: Option<&Subject>,
         prefixes: Option<Prefixes>,
-        certificate: Option<&CertificateFacts>,
+        certificate: Option<(&CertificateFacts, Port)>,
         address: Option<IpAddr>,
     ) -> Principal {
         let name = match subject {
@@ -75,8 +83,8 @@ impl Principals {
             Some(node) => node.path(),
             None => ANONYMOUS.to_owned(),
         };
-        let in_use = certificate.and_then(|certificate| self.list.note_connected(certificate));
-        Principal { address, _in_use: in_use, ..Principal::new(self.meter.counter(&name), name, prefixes) }
+        let in_use = certificate.and_then(|(certificate, port)| self.list.note_connected(certificate, &name, port));
+        Principal { address, in_use, ..Principal::new(self.meter.counter(&name), name, prefixes) }
     }
 
     /// The users of the etcd API, with every later change; none while its authentication is disabled. They are never
@@ -105,7 +113,12 @@ impl Principals {
 
 impl Principal {
     pub(crate) fn new(load: Arc<LoadCounter>, name: String, prefixes: Option<Prefixes>) -> Principal {
-        Principal { name, address: None, prefixes: RwLock::new(prefixes), load, _in_use: None }
+        Principal { name, address: None, prefixes: RwLock::new(prefixes), load, in_use: None }
+    }
+
+    /// This principal for the connection of `former`, whose rights have changed.
+    pub(crate) fn continuing(self, former: &Principal) -> Principal {
+        Principal { in_use: former.in_use.clone(), ..self }
     }
 
     pub(crate) fn identity(&self) -> IdentityId {

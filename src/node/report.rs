@@ -165,6 +165,7 @@ impl EventLoop {
         facts.problems.extend(self.seen_problems());
         facts.problems.extend(self.client_problems());
         facts.problems.extend(self.quotas.problem());
+        facts.reports_expiries = true;
         facts.disk_needed_bytes = Some(self.disk.needed_bytes());
         facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
         facts.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);
@@ -255,7 +256,7 @@ impl EventLoop {
         };
         let for_etcd = self.services.etcd_meter.as_deref().map(|meter| self.etcd_metrics(&input, meter));
         let (meter, native) = (&self.services.principals.meter, &self.native_clients.durations);
-        let of_clients = meter.render(&input.status.cluster, native, self.known_clients().first());
+        let of_clients = meter.render(&input.status.cluster, native, &self.expiries());
         metrics::render(&input) + &of_clients + &for_etcd.unwrap_or_default()
     }
 

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use raftctl_kv::api::clients::{CLIENTS_MAX, ClientLoad, KnownClient};
+use raftctl_kv::api::clients::{CLIENTS_MAX, ClientLoad};
+use raftctl_kv::api::expiries::{Expiry, ExpiryKind};
 
 use crate::metrics::{Histogram, Page};
 
@@ -153,7 +154,7 @@ impl ClientMeter {
     }
 
     /// The metrics about clients. The event loop times `native` requests itself, so that they need no lock.
-    pub fn render(&self, cluster: &str, native: &Durations, expires_next: Option<&KnownClient>) -> String {
+    pub fn render(&self, cluster: &str, native: &Durations, expiries: &[Expiry]) -> String {
         let mut page = Page::of(cluster);
         let help = "Time that the node takes to answer a read or a write.";
         page.family("raftctl_request_duration_seconds", "histogram", help);
@@ -161,11 +162,29 @@ impl ClientMeter {
         for (protocol, durations) in ["grpc", "json", "http"].into_iter().zip(&self.durations) {
             durations.lock().unwrap_or_else(PoisonError::into_inner).render(&mut page, protocol);
         }
-        if let Some(client) = expires_next {
-            let help = "Earliest expiry time of a known client certificate.";
-            page.gauge("raftctl_client_certificate_expiry_timestamp_seconds", help, client.expires_s);
-        }
+        render_expiries(&mut page, expiries);
         page.text
+    }
+}
+
+fn render_expiries(page: &mut Page, expiries: &[Expiry]) {
+    let now_s = jiff::Timestamp::now().as_second();
+    let mut earliest = BTreeMap::new();
+    for expiry in expiries.iter().filter(|expiry| expiry.counts(now_s)) {
+        let expires_s = earliest.entry(expiry.kind).or_insert(i64::MAX);
+        *expires_s = expiry.expires_s.min(*expires_s);
+    }
+    page.family(
+        "raftctl_expiry_timestamp_seconds",
+        "gauge",
+        "Earliest expiry time of each kind of certificate in use.",
+    );
+    for (kind, expires_s) in &earliest {
+        page.sample("", &[("kind", kind.word())], expires_s);
+    }
+    if let Some(expires_s) = earliest.get(&ExpiryKind::Client) {
+        let help = "Earliest expiry time of a client certificate in use.";
+        page.gauge("raftctl_client_certificate_expiry_timestamp_seconds", help, expires_s);
     }
 }
 

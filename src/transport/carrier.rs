@@ -37,11 +37,12 @@ impl Secured {
 
     /// As `certificate`, for a client of this cluster, whose certificate may be from the company's CA.
     pub(crate) fn client_certificate(&self, cluster: ClusterId) -> Result<Option<CertificateFacts>, CertificateError> {
-        let leaf = match self {
-            Secured::Quic(connection) => endpoint::chain_of(connection).into_iter().next(),
-            Secured::Tls(stream) => stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned(),
-        };
-        leaf.map(|leaf| CertificateFacts::of_client(&leaf, cluster)).transpose()
+        match self {
+            Secured::Quic(connection) => CertificateFacts::of_caller(&endpoint::chain_of(connection), cluster),
+            Secured::Tls(stream) => {
+                CertificateFacts::of_caller(stream.get_ref().1.peer_certificates().unwrap_or_default(), cluster)
+            }
+        }
     }
 
     pub(crate) fn into_carrier(self) -> Carrier {

@@ -32,6 +32,16 @@ pub(crate) fn with_readable_times(reason: &str) -> String {
     }
 }
 
+/// A reason without the present time, so that a log can tell that it repeats.
+pub(crate) fn without_present_time(reason: &str) -> String {
+    let reason = with_readable_times(reason);
+    let parts = [", and the local clock says ", ", but the local clock says "].into_iter().find_map(|clock| {
+        let (before, rest) = reason.split_once(clock)?;
+        Some(format!("{before}; {}", rest.split_once("; ")?.1))
+    });
+    parts.unwrap_or(reason)
+}
+
 #[cfg(test)]
 mod tests {
     use raftctl_kv::api::connections::is_about_time;
@@ -55,6 +65,9 @@ mod tests {
             "{late}"
         );
         assert!(late.starts_with(EXPIRED) && !early.starts_with(EXPIRED));
+        let later = words(CertificateError::ExpiredContext { time: at(1_000_000_001), not_after });
+        assert_eq!(without_present_time(&later), without_present_time(&late));
+        assert!(!without_present_time(&early).contains("01:46:40"));
         let other = words(CertificateError::UnknownIssuer);
         assert!(other.contains("UnknownIssuer") && !is_about_time(&other), "{other}");
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use raftctl_client::ClientError;
 use raftctl_kv::api::clients::{CLIENTS_MAX, KnownClient, KnownClients};
+use raftctl_kv::api::expiries::{self, Expiry};
 use raftctl_raft::{Config, NodeId};
 
 use super::{Access, Session};
@@ -16,6 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 pub struct ClientList {
     /// In the order of their expiry.
     pub clients: Vec<KnownClient>,
+    /// Everything that expires, as far as the members report it.
+    pub expiries: Vec<Expiry>,
     /// Reasons why further clients may be missing.
     pub gaps: Vec<String>,
     /// Whether a list was full or did not arrive. The other gaps are normal for an older cluster or a limited identity.
@@ -53,6 +56,7 @@ impl Admin<'_> {
         let timeout = self.timeout_or(TIMEOUT).min(5 * TIMEOUT);
         let reports = self.client().client_reports(&ids, timeout).await;
         let mut merged = KnownClients::default();
+        let mut expiries = Vec::new();
         let mut gaps = Vec::new();
         let now_s = jiff::Timestamp::now().as_second();
         let has_failed = reports.iter().any(|report| match report {
@@ -66,6 +70,7 @@ impl Admin<'_> {
             match report {
                 Ok(report) => {
                     gaps.extend(report.is_full.then(|| format!("{name} keeps only {CLIENTS_MAX} certificates")));
+                    expiries.extend(report.expiries);
                     for certificate in report.certificates {
                         merged.add(certificate, signing, now_s);
                     }
@@ -77,7 +82,13 @@ impl Admin<'_> {
         }
         gaps.extend(members.is_empty().then(|| "no member answers".to_owned()));
         gaps.dedup();
-        ClientList { clients: merged.certificates, gaps, has_failed, inherited_hosts }
+        ClientList {
+            clients: merged.certificates,
+            expiries: expiries::merged(expiries),
+            gaps,
+            has_failed,
+            inherited_hosts,
+        }
     }
 }
 

@@ -430,10 +430,18 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
             // No other node accepts a request with this certificate.
             true => {
                 let token = raftctl("token create").with("--replace NODE");
-                ("replace the node, with a token from an admin: ", token).into()
+                let sign = raftctl("cert sign").with("--ca DIR cert.pem");
+                ("where the CA key is, run: ", sign, "; or replace the node, with a token from an admin: ", token)
+                    .into()
             }
             false if identity.facts().is_managed => crate::targets::identity_secret::MANAGED_ADVICE.into(),
             false if identity.facts().external.is_some() => "get a new one from the CA that has issued it".into(),
+            false
+                if selection::target(context).is_ok_and(|target| target.cluster.is_some())
+                    && context.global.identity.is_none() =>
+            {
+                ("no node here has the CA key, so sign with yours: ", raftctl("cert sign").with("--ca DIR")).into()
+            }
             false => (raftctl("explain").with(Code::ClientExpired), " explains how to get a new one").into(),
         }));
     }
@@ -612,6 +620,7 @@ async fn identify_all(context: &Context, target: &Target, identity: &Identity) -
             warn_of_other_cluster(context, foreign);
             Ok(members)
         }
+        Some(IdentifyError::Dial(error)) if error.is_expired() => Err(raftctl_admin::errors::node_expired(&error)),
         Some(error) if error.is_about_time() => Err(clocks_differ(&error)),
         Some(error) if error.is_other_cluster() => Err(other_cluster(&error, target)),
         Some(error) if error.is_denied() => Err(not_accepted(&error)),

@@ -1,10 +1,10 @@
 //! Parts of hints: the word that the user probably meant, the options that repeat an identity, and when to repeat a
 //! change.
 
-use raftctl_cluster::quoting::quoted;
 use strsim::osa_distance;
 
 pub use raftctl_admin::errors::repeat_only_if_harmless;
+pub use raftctl_diagnostic::advice::issue_options;
 
 /// The candidate closest to `word`, or the first one when none is close.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> &'a str {
@@ -19,12 +19,4 @@ pub fn did_you_mean<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str
     let one = nearest(word, candidates);
     let distance_max = DISTANCE_MAX.min(word.len().min(one.len()).saturating_sub(1) / 2);
     (!one.is_empty() && osa_distance(word, one) <= distance_max).then_some(one)
-}
-
-/// The options of `cert issue` for an identity with the same rights. Advice must never drop a limit.
-pub fn issue_options(role: &str, name: &str, prefixes: &[String], backups: bool) -> String {
-    let mut options = vec![format!("--role {role} --name {name}")];
-    options.extend(prefixes.iter().map(|prefix| format!("--prefix={}", quoted(prefix))));
-    options.extend(backups.then(|| "--backups".to_owned()));
-    options.join(" ")
 }

@@ -7,22 +7,26 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use super::client_use::renewal_by_company;
+use super::expiries::{DAY_S, Expiry, Renewal};
+
 /// Maximum number of certificates that a node remembers, and of clients whose load it counts.
 pub const CLIENTS_MAX: usize = 1_000;
 
-const DAY_S: i64 = 24 * 3_600;
+/// The admin that raftctl creates with a cluster, and renews when a command needs it.
+pub const LOCAL_ADMIN: &str = "cli";
 
-/// Time before its expiry from which a certificate is reported.
-const WARNING_S: i64 = 14 * DAY_S;
-
-/// Time for which an expired certificate stays in the list.
+/// Time for which an expired certificate stays in the list, after its expiry and after its last connection.
 const EXPIRED_KEPT_S: i64 = 7 * DAY_S;
+
+/// The same for a short-lived certificate of `client_ca`. It shows that a monthly job depends on that CA.
+const SHORT_LIVED_KEPT_S: i64 = 45 * DAY_S;
 
 /// Interval at which a node notes its open connections, and tells the other members which certificates are in use.
 pub const REFRESH_S: u64 = 5 * 60;
 
 /// Time after its last use for which a replaced certificate stays in the list. Other instances may still have it.
-const REPLACED_KEPT_S: u64 = 3 * REFRESH_S;
+pub(super) const REPLACED_KEPT_S: u64 = 3 * REFRESH_S;
 
 /// The certificate of a client. Times count from 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +53,28 @@ pub struct KnownClient {
     pub renewable_since_s: Option<i64>,
     /// The last time at which a connection with it is known to have been open.
     pub connected_ms: Option<u64>,
+    /// The time of its first known connection. Version 0.4 has recorded neither this nor the next time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_connected_ms: Option<u64>,
+    /// The last time at which a new connection used it, or would have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needed_ms: Option<u64>,
+    /// For a certificate of `client_ca`: itself, and then the CAs that the client has sent. Otherwise empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub chain: Vec<ChainLink>,
+}
+
+/// A certificate of the company's CA, with enough to find the one that has signed it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ChainLink {
+    pub subject: String,
+    pub issuer: String,
+    /// The beginning of its subject key identifier.
+    pub key_id: Option<String>,
+    pub issuer_key_id: Option<String>,
+    pub issued_s: i64,
+    pub expires_s: i64,
 }
 
 /// The certificates that clients may still depend on, in the order of their expiry.
@@ -59,6 +85,9 @@ pub struct KnownClients {
     /// The hosts in the certificate of each member, by its id. Clients know the cluster by them, so a successor needs them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub member_hosts: BTreeMap<u64, Vec<String>>,
+    /// Those of `client_ca` and of `LOCAL_ADMIN`. Only their expiry matters, and they must not crowd out the others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<KnownClient>,
 }
 
 /// Cost of a request in addition to its content, in bytes whose handling takes about as long.
@@ -119,32 +148,64 @@ pub struct ClientReport {
     /// The hosts of predecessors to which the node answers until the end of a CA rotation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inherited_hosts: Vec<String>,
+    /// Everything that expires, as far as this node knows. Empty before version 0.5.
+    #[serde(default)]
+    pub expiries: Vec<Expiry>,
 }
 
 impl KnownClient {
-    /// Whether the operator should act. A short-lived certificate that is renewed in time is no problem.
-    pub fn expires_soon(&self, now_s: i64) -> bool {
-        let third_s = self.expires_s.saturating_sub(self.issued_s) / 3;
-        let is_renewed = self.managed || self.renewable_since_s.is_some();
-        let warning_s = if is_renewed { third_s.min(WARNING_S) } else { WARNING_S };
-        self.expires_s.saturating_sub(now_s) < warning_s
+    /// Whether it is a certificate of `client_ca`.
+    pub fn is_external(&self) -> bool {
+        !self.chain.is_empty()
+    }
+
+    /// Tells certificates apart. Two CAs of a company may use the same serial number.
+    pub fn id(&self) -> (&str, &str, &str) {
+        (&self.serial, &self.issuer, &self.name)
+    }
+
+    pub(super) fn is_local_admin(&self) -> bool {
+        self.name == LOCAL_ADMIN && self.role == "admin"
+    }
+
+    pub(super) fn has_rights_of(&self, other: &KnownClient) -> bool {
+        (&self.role, &self.prefixes, self.backups) == (&other.role, &other.prefixes, other.backups)
+    }
+
+    pub(super) fn is_idle(&self, now_s: i64) -> bool {
+        self.connected_ms.is_none_or(|ms| ms / 1_000 + REPLACED_KEPT_S < now_s.unsigned_abs())
+    }
+
+    pub(super) fn is_forgotten(&self, now_s: i64) -> bool {
+        let kept_s = if self.is_short_lived() { SHORT_LIVED_KEPT_S } else { EXPIRED_KEPT_S };
+        self.expires_s.max(self.connected_s().unwrap_or(0)) < now_s - kept_s
+    }
+
+    fn is_short_lived(&self) -> bool {
+        self.is_external() && self.renewal() == Renewal::OnUse
     }
 
     /// Whether the client has moved from `old` to this certificate. One that was issued but never installed must not
     /// hide the expiry of the one in use.
     fn replaces(&self, old: &KnownClient, signing: &str, now_s: i64) -> bool {
         let age = |client: &KnownClient| (client.issuer == signing, client.issued_s, client.expires_s);
-        // A client saves its own renewal. Issue times are whole seconds.
-        let is_renewal = self.renewable_since_s.is_some() && self.renewable_since_s == old.renewable_since_s;
-        let renewed_ms = is_renewal.then(|| self.issued_s.unsigned_abs().saturating_add(1).saturating_mul(1_000));
-        let is_idle = old.connected_ms.is_none_or(|ms| ms / 1_000 + REPLACED_KEPT_S < now_s.unsigned_abs());
-        // The next connection reads the Secret again. But many programs read the CA only at their start.
+        if self.name != old.name || (age(self), &self.serial) <= (age(old), &old.serial) {
+            return false;
+        }
+        // Each instance of a program has its own, so one entry stands for all that are renewed in time.
+        if old.is_short_lived() && self.issuer == old.issuer && !old.is_overdue() {
+            return true;
+        }
+        let is_idle = old.is_idle(now_s);
         let shares_secret = self.managed && old.managed;
+        // Many programs read the CA in a Secret only at their start.
         let was_due = now_s >= old.issued_s.midpoint(old.expires_s);
-        let has_same_rights = (&self.role, &self.prefixes, self.backups) == (&old.role, &old.prefixes, old.backups);
-        let has_moved = shares_secret && (is_idle || was_due || self.issuer == old.issuer)
-            || has_same_rights && (renewed_ms >= old.connected_ms || is_idle && self.connected_ms >= old.connected_ms);
-        self.name == old.name && (age(self), &self.serial) > (age(old), &old.serial) && has_moved
+        let may_keep_ca = shares_secret && self.issuer != old.issuer && !is_idle && !was_due;
+        let is_renewal = self.shares_files(old) && !may_keep_ca;
+        // Issue times are whole seconds.
+        let renewed_ms = is_renewal.then(|| self.issued_s.unsigned_abs().saturating_add(1).saturating_mul(1_000));
+        let has_moved = renewed_ms >= old.connected_ms || is_idle && self.connected_ms >= old.connected_ms;
+        has_moved && (shares_secret || self.has_rights_of(old))
     }
 }
 
@@ -152,12 +213,25 @@ impl KnownClients {
     /// Adds a certificate, or a later connection with a known one. `signing` names the CA that signs now. Returns whether
     /// other nodes need to hear of it, which is not so for each further connection.
     pub fn add(&mut self, mut new: KnownClient, signing: &str, now_s: i64) -> bool {
-        let list = &mut self.certificates;
-        let before = list.iter().position(|known| known.serial == new.serial).map(|at| list.remove(at));
-        let is_news = before.as_ref().is_none_or(|known| known.connected_ms.is_none() && new.connected_ms.is_some());
-        new.connected_ms = new.connected_ms.max(before.and_then(|known| known.connected_ms));
+        let list = if new.is_external() || new.is_local_admin() { &mut self.others } else { &mut self.certificates };
+        if new.is_local_admin() && !new.is_overdue() && !list.iter().any(KnownClient::is_local_admin) {
+            return false;
+        }
+        let before = list.iter().position(|known| known.id() == new.id()).map(|at| list.remove(at));
+        let is_news = before.as_ref().is_none_or(|known| {
+            known.connected_ms.is_none() && new.connected_ms.is_some() || !known.is_overdue() && new.is_overdue()
+        });
+        if let Some(before) = before {
+            // A client may get a renewed intermediate CA, and keep its own certificate.
+            if before.connected_ms > new.connected_ms {
+                new.chain = before.chain;
+            }
+            new.connected_ms = new.connected_ms.max(before.connected_ms);
+            new.first_connected_ms = new.first_connected_ms.into_iter().chain(before.first_connected_ms).min();
+            new.needed_ms = new.needed_ms.max(before.needed_ms);
+        }
 
-        let is_forgotten = |client: &KnownClient| client.expires_s < now_s - EXPIRED_KEPT_S;
+        let is_forgotten = |client: &KnownClient| client.is_forgotten(now_s);
         let count = list.len();
         list.retain(|known| !is_forgotten(known) && !new.replaces(known, signing, now_s));
         let has_removed = list.len() < count;
@@ -173,14 +247,20 @@ impl KnownClients {
 
     /// Removes the replaced certificates that have become idle since they were added.
     pub fn remove_replaced(&mut self, signing: &str, now_s: i64) {
-        let all = self.certificates.clone();
-        self.certificates
-            .retain(|old| !all.iter().any(|new| new.name == old.name && new.replaces(old, signing, now_s)));
+        for list in [&mut self.certificates, &mut self.others] {
+            let all = list.clone();
+            list.retain(|old| !all.iter().any(|new| new.replaces(old, signing, now_s)));
+        }
     }
 
-    /// The certificates that have not expired long ago.
+    /// Both lists.
+    pub fn all(&self) -> impl Iterator<Item = &KnownClient> {
+        self.certificates.iter().chain(&self.others)
+    }
+
+    /// The certificates that have not expired long ago, or are still connected.
     pub fn current(&self, now_s: i64) -> impl Iterator<Item = &KnownClient> {
-        self.certificates.iter().filter(move |client| client.expires_s >= now_s - EXPIRED_KEPT_S)
+        self.certificates.iter().filter(move |client| !client.is_forgotten(now_s))
     }
 }
 
@@ -234,12 +314,16 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_lists_only_its_newest_certificate_of_each_ca() {
-        let [old, new] = [70, 80].map(|day| KnownClient { managed: true, ..certificate(day, Some(85)) });
-        assert_eq!(serials(&[new.clone(), old.clone()]), ["80"]);
+    fn the_former_certificate_of_a_secret_is_listed_while_it_connects() {
+        let in_secret = |day, connected_day| KnownClient { managed: true, ..certificate(day, connected_day) };
+        let old = in_secret(70, Some(85));
+        assert_eq!(serials(&[in_secret(80, Some(85)), old.clone()]), ["70", "80"]);
+        assert_eq!(serials(&[in_secret(80, None), in_secret(70, Some(84))]), ["70", "80"]);
+        let new = in_secret(85, None);
+        assert_eq!(serials(&[new.clone(), old.clone()]), ["85"]);
         let of_former_ca = KnownClient { issuer: "former".to_owned(), ..old.clone() };
-        assert_eq!(serials(&[new.clone(), of_former_ca.clone()]), ["70", "80"]);
-        assert_eq!(serials(&[new, KnownClient { issued_s: 0, ..of_former_ca }]), ["80"]);
+        assert_eq!(serials(&[new.clone(), of_former_ca.clone()]), ["70", "85"]);
+        assert_eq!(serials(&[new, KnownClient { issued_s: 0, ..of_former_ca }]), ["85"]);
         let short = KnownClient { issued_s: 0, expires_s: 600, ..old };
         assert!(!short.expires_soon(390) && short.expires_soon(410));
     }

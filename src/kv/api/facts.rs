@@ -46,6 +46,8 @@ pub struct NodeFacts {
     pub has_secret: Option<bool>,
     /// Identifies that secret without revealing it; none if the node cannot read one.
     pub secret_fingerprint: Option<String>,
+    /// Whether `problems` covers certificates that expire. For an older node, the reader judges the dates in its status.
+    pub reports_expiries: bool,
     /// Number of connections of raftctl's own clients; zero if the node is too old to say.
     pub clients: u32,
     /// The checks of the node's own state; none if it is too old to make them.

@@ -7,15 +7,13 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::NodeId;
 use serde::Serialize;
 
+use super::expiries::{Expiry, ExpiryKind};
 use super::{NodeFacts, NodeStatus};
 
 mod policy;
 mod table;
 
 pub use policy::{Alert, AlertRule, Gate, Policy};
-
-/// Number of days before its expiry from which a certificate is a problem.
-const CERTIFICATE_DAYS: i64 = 30;
 
 const MIB: u64 = 1024 * 1024;
 
@@ -144,9 +142,11 @@ pub fn of_node_worded(status: &NodeStatus, facts: &NodeFacts, now: jiff::Timesta
             "use `sync: always` for anything that matters",
         ));
     }
-    let renewal = raftctl("cert rotate").with(&status.name);
-    let fix = wording.of((renewal, "; its log shows why the automatic renewal failed"));
-    problems.extend(of_certificate(&status.name, name, status.cert_expires.as_deref(), now, &fix));
+    if !facts.reports_expiries {
+        let renewal = raftctl("cert rotate").with(&status.name);
+        let fix = wording.of((renewal, "; its log shows why the automatic renewal failed"));
+        problems.extend(of_certificate(&status.name, name, status.cert_expires.as_deref(), now, &fix));
+    }
     problems.extend(of_disk(status, facts));
     if !status.cut.is_empty() {
         let fix = wording.of(raftctl("cluster heal").with(&status.name));
@@ -218,7 +218,9 @@ pub fn of_certificate(
     fix: &str,
 ) -> Option<Problem> {
     let expires = expires?.parse::<jiff::Timestamp>().ok()?;
-    let is_soon = expires.as_second() - now.as_second() < CERTIFICATE_DAYS * 24 * 3_600;
+    let kind = if node.is_some() { ExpiryKind::Node } else { ExpiryKind::Authority };
+    let expiry = Expiry { used_s: Some(now.as_second()), ..Expiry::new(kind, whose, 0, expires.as_second()) };
+    let is_soon = expiry.is_problem(now.as_second());
     let message = format!("the certificate of {whose} expires {expires}");
     is_soon.then(|| Problem::new(Code::CertificateExpiring.as_str(), Severity::Warning, node, message, fix))
 }

@@ -275,7 +275,7 @@ impl Authority {
         request.complete(&chain, &self.certificates(), None)
     }
 
-    fn certify(
+    pub(super) fn certify(
         &self,
         key: &impl PublicKeyData,
         subject: &Subject,
@@ -293,7 +293,8 @@ impl Authority {
                 let own = [node_server_name(self.cluster, *id), any_server_name(self.cluster)];
                 let is_local = |host: &String| host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
                 // Programs on the same machine use this name.
-                let local = Some(LOCAL_NAME).filter(|_| hosts.iter().any(is_local));
+                let local =
+                    Some(LOCAL_NAME).filter(|name| hosts.iter().any(is_local) && hosts.iter().all(|host| host != name));
                 let hosts = hosts.iter().map(String::as_str).chain(local);
                 let names = own.iter().map(|name| dns(name)).chain(hosts.map(host_name));
                 params.subject_alt_names = names.collect::<Result<_, _>>()?;

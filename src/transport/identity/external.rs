@@ -1,5 +1,6 @@
 //! Client certificates that raftctl has not issued. They carry no rights, only names.
 
+use raftctl_kv::api::clients::ChainLink;
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
 use super::facts::printable;
@@ -17,6 +18,8 @@ pub struct External {
     dns_names: Vec<String>,
     /// The name of the CA that has signed it.
     pub issuer: String,
+    /// The certificates that a caller has sent, its own first.
+    pub chain: Vec<ChainLink>,
 }
 
 impl External {
@@ -27,7 +30,7 @@ impl External {
         names.dedup();
         let dns_names = alternative_names(certificate).filter(|name| NameKind::of(name) == NameKind::Dns);
         let dns_names = dns_names.map(str::to_owned).collect();
-        External { names, dns_names, issuer: printable(&certificate.issuer().to_string()) }
+        External { names, dns_names, issuer: printable(&certificate.issuer().to_string()), chain: Vec::new() }
     }
 
     pub(super) fn has_exact_name(&self, wanted: &str) -> bool {

@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::ClusterId;
+use rustls::pki_types::CertificateDer;
 use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use super::external::{self, External};
+use super::lifetimes::link_of;
 use super::marks::{self, BACKUPS, DECLARED, MANAGED};
 use super::names::{CertificateError, ClientRole, PeerName, Subject, hosts_in, name_of};
 use super::statement::Statement;
@@ -16,6 +18,9 @@ use super::{BACKDATE_MINUTES, renewable};
 
 /// Bytes of an issuer's hash that a certificate carries.
 pub const ISSUER_HASH_BYTES: usize = 20;
+
+/// Maximum number of certificates of a caller that are remembered. TLS accepts six intermediate CAs.
+const CHAIN_LENGTH_MAX: usize = 8;
 
 /// Contents of one certificate, none of them secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,6 +71,19 @@ impl CertificateFacts {
         let subject = Subject::Client { role: ClientRole::Client, name: external::listed(&external.names) };
         let facts = CertificateFacts::without_rights(&parsed, PeerName { cluster, subject })?;
         Ok(CertificateFacts { follows_declaration: true, external: Some(Box::new(external)), ..facts })
+    }
+
+    /// As `of_client`, for the certificates that a caller has sent; none if it has sent none.
+    pub fn of_caller(
+        chain: &[CertificateDer<'_>],
+        cluster: ClusterId,
+    ) -> Result<Option<CertificateFacts>, CertificateError> {
+        let Some(leaf) = chain.first() else { return Ok(None) };
+        let mut facts = CertificateFacts::of_client(leaf, cluster)?;
+        if let Some(external) = &mut facts.external {
+            external.chain = chain.iter().take(CHAIN_LENGTH_MAX).filter_map(|der| link_of(der)).collect();
+        }
+        Ok(Some(facts))
     }
 
     fn of_own(parsed: &X509Certificate<'_>) -> Result<CertificateFacts, CertificateError> {

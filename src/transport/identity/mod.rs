@@ -18,8 +18,10 @@ mod files;
 mod handover;
 mod inheritance;
 mod latest;
+mod lifetimes;
 mod marks;
 mod names;
+mod node_certificate;
 mod origin;
 mod parameters;
 mod renewable;
@@ -62,11 +64,13 @@ pub use files::{pem_of, read_certificates};
 pub use handover::{Handover, KeepRequest};
 pub use inheritance::Inheritance;
 pub(crate) use latest::SUCCESSOR_FILE;
+pub use lifetimes::Anchors;
 pub use marks::{BACKUPS, DECLARED};
 pub use names::{
     CLIENT_NAME_LENGTH_MAX, CertificateError, ClientRole, LOCAL_ADMIN, NODE_ADMIN, PeerName, Subject, address_hosts,
     any_server_name, host_of, is_client_name, is_for_others, name_in, node_server_name,
 };
+pub use node_certificate::NodeCertificate;
 pub use origin::{Origin, Predecessor};
 pub use parameters::AUTHORITY_VALID_DAYS;
 pub use renewable::RENEWABLE;
@@ -266,8 +270,8 @@ impl Identity {
         })
     }
 
-    /// The identity that has replaced this one in its directory, if this one is about to expire, or a CA rotation may
-    /// have renewed it. So a process that runs for months can still connect.
+    /// The identity that has replaced this one in its directory, if this one is about to expire, or raftctl may have
+    /// renewed it. So a process that runs for months can still connect.
     pub(crate) fn successor(&self, now: jiff::Timestamp) -> Option<Identity> {
         let is_ending = self.expires().duration_since(now) < jiff::SignedDuration::from_hours(1);
         let is_renewable = self.facts.renewable_since_s.is_some();
@@ -279,8 +283,7 @@ impl Identity {
             return (next.facts != self.facts).then_some(next);
         }
         let has_new_ca_file = self.facts.external.is_some() && next.authorities != self.authorities;
-        let is_better =
-            has_new_ca_file || is_ending && next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
+        let is_better = has_new_ca_file || next.expires() > self.expires() || self.is_unknown_issuer(&next.facts);
         let is_same_cluster = [self.cluster(), self.serving_cluster()].contains(&next.cluster());
         (next.subject() == self.subject() && is_same_cluster && is_better).then_some(next)
     }

@@ -16,7 +16,7 @@ use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 pub const CLIENT_NAME_LENGTH_MAX: usize = 40;
 
 /// The admin that raftctl creates for the commands on the machine of a node.
-pub const LOCAL_ADMIN: &str = "cli";
+pub const LOCAL_ADMIN: &str = raftctl_kv::api::clients::LOCAL_ADMIN;
 
 /// The admin as which a node with a shared secret does its duties.
 pub const NODE_ADMIN: &str = "node-secret";

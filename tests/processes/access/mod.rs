@@ -1,6 +1,7 @@
 //! Who may do what: certificates, declared clients, passwords, and the steps after a theft.
 
 mod declared;
+mod expiry;
 mod renewal;
 pub mod sharing;
 pub mod theft;

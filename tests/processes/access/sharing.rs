@@ -204,7 +204,6 @@ fn the_list_of_clients_outlives_the_node_that_issued_them() {
     let mut shell = home.reader();
     shell.ok("raftctl cluster stop n3 && raftctl status --wait writable");
     shell.ok("raftctl cert issue --role client --name web --prefix web/ --days 5 --out web --timeout 60s");
-    wait_until("the leader warns", || shell.ok("raftctl status").contains("the certificate of client web expires"));
     shell.ok("raftctl cluster start n3");
     wait_until("n3 has saved the list", || home.0.path().join("demo/nodes/n3/identity/clients.json").exists());
     shell.ok("raftctl cluster stop n1 n2 n3 && raftctl cluster start n3");

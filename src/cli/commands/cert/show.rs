@@ -15,12 +15,13 @@ use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::clients::KnownClient;
+use raftctl_kv::api::expiries::{Expiry, ExpiryKind};
 use raftctl_kv::api::{Administration, AdministrationAnswer, NodeStatus};
 use raftctl_raft::{ClusterId, Config, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{
-    CertificateFacts, ClientCaFacts, ClientRole, Declaration, Declarations, Identity, Subject, authority_hash,
-    authority_text, pem_of, read_certificates,
+    CertificateFacts, ClientCaFacts, ClientRole, Declaration, Declarations, Identity, LOCAL_ADMIN, Subject,
+    authority_hash, authority_text, pem_of, read_certificates,
 };
 use serde::Serialize;
 
@@ -86,7 +87,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 struct CertificateView {
     /// Name of the node, client or authority.
     name: String,
-    /// `node`, `admin`, `client`, `reader`, `authority`, `client-ca` or `external`.
+    /// `node`, `admin`, `client`, `reader`, or the word of another `ExpiryKind`.
     role: &'static str,
     /// Name of the authority that signed it.
     issuer: Option<String>,
@@ -103,6 +104,13 @@ struct CertificateView {
     backups: bool,
     /// The last connection of a client that the members know of.
     connected: Option<String>,
+    /// Whether something depends on it; null if no node reports that.
+    in_use: Option<bool>,
+    /// The steps to take, if its expiry is a problem now.
+    fix: Option<String>,
+    /// How a node advises to replace it.
+    #[serde(skip)]
+    advice: Option<String>,
 }
 
 /// Names of clients.
@@ -152,7 +160,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     };
     let mut causes: Vec<String> = shown.iter().filter(ends).map(|one| format!("{} {}", one.role, one.name)).collect();
     let client = shown.iter().filter(ends).find(|one| is_of_client(one));
-    let (expires, fix): (_, Advice) = match client {
+    let advised = shown.iter().filter(ends).find_map(|one| one.advice.as_deref());
+    let (expires, fix): (_, Advice) = match client.filter(|_| advised.is_none()) {
         Some(one) if [CLIENT_CA, EXTERNAL].contains(&one.role) => {
             ("expires", "get a new one from your company's CA; a CA belongs in `client_ca`".into())
         }
@@ -163,7 +172,10 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
             ("expires", remote::new_certificate(&issue_options(one.role, &one.name, &one.prefixes, one.backups)))
         }
         None if causes.is_empty() => ("may expire", (raftctl("status"), " shows why a node does not answer").into()),
-        None => ("expires", (raftctl("cert rotate"), "; add --ca for the CA").into()),
+        None => (
+            "expires",
+            advised.map_or_else(|| (raftctl("cert rotate"), "; add --ca for the CA").into(), Advice::of_node),
+        ),
     };
     let unknown = shown.iter().filter(|one| is_check && one.expires.is_none());
     causes.extend(unknown.map(|one| format!("{} does not answer", one.name)));
@@ -214,6 +226,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     shown.push(CertificateView { note: Some(THIS_CLIENT), ..of_facts(own.facts(), None) });
     let others = known.clients.into_iter().filter(|known| known.serial != own.facts().serial);
     shown.extend(others.map(|known| of_known(known, &signing)));
+    known.expiries.iter().for_each(|expiry| add_expiry(context, &mut shown, expiry));
     let revoked = |one: raftctl_raft::Revoked| RevokedName {
         issued_until: jiff::Timestamp::from_second(one.issued_until_s).unwrap_or_default().to_string(),
         name: one.name,
@@ -229,6 +242,30 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
             has_failed: known.has_failed,
         },
     ))
+}
+
+/// Adds what the nodes say about a certificate. Most have a row already, because older nodes report no expiries.
+fn add_expiry(context: &Context, shown: &mut Vec<CertificateView>, expiry: &Expiry) {
+    let now_s = jiff::Timestamp::now().as_second();
+    let expires = jiff::Timestamp::from_second(expiry.expires_s).ok().map(|time| time.to_string());
+    let is_same = |row: &CertificateView| row.name == expiry.name && row.expires == expires;
+    if expiry.counts(now_s) && !shown.iter().any(is_same) {
+        let role =
+            if expiry.kind == ExpiryKind::Client && expiry.name == LOCAL_ADMIN { "admin" } else { expiry.kind.word() };
+        shown.push(CertificateView {
+            name: expiry.name.clone(),
+            role,
+            expires: expires.clone(),
+            ..CertificateView::default()
+        });
+    }
+    for row in shown.iter_mut().filter(|row| is_same(row)) {
+        row.in_use = Some(expiry.used_s.is_some());
+        row.fix = expiry.is_problem(now_s).then(|| context.printer.worded(Advice::of_node(&expiry.fix)));
+        // One command renews all nodes, and the advice for a client depends on its other certificates.
+        let is_of_ca = ![ExpiryKind::Node, ExpiryKind::Client].contains(&expiry.kind);
+        row.advice = (is_of_ca || row.fix.is_some()).then(|| expiry.fix.clone());
+    }
 }
 
 /// Prints the CAs that the nodes trust, of which there are two during a rotation.
@@ -292,7 +329,7 @@ fn of_known(client: KnownClient, signing: &str) -> CertificateView {
 /// The keys that a client may use.
 fn keys_of(certificate: &CertificateView) -> Option<String> {
     match certificate.role {
-        "node" | "authority" | CLIENT_CA | EXTERNAL => None,
+        role if !ClientRole::ALL.map(ClientRole::word).contains(&role) => None,
         _ if certificate.backups => Some("(all, and backups)".to_owned()),
         _ if certificate.prefixes.is_empty() => Some("(all)".to_owned()),
         _ => Some(certificate.prefixes.iter().map(|prefix| quoted(prefix)).collect::<Vec<_>>().join(" ")),
@@ -408,6 +445,11 @@ fn print(context: &Context, shown: &[CertificateView], clients: &Clients) -> Res
         ]);
     }
     printer.table(&table)?;
+    for one in shown {
+        if let Some(fix) = &one.fix {
+            printer.line(format_args!("{} {} must be replaced: {fix}", one.role, one.name))?;
+        }
+    }
     if shown.iter().any(|certificate| certificate.secret_fingerprint.is_some()) {
         for node in shown.iter().filter(|certificate| certificate.role == "node") {
             let fingerprint = node.secret_fingerprint.as_deref().unwrap_or("not reported");

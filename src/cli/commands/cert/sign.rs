@@ -1,19 +1,24 @@
 //! `raftctl cert sign`: lets the admin sign certificates of nodes that do not have the authority's key.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use raftctl_admin::certificates::{Session, load_authority};
+use raftctl_admin::certificates::{Session, load_authority, unusable};
+use raftctl_cluster::make::CLIENT_DIRECTORY;
+use raftctl_cluster::renew;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::CertifyRequest;
 use raftctl_raft::Config;
-use raftctl_transport::identity::Subject;
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::{Authority, NodeCertificate, Subject};
 use serde::Serialize;
 
 use super::access::CommandAccess;
 use crate::Context;
 use crate::base::facts;
 use crate::connection::remote;
+use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::confirm::confirm;
 use crate::terminal::output::object;
 
@@ -24,10 +29,18 @@ Examples:
   # on a server, with your own hosts and paths:
   raftctl cert sign --ca ca
   raftctl cert sign --ca ca --wait --timeout 10m    run this first, then `join` on the new machine
+  raftctl cert sign --ca ca n1.pem n2.pem n3.pem    for nodes whose certificates have expired
 
 Nodes that join, and nodes whose certificate is due for renewal, wait for a signature. The requests are shown before
-they are signed. The private key stays on this machine.")]
+they are signed. The private key stays on this machine.
+
+A node whose certificate has expired cannot send a request. Copy its identity/cert.pem here, name it as PATH, and copy
+it back. The expired nodes of a local cluster need no PATH.")]
 pub struct Args {
+    /// Certificate files or directories of nodes, to renew in place without contacting the cluster
+    #[arg(value_name = "PATH", conflicts_with = "wait", value_hint = clap::ValueHint::AnyPath)]
+    pub paths: Vec<PathBuf>,
+
     /// Directory with the CA: ca.pem and ca-key.pem
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     pub ca: PathBuf,
@@ -46,6 +59,88 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let authority = load_authority(&arguments.ca)?;
+    let mut paths = arguments.paths.clone();
+    if paths.is_empty()
+        && let Some(cluster) = selection::target(context)?.cluster
+    {
+        if !is_of_cluster(&authority, &cluster)? {
+            return Err(Failure::new(
+                Code::InvalidIdentity,
+                format!("{} contains a different CA", arguments.ca.display()),
+            )
+            .fix(format!("name the directory with the CA of {}", cluster.name)));
+        }
+        renew_admin(context, &cluster, &authority)?;
+        paths = expired_nodes(&cluster, &authority)?;
+    }
+    let mut signed = sign_files(context, &paths, &authority, arguments.yes)?;
+    if signed.is_empty() || arguments.wait {
+        signed.extend(sign_requests(context, arguments, authority)?);
+    }
+    if !context.printer.is_table() {
+        context.printer.document("raftctl.signing/v1", &object! { signed })?;
+    }
+    Ok(Exit::Done)
+}
+
+fn is_of_cluster(authority: &Authority, cluster: &LocalCluster) -> Result<bool, Failure> {
+    let mut files = selection::nodes(cluster)?.into_iter().filter_map(|node| NodeFile::read(&node.directory).ok());
+    Ok(files.next().is_none_or(|file| file.cluster_id == authority.cluster()))
+}
+
+/// Commands renew the admin of a local cluster with the key of a node, which these nodes lack.
+fn renew_admin(context: &Context, cluster: &LocalCluster, authority: &Authority) -> Result<(), Failure> {
+    let directory = cluster.directory.join(CLIENT_DIRECTORY);
+    let renewed = renew::renew_client_with(&cluster.directory, &directory, authority)
+        .map_err(|error| unusable(&format!("the identity in {}", directory.display()), &error))?;
+    if let Some(admin) = renewed {
+        context.printer.note(format_args!("{}: certificate renewed, in {}", admin.subject(), directory.display()));
+    }
+    Ok(())
+}
+
+/// The directories of the expired nodes that this CA can renew.
+fn expired_nodes(cluster: &LocalCluster, authority: &Authority) -> Result<Vec<PathBuf>, Failure> {
+    let has_expired = |directory: &PathBuf| {
+        let certificate = NodeCertificate::read(&layout::identity_dir(directory), authority);
+        certificate.is_ok_and(|certificate| certificate.facts.not_after < jiff::Timestamp::now())
+    };
+    Ok(selection::nodes(cluster)?.into_iter().map(|node| node.directory).filter(has_expired).collect())
+}
+
+fn sign_files(context: &Context, paths: &[PathBuf], authority: &Authority, yes: bool) -> Result<Vec<Signed>, Failure> {
+    if paths.is_empty() {
+        return Ok(Vec::new());
+    }
+    let read: Result<(Vec<_>, Vec<_>), _> = paths.iter().map(|path| read_file(path, authority)).collect();
+    let (nodes, certificates) = read?;
+    let names: Vec<String> = nodes.iter().map(Signed::text).collect();
+    confirm(context, yes, &format!("signing for {}", names.join(", ")))?;
+    for (name, certificate) in names.iter().zip(certificates) {
+        let path = certificate.path.display().to_string();
+        certificate.renew(authority).map_err(|error| unusable(&path, &error))?;
+        context.printer.note(format_args!("{name}: signed, in {path}"));
+    }
+    context.printer.next_step((
+        "a running node loads its identity/cert.pem within seconds; when the files are there, run: ",
+        raftctl("status").with("--wait healthy"),
+    ));
+    Ok(nodes)
+}
+
+fn read_file(path: &Path, authority: &Authority) -> Result<(Signed, NodeCertificate), Failure> {
+    let node = NodeFile::read(path).ok();
+    let place = if node.is_some() { layout::identity_dir(path) } else { path.to_owned() };
+    let certificate = NodeCertificate::read(&place, authority).map_err(|error| {
+        unusable(&path.display().to_string(), &error).fix(
+            "name identity/cert.pem of a node, and the CA of its cluster; replace a node that has missed a rotation",
+        )
+    })?;
+    let name = node.map_or_else(|| certificate.facts.name.subject.to_string(), |node| node.name);
+    Ok((Signed { name, hosts: certificate.facts.hosts.clone() }, certificate))
+}
+
+fn sign_requests(context: &Context, arguments: &Args, authority: Authority) -> Result<Vec<Signed>, Failure> {
     let deadline = Instant::now() + context.timeout_or(TIMEOUT);
     let signed = remote::block_on_request("signing", async {
         let access = CommandAccess(context);
@@ -70,10 +165,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         }
         context.printer.note("no node is waiting for a signature");
     }
-    if !context.printer.is_table() {
-        context.printer.document("raftctl.signing/v1", &object! { signed })?;
-    }
-    Ok(Exit::Done)
+    Ok(signed)
 }
 
 /// A node that gets a certificate.

@@ -24,10 +24,6 @@ use crate::text::words::counted;
 /// Time to wait for silent nodes.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Days before the expiry at which a certificate is reported. A node renews its certificate with a third of the
-/// lifetime left, so by then the renewal has failed for a long time.
-const CERTIFICATE_DAYS_MIN: i64 = 14;
-
 /// Name of findings about the port for programs written for etcd.
 const ETCD: &str = "etcd API";
 
@@ -237,10 +233,11 @@ fn certificate(whose: &str, directory: &std::path::Path) -> Finding {
     match Identity::load(directory) {
         Ok(identity) => {
             let expires = identity.expires();
-            let days = expires.duration_since(jiff::Timestamp::now()).as_secs().div_euclid(SECONDS_PER_DAY);
+            let now_s = jiff::Timestamp::now().as_second();
+            let days = (expires.as_second() - now_s).div_euclid(SECONDS_PER_DAY);
             let found = format!("the certificate of {whose} is valid until {expires}");
             match days {
-                CERTIFICATE_DAYS_MIN.. => Finding::good(CHECK, found),
+                0.. if !identity.facts().expiry(whose, now_s).is_problem(now_s) => Finding::good(CHECK, found),
                 0.. => Finding::wrong(
                     CHECK,
                     format!("{found}: {}", counted(days, "day")),

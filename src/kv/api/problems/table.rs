@@ -57,6 +57,8 @@ pub(super) const POLICIES: &[Policy] = &[
     note(Code::SlowLeader),
     note(Code::RotationOpen),
     warning(Code::KnownClientExpiring, &[Check], Own(CLIENT_EXPIRES)),
+    warning(Code::FormerCaExpiring, &[Check], Own(FORMER_CA_EXPIRES)),
+    warning(Code::ClientCaExpiring, &[Check], Own(CLIENT_CA_EXPIRES)),
     warning(
         Code::BackupStalled,
         &[Check, HelmTest],
@@ -134,10 +136,26 @@ const WITNESS_UNUSABLE: AlertRule = AlertRule {
 
 const CLIENT_EXPIRES: AlertRule = AlertRule {
     name: "RaftctlClientCertificateExpires",
-    duration: "1h",
+    duration: "5m",
     severity: "warning",
     summary: "A client certificate of CLUSTER expires soon",
     description: "Renew, replace or revoke it. For its name, see: raftctl cert show",
+};
+
+const FORMER_CA_EXPIRES: AlertRule = AlertRule {
+    name: "RaftctlFormerAuthorityExpires",
+    duration: "1h",
+    severity: "warning",
+    summary: "A former CA of CLUSTER expires soon",
+    description: "Clients from before a rotation or a restore may still need it. For the steps, see: raftctl status",
+};
+
+const CLIENT_CA_EXPIRES: AlertRule = AlertRule {
+    name: "RaftctlClientAuthorityExpires",
+    duration: "5m",
+    severity: "warning",
+    summary: "A CA of the clients of CLUSTER expires soon",
+    description: "Its clients will be refused. For its name, see: raftctl status",
 };
 
 const BACKUP_DAMAGED: AlertRule = AlertRule {

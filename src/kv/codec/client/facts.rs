@@ -32,9 +32,9 @@ message! { NodeFacts = FactsMessage {
     build: string optional = 16,
     has_secret: bool optional = 17,
     secret_fingerprint: string optional = 18,
-            clients: uint32 = 19,
-        checks: message optional<CheckFactsMessage> = 20,
-
+    clients: uint32 = 19,
+    checks: message optional<CheckFactsMessage> = 20,
+    reports_expiries: bool = 23,
 } and {
     /// The configuration entry that has these settings.
     settings_index: uint64 = 7,
@@ -238,6 +238,7 @@ pub(super) fn sample(faults: InjectedFaults) -> NodeFacts {
         backup: Some(ArchiveFacts { until_ms: Some(9), gaps: vec![(3, 5)], ..ArchiveFacts::default() }),
         clock_ms: Some(1_766_000_000_001),
         build: Some("0123456789ab".to_owned()),
+        reports_expiries: true,
         has_secret: Some(true),
         secret_fingerprint: Some("0123456789abcdef".to_owned()),
     }

@@ -96,6 +96,7 @@ tests:
       - {series: 'raftctl_sync_duration_seconds_bucket{cluster="web",node="n3",le="0.1"}', values: "0+10x320"}
       - {series: 'raftctl_sync_duration_seconds_bucket{cluster="web",node="n3",le="0.5"}', values: "0+20x320"}
       - {series: 'raftctl_sync_duration_seconds_bucket{cluster="web",node="n3",le="+Inf"}', values: "0+20x320"}
+      - {series: 'raftctl_problem{cluster="web",node="n2",code="E0707"}', values: "1x320"}
       - {series: 'raftctl_certificate_expiry_timestamp_seconds{cluster="web",node="n2"}', values: "864000x320"}
       - {series: 'raftctl_certificate_expiry_timestamp_seconds{cluster="web",node="n1"}', values: "2592000x320"}
       - {series: 'raftctl_authority_expiry_timestamp_seconds{cluster="web",node="n1"}', values: "2000000x320"}

@@ -89,9 +89,9 @@ groups:
           summary: "{{ or $labels.pod $labels.node $labels.instance }} of {{ $labels.cluster }}{{ with $labels.namespace }} in {{ . }}{{ end }} syncs slowly: {{ $value | humanizeDuration }}"
           description: "Every write waits for the disks of a majority, and slow ones can cause elections. Compare the nodes: raftctl top --cluster {{ $labels.cluster }}"
 
-      # Nodes renew their certificates when a third of their lifetime is left, which is usually 30 days.
+      # E0707 is about the node or the CA, and the times tell which.
       - alert: RaftctlCertificateExpires
-        expr: raftctl_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: raftctl_certificate_expiry_timestamp_seconds - time() < 30 * 86400 and ignoring(code) raftctl_problem{code="E0707"}
         for: 1h
         labels: {severity: warning}
         annotations:
