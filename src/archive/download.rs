@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_raft::{Index, NodeId};
 use raftctl_storage::rebuild::Rebuild;
-use raftctl_storage::{layout, snapshot_file};
+use raftctl_storage::{SnapshotError, layout, snapshot_file};
 
 use crate::rules::chain::records;
 use crate::rules::restore::Sink;
@@ -55,6 +55,15 @@ impl Sink for Download<'_> {
         let path = self.directory.join(UNFINISHED);
         let file = if part == 0 { fs::File::create(path) } else { fs::File::options().append(true).open(path) };
         file.and_then(|mut file| file.write_all(content)).map_err(failed)
+    }
+
+    fn is_intact(&mut self) -> Result<bool> {
+        match snapshot_file::verify(&self.directory.join(UNFINISHED)) {
+            Err(SnapshotError::Image { .. } | SnapshotError::Damaged(_)) => Ok(false),
+            Err(error @ SnapshotError::Io { .. }) => Err(failed(error)),
+            // The replay reports a newer version.
+            _ => Ok(true),
+        }
     }
 
     fn records(&mut self, first: u64, content: &[u8]) -> Result<()> {

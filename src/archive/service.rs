@@ -2,6 +2,7 @@
 
 mod local_node;
 mod rivals;
+mod uploads;
 
 use std::sync::Arc;
 use std::sync::mpsc::RecvTimeoutError;
@@ -148,7 +149,8 @@ fn run(setup: &ArchiverSetup, runtime: &Runtime) {
     let mut service = Service { setup, runtime, session: None, access: None, probe: None, follower, started, has_seen };
     loop {
         let began = Instant::now();
-        let error = service.round().err();
+        let withdrawn = service.withdraw_untrusted();
+        let error = service.round().and(withdrawn).err();
         // A new access reads the certificates of the store again.
         service.access.take_if(|_| error.is_some() && service.session.is_none());
         service.report(began, error);
@@ -198,6 +200,7 @@ impl<'a> Service<'a> {
             // Until the leader has looked for rivals, it does not know what a restore would get.
             report.seen_at = age.filter(|_| rivals.has_judged()).and_then(|age| Instant::now().checked_sub(age));
             report.damage.clone_from(&head.damage);
+            report.is_damage_of_node = head.is_damage_of_node;
             report.undeleted = archiver.undeleted.as_ref().or(expiry.failure.as_ref()).map(ToString::to_string);
             report.current_at = if archiver.is_current() { began } else { before.current_at };
         }
@@ -220,6 +223,12 @@ impl<'a> Service<'a> {
             setup.log.problem(Level::Warn, problem.code, &format!("{}; {}", problem.message, problem.fix));
         }
         setup.report.send_replace(report);
+    }
+
+    fn withdraw_untrusted(&mut self) -> Result<()> {
+        uploads::withdraw_untrusted(&layout::data_dir(&self.setup.dir), || {
+            self.access().and_then(|access| self.folder(&access))
+        })
     }
 
     fn round(&mut self) -> Result<()> {

@@ -117,6 +117,7 @@ fn compute(state: &StateMachine, header: ResponseHeader, messages: &mpsc::Sender
     };
     writer.write(&mut |page| sending.take(page))?;
     sending.flush()?;
+    export.verify().map_err(|_| Failure::DAMAGED)?;
     let sha256 = sending.sha256.finish();
     send(messages, header, 0, sha256.as_ref().to_vec().into())
 }
@@ -213,5 +214,18 @@ mod tests {
         };
         assert!(!is_short(8_192, 7_000, 0) && is_short(8_192, 7_000, 700) && is_short(8_192, 7_700, 0));
         assert!(!is_short(160, 100, 0) && is_short(160, 130, 0), "a small container has less to spare");
+    }
+
+    #[test]
+    fn a_backup_of_a_damaged_state_gets_no_checksum() {
+        let mut state = raftctl_kv::codec::snapshot::samples::newest(100);
+        state.put(1, 1, b"balance", b"1000");
+        let sent = |state: &StateMachine| {
+            let (messages, received) = mpsc::channel(8);
+            (compute(state, ResponseHeader::default(), &messages), received.len())
+        };
+        assert_eq!(sent(&state), (Ok(()), 2));
+        assert!(state.inject(raftctl_kv::state_machine::InjectedDamage::Value, 0));
+        assert_eq!(sent(&state), (Err(Failure::DAMAGED), 1));
     }
 }

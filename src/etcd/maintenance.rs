@@ -8,7 +8,6 @@ use raftctl_etcd_protocol::messages::{
 };
 use raftctl_etcd_protocol::{Failure, NeededUser};
 use raftctl_kv::api::{Answer, Refused};
-use raftctl_kv::read_cost::ReadCost;
 use raftctl_raft::NodeId;
 use tokio::time::{Instant, sleep};
 
@@ -31,10 +30,12 @@ impl Service {
         let view = self.state(revision <= 0).await?;
         let header = Some(self.header(view.etcd_revision, view.term));
         let state = view.content;
-        let earlier = u64::try_from(revision).ok().filter(|revision| (1..view.etcd_revision).contains(revision));
-        let index = earlier.map(|revision| state.map().etcd_revisions().index_of(revision));
-        let is_long = index.is_some_and(|index| ReadCost::new(state.map()).and_changes_after(index).is_long());
-        let hash = self.compute(is_long, move || raftctl_etcd_protocol::hash(state.map(), revision)).await??;
+        let hash = move || {
+            // The hash comes from a running sum, which says nothing about the bytes in memory.
+            state.verify().map_err(|_| Failure::DAMAGED)?;
+            raftctl_etcd_protocol::hash(state.map(), revision)
+        };
+        let hash = self.compute(true, hash).await??;
         Ok(HashKvResponse { header, ..hash })
     }
 

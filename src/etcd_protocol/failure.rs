@@ -103,6 +103,8 @@ impl Failure {
     pub const NO_LEADER: Failure = Failure::of(Code::Unavailable, "etcdserver: no leader");
     /// The write may or may not have taken effect.
     pub const TIMED_OUT: Failure = Failure::of(Code::Unavailable, "etcdserver: request timed out");
+    pub const DAMAGED: Failure =
+        Failure::of(Code::Unavailable, "the state of this member is damaged; try again later, or ask another member");
     pub const STOPPED: Failure = Failure::of(Code::Unavailable, "etcdserver: server stopped");
 
     /// The error for a write that had no effect.

@@ -49,6 +49,9 @@ pub const NOT_READ: &str = "it was only identified";
 /// The fact that lists the parts of a snapshot whose digests were not compared with the state.
 pub const UNCHECKED_DIGESTS: &str = "unchecked_digests";
 
+/// The fact that the state in a snapshot has failed a check.
+pub const UNVERIFIED: &str = "unverified";
+
 const SEGMENT: &str = "a segment of a Raft log";
 
 const EXPORT: &str = "an export of a Raft log";
@@ -195,7 +198,7 @@ impl Finding {
         Some(finding.fact("count", count).unchecked(&reason))
     }
 
-    fn of_known(path: &Path, file: &KnownFile) -> Finding {
+    pub(super) fn of_known(path: &Path, file: &KnownFile) -> Finding {
         Finding::new(path, file.kind, file.about)
     }
 
@@ -305,7 +308,9 @@ fn with_files_of(
     for path in paths {
         match known(&path) {
             Some(&(files::LOG | files::SNAPSHOTS)) => {}
-            Some(file @ &(files::KEPT | files::PROGRAM_STATE)) => finding.inside.push(Finding::of_known(&path, file)),
+            Some(file @ &(files::KEPT | files::EVIDENCE | files::PROGRAM_STATE)) => {
+                finding.inside.push(Finding::of_known(&path, file))
+            }
             // Other programs and people keep files here too, such as `lost+found` on a volume.
             None if file_name(&path) != bundle::INSPECTION_FILE => {
                 finding.inside.push(Finding::new(&path, "other", "not a file that a node writes; not checked"));
@@ -421,6 +426,9 @@ fn file(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Resul
     }
     if let Some(finding) = credentials::describe(path, &name, &start) {
         return Ok(Some(finding));
+    }
+    if files::CHECKS.has_name(&name) {
+        return snapshot::check_record(disk.as_ref(), path).map(Some);
     }
     if files::STARTS.has_name(&name) {
         return starts_file(disk.as_ref(), path).map(Some);

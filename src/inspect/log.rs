@@ -3,9 +3,10 @@
 //! A node may write to the log at the same time, and a half-written record looks damaged for a moment. So damage in the
 //! directory of a running node counts only if a second walk finds it at the same place.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
 use raftctl_kv::codec::{Entry, EntryError, RECORD_HEADER_BYTES, RecordHeader, decode_entry};
@@ -41,6 +42,8 @@ pub struct Source {
     disk: Arc<dyn Disk>,
     /// The member of etcd whose files are at the path, once that was looked up.
     etcd: OnceLock<Option<Arc<EtcdMember>>>,
+    /// What replays have noticed about its snapshots. Clones share it.
+    warnings: Arc<Mutex<BTreeSet<String>>>,
 }
 
 /// An entry as it lies in a file.
@@ -82,7 +85,7 @@ impl Source {
 
     /// The log at `path` of another disk, such as a bundle.
     pub fn on(disk: Arc<dyn Disk>, path: impl Into<PathBuf>) -> Source {
-        Source { node: None, path: path.into(), disk, etcd: OnceLock::new() }
+        Source { node: None, path: path.into(), disk, etcd: OnceLock::new(), warnings: Arc::default() }
     }
 
     /// The log of the node `name`.
@@ -102,6 +105,15 @@ impl Source {
     /// The member of etcd whose log this is; none for a node of raftctl.
     pub(super) fn etcd(&self) -> Option<&Arc<EtcdMember>> {
         self.etcd.get_or_init(|| EtcdMember::find(&self.disk, &self.path).map(Arc::new)).as_ref()
+    }
+
+    /// Sentences about the snapshots that replays have skipped since the last call.
+    pub fn take_warnings(&self) -> Vec<String> {
+        std::mem::take(&mut *self.warnings.lock().expect("no holder of the lock panics")).into_iter().collect()
+    }
+
+    pub(super) fn warn(&self, warning: String) {
+        self.warnings.lock().expect("no holder of the lock panics").insert(warning);
     }
 
     /// Whether etcd has written the log.

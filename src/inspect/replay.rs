@@ -12,6 +12,7 @@ use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_kv::codec::{EntryError, Kind, Settings, apply_entry};
 use raftctl_kv::state_machine::{Applied, Entry, KeyRange, SessionLimits, StateMachine};
 use raftctl_raft::{Index, LogId, SnapshotMeta};
+use raftctl_storage::check_record;
 use raftctl_storage::reader::{Damage, DamageKind, Item, Walk, WalkError};
 use raftctl_storage::snapshot_file::{self, Loaded, SnapshotError};
 
@@ -139,7 +140,11 @@ impl<'a> Replay<'a> {
                         return Ok(replay);
                     }
                 }
-                Err(error) => damaged = damaged.or(Some((in_snapshot(&snapshot.path, error), snapshot.last))),
+                Err(error) => {
+                    let damage = in_snapshot(&snapshot.path, error);
+                    source.warn(format!("skipped a snapshot of {}: {damage}", source.name()));
+                    damaged.get_or_insert((damage, snapshot.last));
+                }
             }
         }
         match (may_be_empty, damaged, oldest) {
@@ -461,6 +466,15 @@ fn read_snapshot(
     path: &Path,
     progress: &Progress<'_>,
 ) -> Result<(SnapshotMeta, StateMachine), SnapshotError> {
+    if let Some(damage) = check_record::distrust(source.disk(), path) {
+        return Err(SnapshotError::Damaged(damage));
+    }
+    if let Some(data) = source.data_dir()
+        && source.disk().exists(&check_record::path(&data)).unwrap_or(true)
+        && let Err(error) = check_record::read(source.disk(), &data)
+    {
+        source.warn(format!("cannot tell whether {} was outvoted: data/checks: {error}", source.name()));
+    }
     if builds == Builds::Position {
         return snapshot_file::overview(source.disk(), path, progress).map(|(meta, _)| (meta, empty_machine()));
     }

@@ -1,15 +1,17 @@
 //! Describes a snapshot file, and checks every byte of it. It does not load the state.
 
+use std::io;
 use std::path::Path;
 
 use raftctl_kv::state_machine::Entry;
-use raftctl_storage::disk::Disk;
+use raftctl_storage::check_record;
+use raftctl_storage::disk::{self, Disk};
 use raftctl_storage::layout::{self, parse_partial_name, parse_snapshot_name};
 use raftctl_storage::snapshot_file::{self, SNAPSHOT_MAGIC, SnapshotError};
 use serde_json::{Value, json};
 
 use super::entry::{ConfigView, time_text};
-use super::identify::{Finding, LAST_CHANGES, UNCHECKED_DIGESTS, modified, settings_above};
+use super::identify::{Finding, LAST_CHANGES, UNCHECKED_DIGESTS, UNVERIFIED, modified, settings_above};
 use super::log::Progress;
 use super::text::printable;
 
@@ -49,8 +51,12 @@ pub(super) fn snapshot(disk: &dyn Disk, path: &Path, name: &str, progress: &Prog
         .fact("file_bytes", meta.size_bytes)
         .fact("digest", format!("{:016x}", meta.digest))
         .fact("digest_check", "whole")
-        .fact(UNCHECKED_DIGESTS, json!(["sessions", "leases", "history"]))
+        // Scripts may read this field.
+        .fact(UNCHECKED_DIGESTS, json!([]))
         .fact(LAST_CHANGES, overview.newest.iter().map(change).collect::<Value>());
+    if let Some(damage) = check_record::distrust(disk, path) {
+        return finding.damaged(damage.to_string());
+    }
     match parse_snapshot_name(name) {
         Some(named) if named != meta.last => {
             let is = layout::snapshot_name(meta.last);
@@ -73,6 +79,8 @@ fn with_header(disk: &dyn Disk, finding: Finding) -> Finding {
         let name = settings_above(disk, &path, cluster).map(|settings| settings.cluster);
         finding.fact("cluster", name).fact("written", modified(&path))
     };
+    let is_unverified = snapshot_file::label::is_unverified(disk, &path).unwrap_or(true);
+    let finding = if is_unverified { finding.fact(UNVERIFIED, true) } else { finding };
     finding
         .fact("cluster_id", cluster.to_string())
         .fact("last", head.last.index.0)
@@ -81,6 +89,16 @@ fn with_header(disk: &dyn Disk, finding: Finding) -> Finding {
         .fact("config_index", head.config_index.0)
         .fact("members", json!(ConfigView::new(&head.config).members))
         .fact("log_bytes", head.log_bytes)
+}
+
+/// Describes the file that says which snapshots a node trusts.
+pub(super) fn check_record(disk: &dyn Disk, path: &Path) -> io::Result<Finding> {
+    let finding = Finding::of_known(path, &layout::files::CHECKS);
+    match check_record::read(disk, disk::parent(path)) {
+        Ok(record) => Ok(finding.checked().fact("outvoted", record.outvoted).fact("agreed_to", record.agreed_to.0)),
+        Err(error) if error.raw_os_error().is_some() => Err(error),
+        Err(error) => Ok(finding.damaged(format!("{}: {error}", path.display()))),
+    }
 }
 
 fn change(entry: &Entry) -> Value {

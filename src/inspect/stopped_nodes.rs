@@ -104,6 +104,11 @@ pub enum Doubt {
     EndsEarlier(Shortfall),
     #[error("cannot read {}: {}", .0.file.display(), .0.explanation)]
     Unreadable(Damage),
+    #[error(
+        "the leader had other keys at entry {last} than the archived snapshot and log give; its memory may have been \
+         damaged, so check the restored data"
+    )]
+    OtherState { last: Index },
 }
 
 impl Doubt {

@@ -41,6 +41,7 @@ pub(super) fn in_snapshot(path: &Path, error: SnapshotError) -> Damage {
             Damage { kind: DamageKind::Snapshot, ..damage }
         }
         SnapshotError::Io { source, .. } => finding(DamageKind::Unreadable, source.to_string()),
+        SnapshotError::Image { source, .. } => finding(DamageKind::Snapshot, source.to_string()),
         error => finding(DamageKind::Snapshot, error.to_string()),
     }
 }

@@ -2,7 +2,7 @@
 //! that each snapshot matches the entry it ends with.
 //!
 //! An incomplete last write is reported as a note, and entries with unknown content are counted. Neither is damage.
-//! Snapshots are read, but not loaded.
+//! Snapshots are checked against their digests, but not loaded.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,6 +11,7 @@ use std::sync::Arc;
 use raftctl_kv::codec::entry::{decode_command, decode_config, decode_stamp};
 use raftctl_kv::codec::{Kind, RecordHeader};
 use raftctl_raft::{Index, LogId};
+use raftctl_storage::check_record;
 use raftctl_storage::disk::Disk;
 use raftctl_storage::reader::{Damage, DamageKind, Item, WalkError};
 use raftctl_storage::snapshot_file::{self, SnapshotError};
@@ -193,6 +194,7 @@ impl Verification {
                 view.file_bytes = Some(meta.size_bytes);
                 self.checked_bytes += meta.size_bytes;
                 self.contradiction(path, meta.last, last, in_log.map(|check| (check, meta.link)))
+                    .or_else(|| check_record::distrust(disk, path))
             }
             Err(SnapshotError::Damaged(damage) | SnapshotError::Version(damage)) => Some(damage),
             Err(SnapshotError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => return None,

@@ -27,7 +27,7 @@ pub use administration::{
     Administration, AdministrationAnswer, Certified, CertifyRequest, ChangeProblem, HEARD_TIMEOUTS, MemberChange,
     Right, SettingsChange,
 };
-pub use codes::{MEMORY_REASON, NO_PROGRAM, Unavailability, is_about_memory};
+pub use codes::{DAMAGE_REASON, MEMORY_REASON, NO_PROGRAM, Unavailability, is_about_memory};
 pub use connections::{CertificateProblem, ConnectionLost, DialError};
 pub use facts::{ArchiveFacts, CheckFacts, NodeFacts, OldestState, ProgramFacts, WitnessFacts};
 pub use faults::{FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults};

@@ -88,6 +88,8 @@ pub struct ArchiverReport {
     pub error: Option<(String, String)>,
     /// What the last verification found.
     pub damage: Option<String>,
+    /// Whether a node has caused that, and not the store.
+    pub is_damage_of_node: bool,
     /// Why the last deletion failed.
     pub undeleted: Option<String>,
     /// Why a restore may not choose this archive.
@@ -137,6 +139,7 @@ impl ArchiverReport {
             current_at: Instant::now(),
             error: None,
             damage: None,
+            is_damage_of_node: false,
             undeleted: None,
             rivalry: None,
         }
@@ -160,8 +163,15 @@ impl ArchiverReport {
             Problem::new(BACKUP_STALLED, Severity::Warning, node, format!("the backup is stalled: {cause}"), fix)
         });
         let damaged = self.damage.as_ref().map(|cause| {
-            let fix = "find out what changes objects in the store; the backup continues from a new snapshot, and this \
-                       warning ends with the first verification after `backup.verify_every`";
+            let step = if self.is_damage_of_node {
+                "check the memory of the node that was the leader then"
+            } else {
+                "find out what changes objects in the store"
+            };
+            let fix = format!(
+                "{step}; the backup continues from a new snapshot, and this warning ends with the first verification \
+                 after `backup.verify_every`"
+            );
             Problem::new(BACKUP_DAMAGED, Severity::Warning, node, format!("the archive is damaged: {cause}"), fix)
         });
         let undeleted = self.undeleted.as_ref().map(|cause| {

@@ -21,7 +21,7 @@ const REFUSED_FOR: Duration = Duration::from_secs(15);
 /// What the event loop knows about copies of data directories.
 pub struct Copies {
     /// Starts of this node's directory, as reported to peers.
-    lineage: Lineage,
+    pub(crate) lineage: Lineage,
     /// Index of the last configuration that was compared with `lineage`.
     compared_to: Index,
     /// Why this directory is outdated, if a peer has reported it.

@@ -108,6 +108,7 @@ pub struct EventLoop {
     pub facts: ProcessInfo,
     pub sync_latency: Arc<SyncLatency>,
     pub disk: DiskMonitor,
+    pub(crate) file_checks: crate::file_checks::FileChecks,
     /// The earliest state to which the logs of this node lead back.
     pub oldest_state: SharedOldestState,
     pub memory: MemoryMonitor,
@@ -174,6 +175,7 @@ impl EventLoop {
                 one = self.worker.done() => done = one,
                 one = answer_of(&mut self.program), if self.replica.is_leader() => done = one,
                 () = old_volume::answered(&mut self.old_volume) => {}
+                Some(job) = self.file_checks.jobs.recv() => job(self),
                 news = self.witness.news() => self.take_witness_news(news),
                 result = self.noted_witness.written() => self.take_noted_witness(result),
                 one = self.new_witness.worked() => self.take_new_witness(one),

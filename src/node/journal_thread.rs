@@ -36,6 +36,9 @@ const SETTLE_AFTER: Duration = Duration::from_millis(50);
 /// disk may fill up, while nothing is written.
 const IDLE_PAUSE_MAX: Duration = Duration::from_secs(1);
 
+/// A step of a repair, which the thread does between two groups.
+pub(crate) type JournalJob = Box<dyn FnOnce(&mut Journal) -> Result<(), WriteError> + Send>;
+
 /// The event loop's handle of the journal.
 pub struct JournalThread {
     batches: Option<SyncSender<WriteBatch>>,
@@ -54,6 +57,7 @@ struct Shared {
     /// Additional time of each write, in microseconds: a fault that a user has injected.
     slow_disk_us: AtomicU64,
     failed: Mutex<Option<String>>,
+    job: Mutex<Option<JournalJob>>,
     notify: Notify,
 }
 
@@ -83,6 +87,11 @@ impl JournalThread {
         let sender = self.batches.as_ref().expect("nothing is submitted after close");
         // A send fails only when the thread has ended; `take_progress` then returns the reason.
         let _ = sender.try_send(batch);
+    }
+
+    /// Has a job done within `IDLE_PAUSE_MAX`. The caller waits for each job before it submits the next one.
+    pub(crate) fn submit_job(&self, job: JournalJob) {
+        *self.shared.job.lock().expect("no holder of the lock panics") = Some(job);
     }
 
     /// Whether the event loop must take no network events now.
@@ -182,6 +191,11 @@ fn next_batch(
 ) -> Result<Option<WriteBatch>, WriteError> {
     let mut pause = SETTLE_AFTER;
     loop {
+        let job = shared.job.lock().expect("no holder of the lock panics").take();
+        if let Some(job) = job {
+            job(journal)?;
+            pause = SETTLE_AFTER;
+        }
         let is_settled = match batches.recv_timeout(pause) {
             Err(RecvTimeoutError::Timeout) => journal.settle_commit(Index(shared.committed.load(Ordering::Acquire)))?,
             received => return Ok(received.ok()),

@@ -22,6 +22,7 @@ mod disk_monitor;
 mod event_loop;
 mod expiries;
 mod faults;
+mod file_checks;
 pub mod former_nodes;
 mod gate;
 mod hangup;

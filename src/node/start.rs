@@ -36,6 +36,7 @@ use crate::cuts::Cuts;
 use crate::disk_monitor::DiskMonitor;
 use crate::event_loop::{Ended, EventLoop, ProcessInfo};
 use crate::faults::Faults;
+use crate::file_checks::FileChecks;
 use crate::hangup;
 use crate::journal_thread::{JournalThread, describe};
 use crate::members::{MembershipSync, membership};
@@ -429,6 +430,7 @@ async fn run_until_stopped(
     let mut replica = Replica::boot(replica_setup(found, &file.storage), clock.now()).map_err(NodeError::Boot)?;
     introduce_itself(&mut replica, clock.now(), &file, (lineage.clone(), client_url, speaks));
     let mut event_loop = EventLoop {
+        file_checks: FileChecks::start(&options.dir, &file, journal.notes(), &log)?,
         noted_witness: recall_witness(&options.dir, &log, &mut replica, clock.now()),
         logged_checks: super::self_checks::start(&options.dir, &file, &log, &mut replica, clock.now()),
         old_nodes: super::former_nodes::OldNodeSearch::start(&options.dir, &log),

@@ -238,6 +238,20 @@ impl Core {
         self.check();
     }
 
+    /// Drops the entries up to `upto`, because their files are damaged. Peers that need them get the snapshot, which
+    /// must cover them (R84). The caller removes the files.
+    pub fn drop_damaged_entries(&mut self, upto: Index) {
+        assert!(upto <= self.snapshots.covered(), "only what a snapshot covers is dropped (R84)");
+        if self.fault().is_none() && upto > self.log.base().index {
+            self.log.compact(upto);
+            self.events.push(Event::Compacted { upto });
+            for retention in self.role.leading_mut().into_iter().flat_map(|leading| &mut leading.retentions) {
+                retention.is_kept &= retention.snapshot.last.index >= upto;
+            }
+        }
+        self.check();
+    }
+
     /// Drops entries that the newest snapshot covers. The newest of them stay, so that a peer that is a little behind
     /// gets a few entries and not the whole state. Up to a limit, entries also stay that responsive peers still need
     /// (R84). The limit does not apply to peers that catch up after a snapshot (R124).

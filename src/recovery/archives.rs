@@ -8,7 +8,7 @@ use raftctl_archive::folder::{Folder, FolderName};
 use raftctl_archive::rules::catalog::Span;
 use raftctl_archive::rules::histories::{Fork, History};
 use raftctl_archive::rules::lineage::{self, Choice, FolderFacts};
-use raftctl_archive::rules::names::Name;
+use raftctl_archive::rules::names::{Name, Snapshot};
 use raftctl_archive::rules::restore::{Reader, Wanted};
 use raftctl_archive::rules::{ArchiveError, Head};
 use raftctl_cluster::atomic_file::TemporaryDirectory;
@@ -65,6 +65,7 @@ pub struct Downloaded {
     pub source: Source,
     pub oldest: OldestState,
     pub last: Index,
+    pub(crate) base: Snapshot,
     _scratch: TemporaryDirectory,
 }
 
@@ -284,30 +285,18 @@ impl Archive {
         let scratch = raftctl_hosts::scratch_directory()?;
         let mut files = Download::new(scratch.path());
         let fetched = frontend.during("downloading the archive", || reader.fetch(wanted, &mut files));
-        let (base, last) = fetched.map_err(|error| self.failure(error, &reader.spans()))?;
-        for fault in reader.faults.iter().filter(|fault| !matches!(fault, ArchiveError::Missing(Name::Log(_)))) {
-            if fault.is_unavailable() {
-                frontend.alert(&format_args!(
-                    "{fault}; this state does not need that object, but it was not checked for a second history"
-                ));
-            } else {
-                frontend.warn(&format_args!("{fault}; this state does not need that object"));
-            }
-        }
-        if let Some(split) = reader.split() {
-            let time = time_text(split.found_ms).unwrap_or_default();
-            let way_back = format!("; the one that noticed had archived up to --at index:{}", split.last);
-            frontend.alert(&format_args!(
-                "two copies of this cluster have run, and at {time} one of them found the other's entries in this \
-                 archive; check that this state is that of the right copy{}",
-                if split.last > 0 { way_back.as_str() } else { "" }
-            ));
-        }
+        let (base, last) = fetched.map_err(|error| {
+            let wrong =
+                reader.faults.iter().find(|fault| matches!(fault, ArchiveError::WrongSnapshot(_)) && **fault != error);
+            let skipped = wrong.map(ToString::to_string).into_iter().chain(reader.untrusted().last().map(untrusted));
+            skipped.fold(self.failure(error, &reader.spans()), |failure, skipped| failure.also(&skipped))
+        })?;
         let source = Source::of_node(&self.shown, files.finish().map_err(unusable)?);
         Ok(Downloaded {
             source,
             oldest: OldestState::new(Index(base.last), base.since_ms),
             last: Index(last),
+            base,
             _scratch: scratch,
         })
     }
@@ -352,6 +341,37 @@ impl Archive {
             }
         }
     }
+}
+
+impl Downloaded {
+    /// Says what the reader has skipped or noticed.
+    pub(crate) fn report(&self, frontend: &dyn Frontend, reader: &Reader<'_, Folder>) {
+        for snapshot in reader.untrusted().iter().filter(|one| **one > self.base && one.last <= self.last.0) {
+            frontend.warn(&format_args!("{}; this state does not need that object", untrusted(snapshot)));
+        }
+        for fault in reader.faults.iter().filter(|fault| !matches!(fault, ArchiveError::Missing(Name::Log(_)))) {
+            if fault.is_unavailable() {
+                frontend.alert(&format_args!(
+                    "{fault}; this state does not need that object, but it was not checked for a second history"
+                ));
+            } else {
+                frontend.warn(&format_args!("{fault}; this state does not need that object"));
+            }
+        }
+        if let Some(split) = reader.split() {
+            let time = time_text(split.found_ms).unwrap_or_default();
+            let way_back = format!("; the one that noticed had archived up to --at index:{}", split.last);
+            frontend.alert(&format_args!(
+                "two copies of this cluster have run, and at {time} one of them found the other's entries in this \
+                 archive; check that this state is that of the right copy{}",
+                if split.last > 0 { way_back.as_str() } else { "" }
+            ));
+        }
+    }
+}
+
+fn untrusted(snapshot: &Snapshot) -> String {
+    format!("the snapshot of entry {} is not used, because its node was outvoted", snapshot.last)
 }
 
 fn undelete_advice(address: &str) -> &'static str {

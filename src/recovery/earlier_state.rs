@@ -4,7 +4,6 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_archive::folder::Folder;
-use raftctl_archive::rules::ArchiveError;
 use raftctl_archive::rules::restore::Reader;
 use raftctl_cluster::file_failures::check_readable;
 use raftctl_cluster::make::Backup;
@@ -27,7 +26,7 @@ use raftctl_storage::snapshot_file::label::BackupLabel;
 use raftctl_transport::identity::Handover;
 
 use crate::Frontend;
-use crate::archives::Archive;
+use crate::archives::{Archive, Downloaded};
 use crate::log_failures::{archive_failure, logs_in_bundle, replay_failure, walk_failure};
 use crate::replacer::read_handover;
 
@@ -226,6 +225,7 @@ pub fn in_directories(
         }
     };
     let mut found = frontend.during("applying the log", || nodes.state(target, wall_ms(), &|_| {})).map_err(failed)?;
+    sources.iter().for_each(|source| frontend.report_skipped(source));
     let source = found.source.map(|at| &sources[at]);
     if let Some(source) = source
         && let Some(lost_calls) = program.complete(frontend, source, &mut found.state, backup_last)?
@@ -254,8 +254,8 @@ pub fn in_archive(
     replay_archive(frontend, archive, &mut archive.reader()?, moment.unwrap_or(Target::End), program)
 }
 
-/// `in_archive` with a reader that is open already. Fails if the keys differ from those that the cluster had after the
-/// same entry.
+/// `in_archive` with a reader that is open already. The result has a doubt if the keys differ from those that the leader
+/// had after the same entry.
 pub fn replay_archive(
     frontend: &dyn Frontend,
     archive: &Archive,
@@ -263,15 +263,31 @@ pub fn replay_archive(
     target: Target,
     program: ProgramUse<'_>,
 ) -> Result<ChosenState, Failure> {
-    let log = archive.download(frontend, reader, target)?;
-    let mut search = Search::new(log.last, wall_ms());
-    search.oldest = Some(log.oldest);
-    let found = frontend.during("applying the log", || find_state(&log.source, target, &search, &|_| {}));
-    let mut state = found.map_err(|error| moment_failure(&log.source, target, &error))?;
-    let (last, digest) = (state.loaded.meta.last.index.0, state.loaded.image.map().sum());
-    if reader.head.state.is_some_and(|(index, of_cluster)| index == last && of_cluster != digest) {
-        return Err(archive.failure(ArchiveError::OtherState(last), &[]));
+    let of_leader = reader.head.state;
+    let differs = |state: &EarlierState| {
+        let map = state.loaded.image.map();
+        of_leader.is_some_and(|(index, digest)| index == map.applied() && digest != map.sum())
+    };
+    let replay = |log: &Downloaded| {
+        let mut search = Search::new(log.last, wall_ms());
+        search.oldest = Some(log.oldest);
+        frontend.during("applying the log", || find_state(&log.source, target, &search, &|_| {}))
+    };
+    let mut log = archive.download(frontend, reader, target)?;
+    let mut found = replay(&log);
+    // Either the snapshot or the leader was wrong. It was the snapshot if the one before it leads to the leader's keys.
+    if (found.as_ref().is_ok_and(differs) || !log.source.take_warnings().is_empty())
+        && let Ok(mut other) = reader.without(log.base)
+        && let Ok(older) = archive.download(frontend, &mut other, target)
+        && let Some(state) = replay(&older).ok().filter(|state| found.is_err() || !differs(state))
+    {
+        *reader = other;
+        log = older;
+        found = Ok(state);
     }
+    log.report(frontend, reader);
+    let mut state = found.map_err(|error| moment_failure(&log.source, target, &error))?;
+    let other_state = differs(&state).then_some(Doubt::OtherState { last: state.loaded.meta.last.index });
     let lost_calls = program.complete(frontend, &log.source, &mut state, None)?;
     let until_ms = match target {
         Target::Time { wall_ms } => Some(wall_ms),
@@ -282,7 +298,7 @@ pub fn replay_archive(
         state,
         from: log.source.name(),
         complete_until_ms: until_ms.filter(|_| lost_calls.is_none()),
-        doubts: lost_calls.into_iter().collect(),
+        doubts: lost_calls.into_iter().chain(other_state).collect(),
         cluster_name: Some(archive.cluster().to_owned()),
     })
 }

@@ -93,6 +93,11 @@ impl dyn Frontend + '_ {
         self.timeout().unwrap_or(default)
     }
 
+    /// Says which snapshots the replays of this log have skipped.
+    pub fn report_skipped(&self, source: &Source) {
+        source.take_warnings().iter().for_each(|warning| self.warn(warning));
+    }
+
     pub fn during<T>(&self, activity: &str, work: impl FnOnce() -> T) -> T {
         let mut work = Some(work);
         let mut result = None;

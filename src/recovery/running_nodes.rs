@@ -195,6 +195,7 @@ fn search(
         }
         match found {
             Ok(mut state) => {
+                frontend.report_skipped(&source);
                 if matches!(moment, Target::Time { .. }) && candidates.iter().all(|node| node.ahead_ms.is_none()) {
                     frontend.alert(&"the clocks were not compared: the nodes do not report theirs");
                 }
@@ -233,10 +234,26 @@ fn search(
     Err(best.map_or_else(nobody, |(_, failure)| failure))
 }
 
-/// The node to ask for a backup: the follower with the highest applied index, or else the leader. None if no node answers.
+/// The node to ask for a backup: the follower with the highest applied index, or else the leader. A node whose state has
+/// failed a check comes last. None if no node answers.
 pub async fn choose_backup_node(client: &mut Client, timeout: Duration, tried: &[NodeId]) -> Option<NodeId> {
     let statuses = client.status_of_all(&[], timeout.min(STATUS_TIMEOUT)).await;
     let known = statuses.into_iter().filter_map(|(endpoint, status)| Some((endpoint.id, status.ok()?)));
     let suitable = known.filter(|(id, status)| !tried.contains(id) && !status.disk_low);
-    suitable.max_by_key(|(_, status)| (status.node_state() == NodeState::Follower, status.applied)).map(|(id, _)| id)
+    let doubts = [Code::StateDamaged, Code::StateUnverified].map(Code::as_str);
+    let facts = client.facts();
+    let is_sound = |id: &NodeId| {
+        facts.get(id).is_none_or(|facts| facts.problems.iter().all(|problem| !doubts.contains(&problem.code)))
+    };
+    suitable
+        .max_by_key(|(id, status)| (is_sound(id), status.node_state() == NodeState::Follower, status.applied))
+        .map(|(id, _)| id)
+}
+
+/// Whether a node is repairing its state, or has done so since this time.
+pub async fn has_repair_since(client: &mut Client, since_ms: u64) -> bool {
+    client.status_of_all(&[], STATUS_TIMEOUT).await;
+    let facts = client.facts();
+    let mut checks = facts.values().filter_map(|facts| facts.checks.as_ref());
+    checks.any(|checks| checks.refuses_reads && !checks.needs_replacement || checks.last_repair_ms >= Some(since_ms))
 }

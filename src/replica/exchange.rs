@@ -124,6 +124,8 @@ pub enum Input {
     SnapshotDamaged,
     /// The answer to a part of `CheckWork`, or new reports of peers about their checks.
     Checked(Box<CheckInput>),
+    /// The log files up to this entry are damaged, and will be removed. The newest snapshot covers it.
+    LogDamaged(Index),
     /// Whether the disk has too little room for new entries. The node still accepts deletions.
     DiskLow(bool),
     /// Whether the disk has too little room even for deletions.

@@ -555,3 +555,44 @@ fn a_chunk_that_is_not_what_it_says_is_dropped() {
     world.turn(behind);
     assert!(world.node(behind).disk.partial.is_some());
 }
+
+#[test]
+fn a_snapshot_that_cannot_be_installed_is_sent_less_and_less_often() {
+    let (mut world, leader) = led(limits());
+    let behind = other_than(leader);
+    world.cut_off(behind);
+    write(&mut world, leader, 30);
+    world.node(behind).is_worker_slow = true;
+    world.heal();
+    let mut attempts = 0;
+    for _ in 0..3_000 {
+        world.pass(SECOND / 50);
+        let now = world.now;
+        let node = world.node(behind);
+        if matches!(node.jobs.front(), Some(crate::SnapshotJob::Install { .. })) {
+            attempts += 1;
+            node.failing_job = Some(0);
+        }
+        node.finish_jobs(now, 1);
+    }
+    assert!((4..=9).contains(&attempts), "{attempts} attempts in a minute");
+    world.node(behind).is_worker_slow = false;
+    world.pass(60 * SECOND);
+    world.assert_all_equal();
+}
+
+#[test]
+fn a_peer_that_needs_damaged_entries_gets_the_snapshot() {
+    let (mut world, leader) = led(Limits { snapshot_every_entries: 1_000, ..limits() });
+    let behind = other_than(leader);
+    world.cut_off(behind);
+    write(&mut world, leader, 1);
+    world.step(leader, Input::SnapshotDamaged);
+    world.settle();
+    let covered = Index(snapshot_of(&mut world, leader));
+    world.step(leader, Input::LogDamaged(covered));
+    world.heal();
+    world.pass(2 * SECOND);
+    assert_eq!(world.node(behind).installed, 1);
+    world.assert_all_equal();
+}

@@ -149,6 +149,7 @@ impl Replica {
             Input::SnapshotInstalled(result) => self.take_installed(now, result),
             Input::TakeSnapshot => snapshots.request(),
             Input::SnapshotDamaged => snapshots.rewrite_newest(core),
+            Input::LogDamaged(upto) => core.drop_damaged_entries(upto),
             Input::LargeEntryApplied(entry) => state.take_large_entry(entry, out),
             Input::WatchesSearched(search) => clients.take_searched(*search, core, state.machine(), out),
             Input::ProgramAnswered(answered) => {
@@ -228,7 +229,7 @@ impl Replica {
     }
 
     fn take_peer_message(&mut self, now: Time, message: PeerMessage) {
-        let Some(message) = self.snapshots.hold_if_early(message, &self.core) else { return };
+        let Some(message) = self.snapshots.hold_if_early(now, message, &self.core) else { return };
         let PeerMessage { mut envelope, mut records, bulk: _ } = message;
         if let Message::Append(append) = &mut envelope.message {
             let was_empty = append.entries.is_empty();
@@ -352,7 +353,7 @@ impl Replica {
 
     /// Replaces the state by the content of an installed snapshot if the log now begins after it (R86).
     fn take_installed(&mut self, now: Time, result: Result<Box<Image>, String>) {
-        let Some(image) = Snapshots::take_installed(now, result, &mut self.core, &mut self.out) else { return };
+        let Some(image) = self.snapshots.take_installed(now, result, &mut self.core, &mut self.out) else { return };
         let meta = self.core.snapshot().expect("the core has just installed it").clone();
         self.log.restart_after(&meta);
         self.members.restart_settings(now, image.settings.clone(), &mut self.core);

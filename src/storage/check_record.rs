@@ -8,11 +8,13 @@ pub use raftctl_kv::codec::checks::CheckRecord;
 
 use crate::disk::{self, Disk};
 use crate::disk_space::with_reserve;
+use crate::layout;
+use crate::reader::{Damage, DamageKind};
 
 const FILE_BYTES_MAX: usize = 64 << 10;
 
 pub fn path(data_dir: &Path) -> PathBuf {
-    data_dir.join("checks")
+    layout::files::CHECKS.path_in(data_dir)
 }
 
 /// The record; an empty one if there is no file.
@@ -25,6 +27,17 @@ pub fn read(disk: &dyn Disk, data_dir: &Path) -> io::Result<CheckRecord> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(CheckRecord::default()),
         Err(error) => Err(error),
     }
+}
+
+/// Why a snapshot in the directory of a node must serve no restore. None also if the record cannot be read, because
+/// this may be the last copy of the data.
+pub fn distrust(disk: &dyn Disk, snapshot: &Path) -> Option<Damage> {
+    let last = layout::parse_snapshot_name(snapshot.file_name()?.to_str()?)?;
+    let record = read(disk, snapshot.parent()?.parent()?).ok()?;
+    record.distrusts(last.index).then(|| {
+        let explanation = format!("its node was outvoted, so its states after entry {} may be wrong", record.agreed_to);
+        Damage::new(snapshot, 0, DamageKind::Snapshot, explanation)
+    })
 }
 
 /// Replaces the record durably. On a full disk, this takes the room that is held back.

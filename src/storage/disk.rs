@@ -55,11 +55,14 @@ impl Disk for RealDisk {
     }
 
     fn open_direct(&self, path: &Path) -> Option<Arc<dyn DiskFile>> {
-        let flags = raftctl_system::disk::direct_flags()?;
-        let file = OpenOptions::new().read(true).write(true).custom_flags(flags).open(path).ok()?;
-        // Some file systems open the file, but then refuse to read it, for instance if the disk has larger blocks.
-        FileExt::read_at(&file, AlignedBuffer::zeroed(BLOCK_BYTES).bytes_mut(), 0).ok()?;
-        Some(Arc::new(file))
+        Some(Arc::new(open_past_cache(OpenOptions::new().read(true).write(true), path)?.ok()?))
+    }
+
+    fn open_uncached(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        match open_past_cache(OpenOptions::new().read(true), path) {
+            Some(file) => Ok(Arc::new(UncachedFile(file?))),
+            None => self.open(path),
+        }
     }
 
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
@@ -120,6 +123,58 @@ impl Disk for RealDisk {
         let mut options = OpenOptions::new();
         let file = options.read(true).write(true).create(true).truncate(false).mode(FILE_MODE).open(path)?;
         Ok(try_lock(file)?.map(|lock| Box::new(lock) as Box<dyn DiskLock>))
+    }
+}
+
+/// None if the file cannot be opened in that way. An error if the disk cannot read its first block.
+fn open_past_cache(options: &mut OpenOptions, path: &Path) -> Option<io::Result<File>> {
+    let file = options.custom_flags(raftctl_system::disk::direct_flags()?).open(path).ok()?;
+    match FileExt::read_at(&file, AlignedBuffer::zeroed(BLOCK_BYTES).bytes_mut(), 0) {
+        // Some file systems open the file, but then refuse to read it, for instance if the disk has larger blocks.
+        Err(error) if !is_medium_error(&error) => None,
+        read => Some(read.map(|_| file)),
+    }
+}
+
+/// Whether the disk itself has failed to return bytes.
+pub(crate) fn is_medium_error(error: &io::Error) -> bool {
+    rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::IO)
+}
+
+/// Reads any range of a file that accepts only reads of whole blocks.
+#[derive(Debug)]
+struct UncachedFile(File);
+
+impl DiskFile for UncachedFile {
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        let skipped = (offset % BLOCK_BYTES as u64) as usize;
+        let start = offset - skipped as u64;
+        let mut blocks = AlignedBuffer::zeroed((skipped + buffer.len()).next_multiple_of(BLOCK_BYTES));
+        let mut filled = 0;
+        // A part of a block is the end of the file.
+        while filled < blocks.bytes().len() && filled.is_multiple_of(BLOCK_BYTES) {
+            match FileExt::read_at(&self.0, &mut blocks.bytes_mut()[filled..], start + filled as u64) {
+                Ok(0) => break,
+                Ok(count) => filled += count,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let length = filled.saturating_sub(skipped).min(buffer.len());
+        buffer[..length].copy_from_slice(&blocks.bytes()[skipped..skipped + length]);
+        Ok(length)
+    }
+
+    fn write_at(&self, _: &[u8], _: u64) -> io::Result<()> {
+        read_only()
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        read_only()
+    }
+
+    fn length_bytes(&self) -> io::Result<u64> {
+        self.0.length_bytes()
     }
 }
 

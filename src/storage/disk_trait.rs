@@ -24,6 +24,10 @@ pub trait Disk: Send + Sync + fmt::Debug {
     fn list(&self, directory: &Path) -> io::Result<Vec<String>>;
     /// Opens an existing file for reading.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
+    /// As `open`, but reads bypass the system's cache where that is possible.
+    fn open_uncached(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        self.open(path)
+    }
     /// Opens an existing file for reading and writing.
     fn open_for_writing(&self, _path: &Path) -> io::Result<Arc<dyn DiskFile>> {
         read_only()

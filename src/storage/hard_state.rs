@@ -252,6 +252,13 @@ impl HardStateFile {
         positions.iter().try_for_each(|position| self.write_slot(*position, &chosen.slot))
     }
 
+    /// Replaces a damaged file by a new one with the same content.
+    pub(crate) fn rewrite(&mut self, disk: &dyn Disk, path: &Path) -> io::Result<()> {
+        disk::replace(disk, path, [self.slot.encode(); 2].as_flattened())?;
+        self.file = disk.open_for_writing(path)?;
+        Ok(())
+    }
+
     /// Writes both slots, one after the other, each synced before the next begins.
     pub(crate) fn update(
         &mut self,

@@ -13,6 +13,8 @@
 //! All functions block, and one thread should call them. The journal decides nothing: wrong input is a bug of the
 //! caller and fails an assertion.
 
+mod repairs;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -379,14 +381,24 @@ impl Journal {
         for last in self.snapshots.list().map_err(failed)?.into_iter().rev() {
             let head = match self.snapshots.head(last) {
                 Ok(head) => head,
+                // A repair of the state has just removed it.
+                Err(SnapshotError::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => continue,
                 Err(source @ SnapshotError::Io { .. }) => return Err(WriteError::Snapshot { source }),
                 Err(source) => {
                     damaged.get_or_insert(source);
                     continue;
                 }
             };
-            if self.wal.known_at(last.index)?.is_some_and(|tip| (tip.id, tip.check) == (last, head.link)) {
-                installed.push(last);
+            match self.wal.known_at(last.index) {
+                Ok(tip) if tip.is_some_and(|tip| (tip.id, tip.check) == (last, head.link)) => installed.push(last),
+                Ok(_) => {}
+                // The log is damaged there. That must not stop the node, whose snapshot can take the place of the log.
+                // A snapshot has only committed entries, so it agrees with the committed part of any log.
+                Err(_) if last.index <= self.wal.commit_hint() => installed.push(last),
+                Err(error) => {
+                    let path = layout::log_dir(&self.data_dir);
+                    damaged.get_or_insert(SnapshotError::Io { path, source: io::Error::other(error) });
+                }
             }
         }
         Ok((installed, damaged))

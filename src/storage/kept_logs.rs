@@ -148,9 +148,17 @@ impl KeptLogs {
         self.bytes = self.segments.values().map(|file| file.bytes).chain(snapshots).sum();
     }
 
-    /// A snapshot has replaced the log, which now begins with this segment. What was before does not lead to it.
+    /// The segments before this one do not lead to it, because a snapshot has replaced the log, or one is damaged.
     pub(crate) fn begin_again(&mut self, sequence: u64) {
-        (self.replaced_before, self.has_new) = (sequence, true);
+        self.replaced_before = self.replaced_before.max(sequence);
+        self.has_new = true;
+    }
+
+    /// Notes that the file of this snapshot was removed.
+    pub(crate) fn forget_snapshot(&mut self, last: LogId) {
+        self.snapshots.retain(|file| file.entry != last);
+        self.has_new = true;
+        self.count_bytes();
     }
 
     /// Whether `trim` has something to remove.

@@ -9,7 +9,7 @@
 //!   of a directory apart.
 //! - **reading and recovery**: `scanner` and `reader` read what is on disk, for `recovery`, which is strict, and for
 //!   the inspector, which is tolerant. `salvage` keeps the intact part of a damaged log, and `before_repair`
-//!   shows the log with the other part again.
+//!   shows the log with the other part again. `file_check` reads the files of a running node again.
 //! - **snapshots**: `snapshot` keeps them, `snapshot_file` knows their bytes, and `snapshot_worker` does a node's work
 //!   on them. `retention` decides which of them stay. `etcd_file` reads those of etcd.
 //! - **new directories**: `bootstrap` makes that of a new node, `restore` one from a snapshot, and `rebuild` the
@@ -42,6 +42,8 @@ mod disk_trait;
 pub mod etcd_file;
 #[cfg(test)]
 mod failing_disk;
+#[cfg(unix)]
+pub mod file_check;
 pub mod hard_state;
 pub mod in_use;
 pub mod journal;

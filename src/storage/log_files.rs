@@ -2,6 +2,7 @@
 //! so that it needs neither memory nor time of the node.
 //!
 //! A client names files, never paths. The log and the logs that are kept beyond it (`kept_logs`) look like one.
+//! Snapshots that the node does not trust are not listed.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 use raftctl_kv::api::{FilePart, SNAPSHOT_PART_BYTES_MAX};
 
 use crate::disk::{Disk, DiskFile};
-use crate::layout;
+use crate::{check_record, layout};
 
 /// Reads the part of a file that a client asks for.
 ///
@@ -46,7 +47,11 @@ fn list(disk: &dyn Disk, [own, kept]: &[PathBuf; 2]) -> io::Result<String> {
     // The node moves files from the first place to the second. In this order, none is missed.
     for place in [own, kept].into_iter().filter(|place| disk.exists(place).unwrap_or(false)) {
         for name in disk.list(place)? {
-            let is_wanted = if is_log { layout::parse_segment_name(&name).is_some() } else { is_snapshot(&name) };
+            let is_wanted = if is_log {
+                layout::parse_segment_name(&name).is_some()
+            } else {
+                is_snapshot(&name) && check_record::distrust(disk, &place.join(&name)).is_none()
+            };
             let length =
                 if is_wanted { disk.open(&place.join(&name)).and_then(|file| file.length_bytes()) } else { continue };
             match length {

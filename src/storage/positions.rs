@@ -182,6 +182,12 @@ impl Positions {
         newest.places.append(places);
     }
 
+    /// The last entry in the segments up to this one; zero if the log begins after them.
+    pub(crate) fn last_in(&self, sequence: u64) -> Index {
+        let map = self.0.read().expect("no holder of the lock panics");
+        map.iter().rfind(|segment| segment.sequence <= sequence).map_or(Index(0), |segment| segment.last)
+    }
+
     /// The oldest segment.
     pub(crate) fn begin(&self) -> Option<LogBegin> {
         let map = self.0.read().expect("no holder of the lock panics");

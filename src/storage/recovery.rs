@@ -521,7 +521,7 @@ impl Survey {
         let mut continued: Vec<LogId> = ends.filter(|last| listed.contains(last)).collect();
         // The oldest one stands in for those that are removed, so it must be intact.
         while continued.len() > retention::NEEDED_MAX
-            && continued.pop_if(|last| snapshots.open(*last).is_err()).is_some()
+            && continued.pop_if(|last| snapshots.verify_state(*last).is_err()).is_some()
         {}
         if continued.len() <= retention::NEEDED_MAX {
             return Ok(());

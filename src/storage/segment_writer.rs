@@ -40,6 +40,8 @@ struct DirectWriter {
     block_at: u64,
     /// How much of `end` is durable.
     durable: usize,
+    /// Checksum of these durable bytes. An idle node holds them for days before it writes them again.
+    durable_check: u32,
 }
 
 impl SegmentWriter {
@@ -110,11 +112,20 @@ impl DirectWriter {
         if file.read_at(end.bytes_mut(), block_at)? < durable {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the segment became shorter while it was opened"));
         }
-        Ok(DirectWriter { file: direct, end, block_at, durable })
+        Ok(DirectWriter { file: direct, durable_check: crc32fast::hash(end.bytes()), end, block_at, durable })
     }
 
     fn position(&self) -> u64 {
         self.block_at + self.end.bytes().len() as u64
+    }
+
+    /// Replaces bytes that have changed in memory, so that they do not overwrite acknowledged entries.
+    #[cold]
+    fn read_durable_again(&mut self) -> io::Result<()> {
+        let mut block = AlignedBuffer::zeroed(BLOCK_BYTES);
+        self.file.read_at(block.bytes_mut(), self.block_at)?;
+        self.end.bytes_mut()[..self.durable].copy_from_slice(&block.bytes()[..self.durable]);
+        Ok(())
     }
 
     fn write(&mut self) -> io::Result<()> {
@@ -122,10 +133,14 @@ impl DirectWriter {
         if self.durable == length {
             return Ok(());
         }
+        if crc32fast::hash(&self.end.bytes()[..self.durable]) != self.durable_check {
+            self.read_durable_again()?;
+        }
         let outcome = self.file.write_at(self.end.blocks(), self.block_at);
         // Forgets the bytes even after a failure: a failed write is never repeated (R60).
         self.end.keep_last_block(BUFFER_KEPT_BYTES);
         self.durable = self.end.bytes().len();
+        self.durable_check = crc32fast::hash(self.end.bytes());
         self.block_at += (length - self.durable) as u64;
         outcome
     }
@@ -152,5 +167,19 @@ mod tests {
         writer.grow(100, end).unwrap();
         assert_eq!(file.length_bytes().unwrap(), end);
         assert_eq!(before - faults.left(), 2, "one write and one sync");
+    }
+
+    #[test]
+    fn a_byte_that_changes_in_memory_does_not_replace_a_durable_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("segment");
+        let file = crate::disk::RealDisk.create(&path).unwrap();
+        let mut writer = DirectWriter::begin(file.clone(), file.as_ref(), 0).unwrap();
+        for piece in [b"one", b"two"] {
+            writer.end.append(piece);
+            writer.write().unwrap();
+            writer.end.bytes_mut()[1] ^= 1;
+        }
+        assert!(std::fs::read(path).unwrap().starts_with(b"onetwo"));
     }
 }

@@ -47,6 +47,8 @@ pub struct SnapshotStore {
     pub(crate) room: Option<Arc<DiskSpace>>,
     /// Whether a snapshot was added since the journal last removed the surplus ones.
     has_new: Arc<AtomicBool>,
+    /// Whether the files that it writes are marked as unverified.
+    is_unverified: bool,
 }
 
 /// A verified snapshot file, for sending it in pieces. Stays readable when the snapshot is removed.
@@ -71,7 +73,15 @@ pub struct Incoming {
 
 impl SnapshotStore {
     pub(crate) fn new(disk: Arc<dyn Disk>, data_dir: &Path, cluster: ClusterId, sync: SyncMode) -> SnapshotStore {
-        SnapshotStore { disk, dir: layout::snapshot_dir(data_dir), cluster, sync, room: None, has_new: Arc::default() }
+        SnapshotStore {
+            disk,
+            dir: layout::snapshot_dir(data_dir),
+            cluster,
+            sync,
+            room: None,
+            has_new: Arc::default(),
+            is_unverified: false,
+        }
     }
 
     /// Writes a snapshot, which is durable when this returns. It replaces an earlier one with the same last entry in
@@ -89,8 +99,9 @@ impl SnapshotStore {
         let replaces = self.disk.exists(&path).map_err(failed)?;
         let file = self.check_room().and_then(|()| self.disk.create(&temporary)).map_err(failed)?;
         let file = self.watched(file);
-        let written = snapshot_file::write_file(file.as_ref(), self.sync, self.cluster, head, image)
-            .and_then(|meta| self.publish(file.as_ref(), &temporary, &path, replaces).map(|()| meta));
+        let written =
+            snapshot_file::write_file(file.as_ref(), self.sync, self.cluster, head, image, self.is_unverified)
+                .and_then(|meta| self.publish(file.as_ref(), &temporary, &path, replaces).map(|()| meta));
         written.map_err(|source| {
             // Best effort: what stays behind is removed at the next start.
             let _ = self.disk.remove(&temporary);
@@ -176,6 +187,11 @@ impl SnapshotStore {
             (true, false) => Err(SnapshotError::NotAsAnnounced { path }),
             (true, true) => Ok(scan.head),
         }
+    }
+
+    /// Verifies the digests of a snapshot's state, which takes much longer than `open`.
+    pub(crate) fn verify_state(&self, last: LogId) -> Result<(), SnapshotError> {
+        Scan::open(self.disk.as_ref(), &self.path_of(last))?.overview(&|_| {}).map(drop)
     }
 
     /// Verifies and reads a snapshot. If a program has written it that misreads the log, it counts as damaged as long as

@@ -28,9 +28,11 @@ use crate::layout::SyncMode;
 use crate::packing::{Packer, Unpacker, packed_bytes_max};
 use crate::reader::{Damage, DamageKind};
 use crate::segment::{check_block, seal_block, u32_at, u64_at, u128_at};
+use raftctl_kv::api::DAMAGE_REASON;
 pub use raftctl_kv::codec::Loaded;
 use raftctl_kv::codec::entry::{
     ENTRY_VERSION_OF_MARKS, OfSnapshot, configure, decode_config_of_snapshot, encode_config_of_snapshot,
+    unverified_mark,
 };
 use raftctl_kv::codec::snapshot::overview::Overview;
 use raftctl_kv::codec::snapshot::{Details, Image, ImageDecoder, ImageError, encode_image_beside};
@@ -106,13 +108,15 @@ pub enum SnapshotError {
     Offset { path: PathBuf, offset: u64, expected: u64 },
 }
 
-/// Writes header, image and trailer to a new file; its end is not synced yet.
+/// Writes header, image and trailer to a new file; its end is not synced yet. Fails before the trailer if the state does
+/// not have its digests.
 pub(crate) fn write_file(
     file: &dyn DiskFile,
     sync: SyncMode,
     cluster: ClusterId,
     head: &SnapshotHead,
     image: &Image,
+    is_unverified: bool,
 ) -> io::Result<SnapshotMeta> {
     let mut writer = Writer {
         file,
@@ -128,11 +132,22 @@ pub(crate) fn write_file(
     let has_details = head.config.entry_version >= ENTRY_VERSION_OF_MARKS;
     let details = if has_details { Details::of(image) } else { None };
     let in_header = details.as_ref().map(Details::encode).unwrap_or_default();
-    writer.put(&encode_header(cluster, head, in_header))?;
-    encode_image_beside(details.as_ref(), image, &mut |piece| writer.image(piece))?;
+    let header = encode_header(cluster, head, in_header);
+    writer.put(&if is_unverified { label::with_fields(&header, &unverified_mark()) } else { header })?;
+    let mut keys = ImageDecoder::for_keys();
+    encode_image_beside(details.as_ref(), image, &mut |piece| {
+        writer.image(piece)?;
+        keys.feed(piece).map_err(damaged_state)
+    })?;
     writer.block()?;
+    keys.finish_overview().map_err(damaged_state)?;
+    image.verify_beside_keys().map_err(damaged_state)?;
     let (size_bytes, digest) = writer.finish()?;
     Ok(head.meta(size_bytes, digest))
+}
+
+fn damaged_state(cause: impl std::error::Error) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("{DAMAGE_REASON}: {cause}"))
 }
 
 /// Writes a backup that no node has taken, such as one of an earlier state. Its content is durable when this returns.
@@ -142,7 +157,7 @@ pub(crate) fn write_file(
 pub fn write_backup(path: &Path, cluster: ClusterId, content: &Loaded) -> io::Result<SnapshotMeta> {
     let file = RealDisk.create(path)?;
     let head = SnapshotHead::new(&content.meta, content.settings.clone());
-    let meta = write_file(file.as_ref(), SyncMode::Always, cluster, &head, &content.image)?;
+    let meta = write_file(file.as_ref(), SyncMode::Always, cluster, &head, &content.image, false)?;
     file.sync()?;
     Ok(meta)
 }
@@ -341,6 +356,15 @@ impl Scan {
         }
     }
 
+    /// Checks the rest of the file, and the digests of its state.
+    pub(crate) fn overview(&mut self, progress: &dyn Fn(u64)) -> Result<(SnapshotMeta, Overview), SnapshotError> {
+        let mut decoder = ImageDecoder::for_overview(SNAPSHOT_IMAGE_BYTES_MAX);
+        let meta = self.decode(&mut decoder, progress)?;
+        let overview = decoder.finish_overview().map_err(|source| not_an_image(&self.path, source))?;
+        self.check_applied(overview.applied)?;
+        Ok((meta, overview))
+    }
+
     /// Checks that the image is as of the entry that the header names.
     fn check_applied(&self, applied: u64) -> Result<(), SnapshotError> {
         let last = self.head.last;
@@ -458,18 +482,10 @@ pub fn overview(
     path: &Path,
     progress: &dyn Fn(u64),
 ) -> Result<(SnapshotMeta, Overview), SnapshotError> {
-    let mut scan = Scan::open(disk, path).map_err(for_users)?;
-    let mut decoder = ImageDecoder::for_overview(SNAPSHOT_IMAGE_BYTES_MAX);
-    let meta = scan.decode(&mut decoder, progress).map_err(for_users)?;
-    let overview = decoder.finish_overview().map_err(|source| not_an_image(path, source))?;
-    scan.check_applied(overview.applied)?;
-    if !overview.has_stated_keys() {
-        return Err(scan.damage("its keys do not have the number and the digest that it states".to_owned()));
-    }
-    Ok((meta, overview))
+    Scan::open(disk, path).and_then(|mut scan| scan.overview(progress)).map_err(for_users)
 }
 
-/// Verifies every byte of a file of any cluster without unpacking it.
+/// Verifies every byte of a file of any cluster, and the digests of its state, without loading that.
 pub fn verify(path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
     verify_on(&RealDisk, path)
 }
@@ -486,12 +502,8 @@ pub fn verify_with_progress(
     progress: &dyn Fn(u64),
 ) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
     let mut scan = Scan::open(disk, path).map_err(for_users)?;
-    loop {
-        match scan.step().map_err(for_users)? {
-            Step::Block => progress(scan.stored.len() as u64),
-            Step::End { size_bytes, digest } => return Ok((scan.cluster, scan.head.meta(size_bytes, digest))),
-        }
-    }
+    let (meta, _) = scan.overview(progress).map_err(for_users)?;
+    Ok((scan.cluster, meta))
 }
 
 /// Reads only the header of a file of any cluster: its metadata, but not whether the rest is intact.
@@ -682,7 +694,7 @@ mod tests {
     fn written(folder: &Path, head: &SnapshotHead, image: &Image) -> (PathBuf, SnapshotMeta) {
         let path = folder.join("file");
         let file = RealDisk.create(&path).unwrap();
-        let meta = write_file(file.as_ref(), SyncMode::None, OWN, head, image).unwrap();
+        let meta = write_file(file.as_ref(), SyncMode::None, OWN, head, image, false).unwrap();
         (path, meta)
     }
 

@@ -81,13 +81,13 @@ impl Log {
     }
 
     /// The state machine after all of it.
-    fn image(&self) -> Image {
+    pub(crate) fn image(&self) -> Image {
         let mut image = samples::newest(Settings::default().max_value_size);
         self.0.iter().for_each(|record| samples::apply(&mut image, record));
         image
     }
 
-    fn head(&self) -> SnapshotHead {
+    pub(crate) fn head(&self) -> SnapshotHead {
         let header = self.header(self.last().0);
         SnapshotHead {
             last: header.id,
@@ -188,7 +188,7 @@ impl World {
         self.journal.as_ref().unwrap().snapshots()
     }
 
-    fn batch(&mut self) -> WriteBatch {
+    pub(crate) fn batch(&mut self) -> WriteBatch {
         self.seq += 1;
         WriteBatch {
             seq: WriteSeq(self.seq),
@@ -203,7 +203,7 @@ impl World {
     }
 
     /// Replaces the log on disk with `log`. Both have the same entries before `from`.
-    fn become_log(&mut self, log: &Log, mut batch: WriteBatch, from: u64) -> Result<(), super::WriteError> {
+    pub(crate) fn become_log(&mut self, log: &Log, mut batch: WriteBatch, from: u64) -> Result<(), super::WriteError> {
         let is_replaced = batch.reset_to.is_none() && from <= self.log.last().0;
         batch.truncate_from = is_replaced.then_some(Index(from));
         batch.records = log.0[from as usize - 1..].to_vec();
@@ -248,7 +248,7 @@ impl World {
     }
 
     /// Opens the directory again, and checks the log and the state.
-    fn check(&mut self) -> Recovered {
+    pub(crate) fn check(&mut self) -> Recovered {
         let recovered = self.open().unwrap();
         let log = self.log.clone();
         self.assert_holds(&recovered, &log);

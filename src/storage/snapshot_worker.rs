@@ -138,7 +138,16 @@ impl SnapshotWorker {
         let kept = self.readers.iter().position(|sending| sending.reader.meta().id() == snapshot);
         match kept.map(|at| self.readers.remove(at)) {
             Some(sending) if !(is_first_part && sending.was_sent) => Ok(sending),
-            _ => self.open(snapshot).map(|reader| Sending { reader, was_sent: false }),
+            earlier => {
+                let reader = self.open(snapshot)?;
+                // `open` has found any damage of the file itself, and may have opened the evidence instead.
+                if earlier.is_some()
+                    && let Err(error @ SnapshotError::Image { .. }) = self.store.verify_state(snapshot.last)
+                {
+                    return Err(error);
+                }
+                Ok(Sending { reader, was_sent: false })
+            }
         }
     }
 

@@ -250,6 +250,20 @@ impl Wal {
         self.open_segment(from, Cause::Truncated, &seal)
     }
 
+    /// Continues in a new segment, although the present one is not full.
+    pub(crate) fn roll(&mut self) -> Result<(), WriteError> {
+        self.flush()?;
+        // A marker says that the one before it is synced (R61).
+        self.sync()?;
+        let seal = self.marker(true);
+        self.open_segment(self.tip.id.index.next(), Cause::Rolled, &seal)
+    }
+
+    /// The last entry of the log in the segments up to this one.
+    pub(crate) fn last_in(&self, sequence: u64) -> Index {
+        self.positions.last_in(sequence)
+    }
+
     /// Discards the log by opening a segment that begins after the last entry of a snapshot.
     pub(crate) fn reset(&mut self, last: LogId, link: u32) -> Result<(), WriteError> {
         assert!(last.index >= self.commit_hint, "committed entries are forever (I2)");

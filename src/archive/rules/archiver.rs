@@ -51,7 +51,8 @@ pub trait Node {
     /// A part of the snapshot that was opened last.
     fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>>;
     fn close_snapshot(&mut self);
-    /// Takes the parts of a snapshot from the store in order. False if it differs from the state that the cluster had.
+    /// Takes the parts of a snapshot from the store in order. False if they are not the file that was uploaded.
+    /// Fails with `WrongSnapshot` if they are, but differ from the state that the cluster had.
     fn matches_state(&mut self, snapshot: &Snapshot, part: u64, content: &[u8]) -> Result<bool>;
 }
 
@@ -347,8 +348,7 @@ impl Archiver {
                 "check the store",
             ));
         }
-        self.head.damage = Some(error.to_string());
-        self.head.damage_ms = now_ms;
+        self.head.note_damage(error, now_ms);
         // The objects that were verified may be lost, too.
         self.head.verified_ms = None;
         self.published = None;
@@ -461,7 +461,10 @@ impl Archiver {
                 self.job = Some(job).filter(|job| matches!(job, Job::Verify(_)) || error == ArchiveError::Pending);
                 return Err(error);
             }
-            Err(error) if self.failure.as_ref() == Some(&error) || matches!(error, ArchiveError::Damaged(..)) => {
+            Err(error)
+                if self.failure.as_ref() == Some(&error)
+                    || matches!(error, ArchiveError::Damaged(..) | ArchiveError::WrongSnapshot(_)) =>
+            {
                 // On an unmounted share, every object seems to be missing.
                 self.read_head(objects, node, now_ms)?;
                 self.note_damage(&error, now_ms);
@@ -569,9 +572,7 @@ impl Archiver {
             head.damaged.truncate(DAMAGED_MAX);
         }
         head.spans = self.catalog.spans(head).iter().map(|span| (span.first, span.last)).collect();
-        let is_snapshot = *error == ArchiveError::NoSnapshot;
-        head.damage = Some(if is_snapshot { "a snapshot is missing".to_owned() } else { error.to_string() });
-        head.damage_ms = now_ms;
+        head.note_damage(error, now_ms);
         self.is_suspect = false;
         self.failure = None;
         self.faults += 1;
@@ -611,7 +612,8 @@ impl Archiver {
             // The present key alone should restore the newest state.
             let needs_former_key =
                 self.head.former_keys.iter().any(|key| key.until_ms < now_ms && key.may_open(&newest));
-            if needs_former_key || self.is_outdated(&newest, now_ms) {
+            let is_untrusted = self.catalog.untrusted().any(|snapshot| snapshot.last > newest.last);
+            if needs_former_key || is_untrusted && newest.last < self.head.last || self.is_outdated(&newest, now_ms) {
                 return self.open_snapshot(node);
             }
             if newest.last >= self.head.last || self.job.is_some() {
@@ -699,6 +701,7 @@ impl Archiver {
                 *token = next;
                 if token.is_none() {
                     self.catalog = core::mem::take(found);
+                    self.head.spans = self.catalog.trusted_spans(&self.head.spans);
                     self.audit = Some(Audit::of_list(&self.catalog, &self.spare, &mut self.own, *began_ms));
                     let was_listed = core::mem::replace(&mut self.is_listed, true);
                     // The plan alone finds missing objects, so each new leader makes one.

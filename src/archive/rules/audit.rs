@@ -58,7 +58,7 @@ impl OwnObjects {
         match name {
             Name::Log(log) => _ = self.logs.insert(log),
             Name::Part(snapshot, _) => self.insert_point(snapshot.point()),
-            Name::Head | Name::Split(_) => {}
+            Name::Head | Name::Split(_) | Name::Untrusted(_) => {}
         }
     }
 
@@ -70,7 +70,7 @@ impl OwnObjects {
         match name {
             Name::Log(log) => self.logs.contains(&log),
             Name::Part(snapshot, _) => self.points.contains(&snapshot.point()),
-            Name::Head | Name::Split(_) => true,
+            Name::Head | Name::Split(_) | Name::Untrusted(_) => true,
         }
     }
 
@@ -163,7 +163,7 @@ impl Audit {
             Name::Head => false,
             Name::Log(log) => log.last > self.base,
             Name::Part(snapshot, _) => snapshot.last >= self.base,
-            Name::Split(_) => true,
+            Name::Split(_) | Name::Untrusted(_) => true,
         }
     }
 
@@ -193,7 +193,10 @@ impl Audit {
         let is_skipped = |name: &Name| self.skipped.iter().any(|places| places.contains(&name.place()));
         // The copy that has left a new note may also have left objects in the skipped part.
         catalog.names().any(|name| !self.found.contains(&name) && !is_skipped(&name))
-            || self.found.iter().any(|name| matches!(name, Name::Split(_)) && !catalog.contains(*name))
+            || self
+                .found
+                .iter()
+                .any(|name| matches!(name, Name::Split(_) | Name::Untrusted(_)) && !catalog.contains(*name))
     }
 
     fn choose_unknown(&mut self, own: &mut OwnObjects) {
@@ -235,7 +238,7 @@ fn is_own(
             None => is_continued(&snapshot, objects, catalog, own),
             known => Ok(known),
         },
-        Name::Head | Name::Split(_) => Ok(Some(true)),
+        Name::Head | Name::Split(_) | Name::Untrusted(_) => Ok(Some(true)),
     }
 }
 

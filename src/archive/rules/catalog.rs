@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::names::{Log, Name, Snapshot, Split};
+use super::names::{Log, Name, Snapshot, Split, Untrusted};
 use super::times::falls;
 use super::{ArchiveError, Head, Objects, Result};
 
@@ -19,6 +19,7 @@ pub struct Catalog {
     logs: BTreeSet<Log>,
     parts: BTreeSet<(Snapshot, u64)>,
     splits: BTreeSet<Split>,
+    untrusted: BTreeSet<Untrusted>,
     /// The newest log objects whose indexes are all in another one. They may still have other entries.
     covered: BTreeSet<Log>,
 }
@@ -62,6 +63,7 @@ impl Catalog {
             Name::Log(log) => _ = self.logs.insert(log),
             Name::Part(snapshot, part) => _ = self.parts.insert((snapshot, part)),
             Name::Split(split) => _ = self.splits.insert(split),
+            Name::Untrusted(note) => _ = self.untrusted.insert(note),
         }
     }
 
@@ -71,6 +73,7 @@ impl Catalog {
             Name::Log(log) => _ = self.logs.remove(&log),
             Name::Part(snapshot, part) => _ = self.parts.remove(&(snapshot, part)),
             Name::Split(split) => _ = self.splits.remove(&split),
+            Name::Untrusted(note) => _ = self.untrusted.remove(&note),
         }
     }
 
@@ -80,13 +83,15 @@ impl Catalog {
             Name::Log(log) => self.logs.contains(&log),
             Name::Part(snapshot, part) => self.parts.contains(&(snapshot, part)),
             Name::Split(split) => self.splits.contains(&split),
+            Name::Untrusted(note) => self.untrusted.contains(&note),
         }
     }
 
     /// Snapshots come first, so that an interrupted deletion leaves none without its entries.
     pub fn names(&self) -> impl Iterator<Item = Name> {
         let parts = self.parts.iter().map(|(snapshot, part)| Name::Part(*snapshot, *part));
-        parts.chain(self.logs.iter().copied().map(Name::Log)).chain(self.splits().map(Name::Split))
+        let notes = self.splits().map(Name::Split).chain(self.untrusted.iter().copied().map(Name::Untrusted));
+        parts.chain(self.logs.iter().copied().map(Name::Log)).chain(notes)
     }
 
     /// The log objects, including the covered ones.
@@ -99,8 +104,28 @@ impl Catalog {
         self.splits.iter().copied()
     }
 
-    /// The complete snapshots, the oldest first.
+    /// The complete snapshots that a restore may use, the oldest first.
     pub fn snapshots(&self) -> impl DoubleEndedIterator<Item = Snapshot> {
+        self.complete().filter(|snapshot| !self.untrusted.contains(&snapshot.note()))
+    }
+
+    /// The other complete snapshots.
+    pub fn untrusted(&self) -> impl DoubleEndedIterator<Item = Snapshot> {
+        self.complete().filter(|snapshot| self.untrusted.contains(&snapshot.note()))
+    }
+
+    /// These spans without the states to which only an untrusted snapshot leads.
+    pub fn trusted_spans(&self, spans: &[(u64, u64)]) -> Vec<(u64, u64)> {
+        let trusted = |&(first, last): &(u64, u64)| {
+            if self.untrusted().all(|snapshot| snapshot.last != first) {
+                return Some((first, last));
+            }
+            self.snapshots().find(|snapshot| (first..=last).contains(&snapshot.last)).map(|next| (next.last, last))
+        };
+        spans.iter().filter_map(trusted).collect()
+    }
+
+    fn complete(&self) -> impl DoubleEndedIterator<Item = Snapshot> {
         let begun = self.parts.iter().filter(|(_, part)| *part == 0).map(|(snapshot, _)| *snapshot);
         begun.filter(|snapshot| self.missing_part(*snapshot).is_none())
     }

@@ -169,6 +169,7 @@ impl Choice {
         let is_kept = |name: &Name| match name {
             Name::Log(log) => log.last <= self.shared,
             Name::Part(snapshot, _) => self.has(snapshot.point()),
+            Name::Untrusted(_) => true,
             Name::Head | Name::Split(_) => false,
         };
         let listed: BTreeSet<Log> = all.all_logs().collect();

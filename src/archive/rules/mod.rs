@@ -39,6 +39,9 @@ pub enum ArchiveError {
     Missing(Name),
     #[error("{0} is damaged: {1}")]
     Damaged(Name, &'static str),
+    /// The store has returned what it was given.
+    #[error("the snapshot of entry {} was already wrong when it was uploaded", .0.last)]
+    WrongSnapshot(Snapshot),
     /// The store refuses this object, but returns others. It may be busy, so this is no damage either.
     #[error("{0} cannot be read: {1}")]
     Unreadable(Name, String),
@@ -112,6 +115,9 @@ pub struct Head {
     /// What a verification has found, and when.
     pub damage: Option<String>,
     pub damage_ms: u64,
+    /// Whether that is a snapshot which was wrong before its upload.
+    #[serde(default)]
+    pub is_damage_of_node: bool,
     /// The names of objects that are known to be damaged.
     pub damaged: Vec<String>,
     /// Whether the cluster has had new entries in the last minutes.
@@ -169,6 +175,13 @@ impl Head {
         });
     }
 
+    fn note_damage(&mut self, error: &ArchiveError, now_ms: u64) {
+        let is_snapshot = *error == ArchiveError::NoSnapshot;
+        self.damage = Some(if is_snapshot { "a snapshot is missing".to_owned() } else { error.to_string() });
+        self.damage_ms = now_ms;
+        self.is_damage_of_node = matches!(error, ArchiveError::WrongSnapshot(_));
+    }
+
     /// None before the first snapshot.
     fn point(&self) -> Option<Point> {
         (self.last > 0).then_some((self.last, self.check))
@@ -198,6 +211,7 @@ impl ArchiveError {
             | Self::WrongKey(name, _)
             | Self::Foreign(name)
             | Self::Newer(name) => Some(*name),
+            Self::WrongSnapshot(snapshot) => Some(Name::Part(*snapshot, 0)),
             _ => None,
         }
     }
@@ -215,6 +229,7 @@ impl ArchiveError {
                 "use the key of this archive; to replace it, name the new key in `backup.key_file`, and the old one in \
                  `backup.old_key_file`"
             }
+            Self::WrongSnapshot(_) | Self::OtherState(_) => "check the memory of the nodes, or use another backup",
             Self::Newer(_) => "upgrade raftctl on this machine",
             Self::Unreadable(..) => {
                 "wait if the store is busy, and thaw the object if it is in cold storage; delete it only if the store has \

@@ -11,6 +11,7 @@ pub enum Name {
     /// A part of a snapshot file, counted from 0.
     Part(Snapshot, u64),
     Split(Split),
+    Untrusted(Untrusted),
 }
 
 /// A place in the alphabetical list of names.
@@ -21,6 +22,7 @@ pub enum Place {
     Log(u64),
     /// The snapshots that end with this entry.
     Snapshot(u64),
+    /// The notes, which begin with those about splits.
     Splits,
 }
 
@@ -30,6 +32,13 @@ pub struct Split {
     pub found_ms: u64,
     /// The entry up to which the archive had that leader's history, or 0 if the leader knows none.
     pub last: u64,
+}
+
+/// The note of a node that was outvoted after it had uploaded the snapshot with these numbers. The object is empty.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Untrusted {
+    pub last: u64,
+    pub since_ms: u64,
 }
 
 /// Consecutive committed records.
@@ -61,6 +70,11 @@ impl Snapshot {
         (0..self.parts).map(move |part| Name::Part(self, part))
     }
 
+    /// The note that keeps this snapshot from being used.
+    pub fn note(&self) -> Untrusted {
+        Untrusted { last: self.last, since_ms: self.since_ms }
+    }
+
     pub fn point(&self) -> Point {
         (self.last, self.check)
     }
@@ -81,6 +95,7 @@ impl Name {
                 Name::Part(Snapshot { last, since_ms, check: check.try_into().ok()?, digest, bytes, parts }, part)
             }
             ("split", &[found_ms, last]) => Name::Split(Split { found_ms, last }),
+            ("untrusted", &[last, since_ms]) => Name::Untrusted(Untrusted { last, since_ms }),
             _ => return None,
         };
         (name.to_string() == text).then_some(name)
@@ -93,7 +108,7 @@ impl Name {
     /// Its last entry, or 0 if it has no entries.
     pub fn last(&self) -> u64 {
         match self {
-            Name::Head | Name::Split(_) => 0,
+            Name::Head | Name::Split(_) | Name::Untrusted(_) => 0,
             Name::Log(log) => log.last,
             Name::Part(snapshot, _) => snapshot.last,
         }
@@ -104,14 +119,14 @@ impl Name {
             Name::Head => Place::Start,
             Name::Log(log) => Place::Log(log.first),
             Name::Part(snapshot, _) => Place::Snapshot(snapshot.last),
-            Name::Split(_) => Place::Splits,
+            Name::Split(_) | Name::Untrusted(_) => Place::Splits,
         }
     }
 
     /// Roughly the size of the object.
     pub fn bytes(&self) -> u64 {
         match self {
-            Name::Head | Name::Split(_) => 0,
+            Name::Head | Name::Split(_) | Name::Untrusted(_) => 0,
             Name::Log(log) => log.bytes,
             Name::Part(snapshot, _) => snapshot.bytes / snapshot.parts,
         }
@@ -123,6 +138,7 @@ impl Name {
             Name::Head => false,
             Name::Log(log) => log.last < snapshot.last,
             Name::Part(own, _) => own < snapshot,
+            Name::Untrusted(note) => note.last < snapshot.last,
             Name::Split(split) => split.found_ms < snapshot.since_ms,
         }
     }
@@ -139,6 +155,7 @@ impl fmt::Display for Name {
                 write!(f, "snapshot-{last:020}-{since_ms}-{check}-{digest}-{bytes}-{parts}-{part}")
             }
             Name::Split(Split { found_ms, last }) => write!(f, "split-{found_ms}-{last:020}"),
+            Name::Untrusted(Untrusted { last, since_ms }) => write!(f, "untrusted-{last:020}-{since_ms}"),
         }
     }
 }

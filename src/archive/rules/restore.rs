@@ -27,6 +27,8 @@ pub enum Wanted {
 pub trait Sink {
     /// Part 0 begins a snapshot, and replaces any earlier one.
     fn part(&mut self, part: u64, content: &[u8]) -> Result<()>;
+    /// Whether the state in the complete snapshot has its digests.
+    fn is_intact(&mut self) -> Result<bool>;
     fn records(&mut self, first: u64, content: &[u8]) -> Result<()>;
 }
 
@@ -54,6 +56,13 @@ impl<'a, O: Objects> Reader<'a, O> {
     fn list(&mut self) -> Result<()> {
         let unusable: Vec<Name> = self.faults.iter().filter_map(ArchiveError::object).collect();
         self.catalog = Catalog::read(self.objects, &unusable)?;
+        for snapshot in self.untrusted() {
+            // Only the content of a note shows that its writer had the key.
+            let note = Name::Untrusted(snapshot.note());
+            if matches!(self.objects.get(note), Err(ArchiveError::Damaged(..) | ArchiveError::WrongKey(..))) {
+                self.catalog.remove(note);
+            }
+        }
         self.restrict();
         Ok(())
     }
@@ -84,6 +93,28 @@ impl<'a, O: Objects> Reader<'a, O> {
     /// The newest note of a leader that has found another history here. None after a choice.
     pub fn split(&self) -> Option<Split> {
         self.catalog.splits().last()
+    }
+
+    /// The snapshots that are not used, because their uploader was outvoted.
+    pub fn untrusted(&self) -> Vec<Snapshot> {
+        self.catalog.untrusted().collect()
+    }
+
+    /// A reader that takes this snapshot for a wrong one.
+    pub fn without(&self, snapshot: Snapshot) -> Result<Self> {
+        let faults = [&self.faults[..], &[ArchiveError::WrongSnapshot(snapshot)]].concat();
+        let mut reader = Reader {
+            objects: self.objects,
+            head: self.head.clone(),
+            catalog: Catalog::default(),
+            choice: None,
+            faults,
+        };
+        match &self.choice {
+            Some(choice) => reader.choose(choice.id)?,
+            None => reader.list()?,
+        }
+        Ok(reader)
     }
 
     /// What can be restored, without the objects that the cluster or this reader has found damaged.
@@ -135,9 +166,9 @@ impl<'a, O: Objects> Reader<'a, O> {
         }
         let (start, end) = self.range(wanted)?;
         let base = self.with_replacements(|reader| {
-            let base = reader.catalog.base(|snapshot| fits(snapshot, start))?;
+            let base = reader.catalog.base(|snapshot| fits(snapshot, start) && !reader.is_wrong(snapshot))?;
             (0..base.parts).try_for_each(|part| sink.part(part, &reader.objects.get(Name::Part(base, part))?))?;
-            Ok(base)
+            if sink.is_intact()? { Ok(base) } else { Err(ArchiveError::WrongSnapshot(base)) }
         })?;
         let mut fetched = self.fetch_entries(&base, end, sink);
         if wanted == Wanted::Newest {
@@ -151,6 +182,12 @@ impl<'a, O: Objects> Reader<'a, O> {
             }
             fetched => fetched.map(|last| (base, last)),
         }
+    }
+
+    /// A leader may have uploaded the same wrong file many times.
+    fn is_wrong(&self, snapshot: &Snapshot) -> bool {
+        let is_copy = |wrong: &Snapshot| wrong.last == snapshot.last && wrong.digest == snapshot.digest;
+        self.faults.iter().any(|fault| matches!(fault, ArchiveError::WrongSnapshot(wrong) if is_copy(wrong)))
     }
 
     /// Fails with `Foreign` if the archive has two different entries at an index up to `end`.
@@ -246,7 +283,7 @@ impl<'a, O: Objects> Reader<'a, O> {
         }
         self.head = Head::read(self.objects)?;
         self.list()?;
-        self.catalog.require(&self.head.spans).map(|()| bytes)
+        self.catalog.require(&self.catalog.trusted_spans(&self.head.spans)).map(|()| bytes)
     }
 
     /// Repeats a read with a new list, without the objects that have failed. If nothing helps, the first error counts.
@@ -259,7 +296,9 @@ impl<'a, O: Objects> Reader<'a, O> {
                 result => return result,
             };
             let is_new = error.object().is_some() && self.faults.iter().all(|fault| fault.object() != error.object());
-            if self.faults.len() >= FAULTS_MAX || !is_new && first_error.is_some() {
+            // A leader of version 0.4.0 uploads wrong snapshots for as long as it runs.
+            let faults = self.faults.iter().filter(|fault| !matches!(fault, ArchiveError::WrongSnapshot(_))).count();
+            if faults >= FAULTS_MAX || !is_new && first_error.is_some() {
                 let refused = self.faults.iter().chain([&error]).find(|fault| fault.is_unavailable()).cloned();
                 return Err(refused.or(first_error).unwrap_or(error));
             }

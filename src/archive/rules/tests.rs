@@ -44,6 +44,9 @@ const DEFAULTS: Policy = Policy {
     merge_count: 32,
 };
 
+/// The content of a snapshot that differs from the state.
+const WRONG_PART: u8 = 9;
+
 #[derive(Default)]
 struct Store {
     /// None for an object that fails its authentication.
@@ -260,17 +263,21 @@ impl Node for Cluster {
     }
 
     fn snapshot_part(&mut self, part: u64) -> Result<Vec<u8>> {
-        Ok(vec![part as u8])
+        Ok(vec![if self.is_faulty { WRONG_PART } else { part as u8 }])
     }
 
     fn close_snapshot(&mut self) {}
 
-    fn matches_state(&mut self, _: &Snapshot, part: u64, content: &[u8]) -> Result<bool> {
-        Ok(content == [part as u8] && !self.is_faulty)
+    fn matches_state(&mut self, snapshot: &Snapshot, part: u64, content: &[u8]) -> Result<bool> {
+        if content == [WRONG_PART] { Err(ArchiveError::WrongSnapshot(*snapshot)) } else { Ok(content == [part as u8]) }
     }
 }
 
 impl Sink for Vec<u8> {
+    fn is_intact(&mut self) -> Result<bool> {
+        Ok(!self.contains(&WRONG_PART))
+    }
+
     fn part(&mut self, part: u64, content: &[u8]) -> Result<()> {
         self.truncate(part as usize);
         self.records(0, content)
@@ -542,12 +549,35 @@ fn objects_from_before_a_gap_are_still_missed() {
 }
 
 #[test]
-fn a_snapshot_that_differs_from_the_state_is_damage() {
+fn wrong_snapshots_are_skipped_and_neither_expire_the_good_one_nor_count_against_the_store() {
     let mut steady = Steady::after(5, POLICY.keep_ms);
     steady.cluster.is_faulty = true;
-    steady.run(15).unwrap();
-    let head = steady.archiver.head();
-    assert!(head.damage.is_some() && head.damaged[0].starts_with("snapshot-"), "{head:?}");
+    for _ in 0..12 {
+        steady.run(15).unwrap();
+        let head = steady.archiver.head();
+        assert!(head.is_damage_of_node && head.damaged[0].starts_with("snapshot-"), "{head:?}");
+        assert!(restore(&steady.store, &steady.cluster, Wanted::Newest));
+    }
+}
+
+#[test]
+fn an_untrusted_snapshot_serves_no_restore_and_is_replaced_without_an_alarm() {
+    let base = |store: &Store| Reader::open(store)?.fetch(Wanted::Newest, &mut Vec::new()).map(|(base, _)| base);
+    for (seconds, has_older) in [(5, false), (20, true)] {
+        let mut steady = Steady::after(seconds, POLICY.keep_ms);
+        let untrusted = base(&steady.store).unwrap();
+        let note = Name::Untrusted(untrusted.note());
+        assert_eq!(Name::parse(&note.to_string()), Some(note));
+        steady.store.objects.get_mut().insert(note, None);
+        assert_eq!(base(&steady.store), Ok(untrusted), "a note without the key does not count");
+        steady.store.put(note, &[]).unwrap();
+        assert_eq!(base(&steady.store).ok().map(|base| base < untrusted), has_older.then_some(true));
+        steady.run(5).unwrap();
+        assert!(base(&steady.store).unwrap() > untrusted && steady.archiver.is_current());
+        assert_eq!(steady.archiver.head().damage, None);
+        steady.run(70).unwrap();
+        assert!(untrusted.names().chain([note]).all(|name| steady.store.get(name).is_err()), "both expire");
+    }
 }
 
 #[test]

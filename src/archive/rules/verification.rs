@@ -53,7 +53,7 @@ impl Verification {
             Some(Step::Part(snapshot, part)) => {
                 let name = Name::Part(snapshot, part);
                 if !node.matches_state(&snapshot, part, &objects.get(name)?)? {
-                    return Err(ArchiveError::Damaged(name, "its snapshot differs from the state of the cluster"));
+                    return Err(ArchiveError::Damaged(name, "it is not what was uploaded"));
                 }
             }
             Some(Step::Begin(chain)) => self.chain = chain,

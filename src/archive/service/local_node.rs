@@ -11,9 +11,10 @@ use raftctl_kv::api::{Answer, Consistency};
 use raftctl_node::{ArchiverSetup, wall_ms};
 use raftctl_observe::Level;
 use raftctl_raft::{Config, ENTRY_VERSION_OF_DECLARATIONS, Index, SnapshotMeta};
+use raftctl_storage::disk::RealDisk;
 use raftctl_storage::log_tail::LogTail;
 use raftctl_storage::snapshot_file::comparison::Comparison;
-use raftctl_storage::{layout, snapshot_file};
+use raftctl_storage::{check_record, layout, snapshot_file};
 use raftctl_transport::identity::{Handover, Position};
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
@@ -113,14 +114,17 @@ impl<'a> LocalNode<'a> {
         let newest = files.filter_map(|file| layout::parse_snapshot_name(file.file_name().to_str()?)).max();
         let Some(last) = newest.filter(|last| last.index.0 >= at_least) else { return Ok(None) };
         let path = folder.join(layout::snapshot_name(last));
+        if check_record::distrust(&RealDisk, &path).is_some() {
+            return Err(unverified());
+        }
         let file = File::open(&path).map_err(unusable(&path))?;
         let damaged = |error| ArchiveError::unavailable(error, "check the disk of the leader");
         let check = move || Ok((file, snapshot_file::verify(&path).map_err(damaged)?.1));
         Ok(Some((last.index.0, Task::start(check)?)))
     }
 
-    /// Waits only briefly, because entries must be uploaded while a large snapshot is taken.
-    fn request_snapshot(&mut self, at_least: u64) -> Result<()> {
+    /// Waits only briefly, because entries must be uploaded while a large snapshot is taken. Returns whether it exists.
+    fn request_snapshot(&mut self, at_least: u64) -> Result<bool> {
         let turn = self.setup.turn.clone();
         let ask = async move {
             turn.snapshot(Index(at_least)).await.is_ok_and(|view| matches!(view.content, Answer::Snapshot(_)))
@@ -131,8 +135,13 @@ impl<'a> LocalNode<'a> {
             Ok(Ok(true)) => {}
             Ok(_) => return Err(ArchiveError::unavailable("the leader cannot take a snapshot", "its log shows why")),
         }
-        Ok(())
+        Ok(self.request.is_none())
     }
+}
+
+fn unverified() -> ArchiveError {
+    let cause = "the leader's state has failed a check, so the archive gets its log but no new snapshot";
+    ArchiveError::unavailable(cause, "see the other problems of the leader")
 }
 
 impl Node for LocalNode<'_> {
@@ -178,10 +187,12 @@ impl Node for LocalNode<'_> {
     fn open_snapshot(&mut self, at_least: u64, take: bool) -> Result<Option<Snapshot>> {
         self.opening.take_if(|(last, _)| *last < at_least);
         if self.opening.is_none() {
-            if take {
-                self.request_snapshot(at_least)?;
-            }
+            let is_taken = take && self.request_snapshot(at_least)?;
             self.opening = self.begin_opening(at_least)?;
+            // An unverified backup is not among the node's snapshots.
+            if is_taken && self.opening.is_none() {
+                return Err(unverified());
+            }
         }
         let Some((last, task)) = self.opening.take() else { return Ok(None) };
         let (file, meta) = match task.wait(Instant::now() + SNAPSHOT_WAIT_MAX) {
@@ -193,7 +204,12 @@ impl Node for LocalNode<'_> {
         };
         let (bytes, parts) = (meta.size_bytes, meta.size_bytes.div_ceil(OBJECT_BYTES));
         let (_, meta) = self.snapshot.insert((file, meta));
-        Ok(Some(Snapshot { last, since_ms: wall_ms(), check: meta.link, digest: meta.digest, bytes, parts }))
+        let snapshot = Snapshot { last, since_ms: wall_ms(), check: meta.link, digest: meta.digest, bytes, parts };
+        // A full disk must not stop the backup.
+        if let Err(error) = super::uploads::add(&self.data_dir, &snapshot) {
+            self.setup.log.line(Level::Warn, &format!("cannot record the upload of a snapshot: {error}"));
+        }
+        Ok(Some(snapshot))
     }
 
     fn snapshot_changes(&self) -> Changes {
@@ -211,10 +227,15 @@ impl Node for LocalNode<'_> {
     fn matches_state(&mut self, snapshot: &Snapshot, part: u64, content: &[u8]) -> Result<bool> {
         let begun = self.comparison.take().filter(|_| part > 0);
         let mut comparison = begun.map_or_else(Comparison::new, Ok).map_err(unusable(&self.data_dir))?;
-        let is_last = part + 1 == snapshot.parts;
-        let matches = comparison.feed(content).is_some() && (!is_last || comparison.matches(snapshot.digest));
-        self.comparison = (!is_last).then_some(comparison);
-        Ok(matches)
+        if comparison.feed(content).is_none() {
+            return Ok(false);
+        }
+        if part + 1 < snapshot.parts {
+            self.comparison = Some(comparison);
+            return Ok(true);
+        }
+        let is_file = comparison.is_file(snapshot.digest);
+        if is_file && comparison.has_wrong_state() { Err(ArchiveError::WrongSnapshot(*snapshot)) } else { Ok(is_file) }
     }
 
     fn close_snapshot(&mut self) {

@@ -25,7 +25,7 @@ use crate::base::arguments::{bytes, node_name};
 use crate::base::{facts, threads};
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::rescued::read_with_warnings;
-use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_database};
+use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_file};
 use crate::connection::earlier_state::{MomentArgs, in_cluster, print_doubts};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
@@ -263,7 +263,7 @@ fn earlier_state(
     };
     match Origin::of_keys(places, moment) {
         Origin::Backup => {
-            warnings.extend(warning_for_database(first)?);
+            warnings.extend(warning_for_file(first)?);
             let backup = read_for_cluster(context, first, &Settings::default())?;
             Ok(ChosenState::of_backup(backup, read_label(first)?, places))
         }

@@ -4,7 +4,7 @@ pub mod rescued;
 
 use std::io::{IsTerminal as _, Write as _};
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftctl_client::{Aim, Cause, Client, ClientError};
 use raftctl_cluster::file_failures::{cannot_read, unwritable};
@@ -14,13 +14,13 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_kv::api::{Answer, Consistency, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, DAMAGE_REASON, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::EtcdBackupError;
 use raftctl_node::wall_ms;
 use raftctl_raft::{Index, SnapshotId, SnapshotMeta};
-use raftctl_recovery::earlier_state::may_have_members;
-use raftctl_recovery::running_nodes::{TIMEOUT, choose_backup_node};
+use raftctl_recovery::earlier_state::{is_backup_file, may_have_members};
+use raftctl_recovery::running_nodes::{TIMEOUT, choose_backup_node, has_repair_since};
 use raftctl_storage::disk::{Disk as _, RealDisk};
 use raftctl_storage::etcd_file::EtcdFile;
 use raftctl_storage::restore::ETCD_CLUSTER;
@@ -40,32 +40,65 @@ const COMPRESSED_FORMATS: [(&[u8], &str); 4] =
 /// Maximum number of nodes from which the snapshot is requested, one after another.
 const NODES_TRIED_MAX: usize = 3;
 
+/// Pause before a backup is requested again from a cluster in which a node repairs itself.
+const REPAIR_PAUSE: Duration = Duration::from_secs(1);
+
+pub const UNVERIFIED_CAUSE: &str = "the state of its node had failed a check, so values may be wrong or missing";
+
 /// Saves a backup at `path`. Returns the id of its file, the name of the node, and the id of the cluster.
 pub async fn fetch(
     context: &Context,
     node: Option<&str>,
     path: &Path,
 ) -> Result<(SnapshotId, String, String), Failure> {
-    let timeout = context.timeout_or(TIMEOUT);
+    let deadline = Instant::now() + context.timeout_or(TIMEOUT);
+    let began_ms = wall_ms();
     let mut client = remote::open(context, node).await?;
+    let mut has_waited = false;
+    loop {
+        let fetched = fetch_from_any(context, &mut client, node.is_some(), path).await;
+        let may_succeed_later = match &fetched {
+            Err(failure) if failure.code != Code::Unwritable && Instant::now() < deadline => {
+                failure.cause.as_ref().is_some_and(|cause| cause.contains(DAMAGE_REASON))
+                    || has_repair_since(&mut client, began_ms).await
+            }
+            _ => false,
+        };
+        if !may_succeed_later {
+            client.close().await;
+            return fetched;
+        }
+        if !std::mem::replace(&mut has_waited, true) {
+            context.printer.note("waiting for a node that repairs its state");
+        }
+        tokio::time::sleep(REPAIR_PAUSE).await;
+    }
+}
+
+/// Asks one node after another, unless the client `is_named`, and so talks only to the node that the user has chosen.
+async fn fetch_from_any(
+    context: &Context,
+    client: &mut Client,
+    is_named: bool,
+    path: &Path,
+) -> Result<(SnapshotId, String, String), Failure> {
+    let timeout = context.timeout_or(TIMEOUT);
     let began_ms = wall_ms();
     // The snapshot must cover all acknowledged writes. They are at or before the index of this linearizable read.
     let read = client.get("-", Consistency::Linearizable, Index(0), timeout).await;
     let at_least = read.map_err(|error| remote::failure("the backup", &error))?.at;
-    let (cluster_name, behind_ms) = name_and_clock(&mut client, timeout).await?;
+    let (cluster_name, behind_ms) = name_and_clock(client, timeout).await?;
     let mut tried = Vec::new();
     let mut failed: Option<(Failure, bool)> = None;
     loop {
-        let is_named = node.is_some();
         let chosen = if is_named {
             None
         } else {
-            choose_backup_node(&mut client, context.timeout_or(remote::REQUEST_TIMEOUT), &tried).await
+            choose_backup_node(client, context.timeout_or(remote::REQUEST_TIMEOUT), &tried).await
         };
         if let Some((failure, has_refused)) = failed.take() {
             // The node has refused, and there is no other one.
             if has_refused && chosen.is_none() {
-                client.close().await;
                 return Err(failure);
             }
             let why = failure.cause.as_deref().unwrap_or(&failure.what);
@@ -74,7 +107,7 @@ pub async fn fetch(
             context.printer.note(format_args!("{next}: {why}"));
         }
         let aim = chosen.map_or(Aim::Anyone, Aim::Node);
-        let fetched = fetch_from(context, &mut client, aim, at_least, timeout, path).await?;
+        let fetched = fetch_from(context, client, aim, at_least, timeout, path).await?;
         let has_refused = matches!(&fetched, Err(ClientError::Unavailable(Cause::Refused { .. })));
         let verified = match fetched {
             Ok((id, name)) => verify_received(path, id).map(|cluster| (id, name, cluster)),
@@ -89,7 +122,6 @@ pub async fn fetch(
                 failed = Some((failure, has_refused));
             }
             last => {
-                client.close().await;
                 let (_, node, cluster_id) = last?;
                 // Either clock may be the wrong one, so the earlier time counts.
                 let complete_until_ms = began_ms.saturating_sub(behind_ms);
@@ -162,7 +194,12 @@ pub async fn fetch_from(
 /// Checks that the received file is the announced snapshot. Returns the id of its cluster.
 pub fn verify_received(path: &Path, id: SnapshotId) -> Result<String, Failure> {
     let (cluster, meta) = snapshot_file::verify(path).map_err(|error| match error {
-        SnapshotError::Io { .. } => refused(&error),
+        SnapshotError::Io { .. } | SnapshotError::Version(_) => refused(&error),
+        SnapshotError::Image { source, .. } => {
+            Failure::new(Code::Damaged, "the node has sent a snapshot that cannot be restored")
+                .cause(format!("the state in its snapshot is wrong: {source}"))
+                .fix("save it from another node with --node")
+        }
         _ => not_as_announced(error.to_string()),
     })?;
     match meta.id() == id {
@@ -177,12 +214,29 @@ pub fn not_as_announced(cause: String) -> Failure {
         .fix("save it again from another node with --node")
 }
 
-/// The warning that `read_for_cluster` prints for the database of an etcd member; none for a backup.
+/// The warning that `read_for_cluster` prints for the database of an etcd member, or for an unverified backup.
 ///
 /// # Errors
 /// The file cannot be read.
-pub fn warning_for_database(path: &Path) -> Result<Option<String>, Failure> {
+pub fn warning_for_file(path: &Path) -> Result<Option<String>, Failure> {
+    if is_unverified(path)? {
+        return Ok(Some(unverified_warning()));
+    }
     Ok(open_etcd(path)?.filter(|file| file.sha256().is_none()).map(|_| may_lack_writes(path)))
+}
+
+/// Whether the state in a backup has failed a check.
+pub fn is_unverified(file: &Path) -> Result<bool, Failure> {
+    Ok(open_etcd(file)?.is_none() && label::is_unverified(&RealDisk, file).map_err(|error| refused(&error))?)
+}
+
+/// `is_unverified` for a place that may also be a directory, a bundle or an archive.
+pub fn is_unverified_file(place: &Path) -> Result<bool, Failure> {
+    Ok(place.exists() && is_backup_file(place) && is_unverified(place)?)
+}
+
+pub fn unverified_warning() -> String {
+    format!("this backup is unverified ({}): {UNVERIFIED_CAUSE}", Code::BackupUnverified.as_str())
 }
 
 fn may_lack_writes(database: &Path) -> String {
@@ -220,6 +274,10 @@ fn read_snapshot(context: &Context, file: &Path) -> Result<Backup, Failure> {
     let progress = Progress::of_file(context, "reading the backup", file);
     let read = snapshot_file::inspect_with_progress(&RealDisk, file, &|bytes| progress.advance(bytes));
     let (cluster_id, loaded) = read.map_err(|error| refused(&error))?;
+    drop(progress);
+    if is_unverified(file)? {
+        context.printer.alert(unverified_warning());
+    }
     Ok(Backup::new(cluster_id, loaded))
 }
 

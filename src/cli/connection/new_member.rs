@@ -30,7 +30,7 @@ use rustix::process::Signal;
 use crate::Context;
 use crate::base::arguments::{advertised, are_on_one_machine};
 use crate::base::files::{is_free, refuse_used};
-use crate::connection::backup::{fetch_from, verify_received};
+use crate::connection::backup::{UNVERIFIED_CAUSE, fetch_from, is_unverified, verify_received};
 use crate::connection::remote;
 use crate::connection::remote::clocks_differ;
 use crate::processes::signals::Signals;
@@ -212,6 +212,11 @@ async fn make_directory(
     client.close().await;
     let (id, _) = fetched.map_err(|error| remote::failure("the first snapshot", &error))?;
     verify_received(&file, id)?;
+    if is_unverified(&file)? {
+        return Err(Failure::new(Code::BackupUnverified, "a new member cannot begin with an unverified snapshot")
+            .cause(UNVERIFIED_CAUSE)
+            .fix(("first solve the problem of the leader: ", raftctl("status"))));
+    }
     let progress = Progress::of_file(context, "reading the snapshot", &file);
     let read = snapshot_file::inspect_with_progress(&RealDisk, &file, &|bytes| progress.advance(bytes));
     drop(progress);

@@ -10,6 +10,9 @@ use crate::state_machine::Outcome;
 /// programs match on the variants of `Refused`, so there is no new one.
 pub const MEMORY_REASON: &str = "not enough memory: ";
 
+/// Part of the reason with which a node refuses a backup, if its state has failed the check during the write.
+pub const DAMAGE_REASON: &str = "the state in memory is damaged";
+
 /// The reason with which a node without a program refuses calls and reads of a program.
 pub const NO_PROGRAM: &str = "this node runs no program; `program` in the cluster file names one";
 

@@ -21,9 +21,12 @@
 use bytes::{Buf, BufMut};
 
 use super::record::RECORD_PAYLOAD_BYTES_MAX;
+use crate::state_machine::history::hash_of_change;
+use crate::state_machine::leases::{hash_of_key, hash_with_id};
 use crate::state_machine::{
-    Change, Deletion, Deletions, GrantedLease, History, HistoryError, HistoryLimits, KeyValueMap, Lease, LeaseId,
-    LeaseTableError, Leases, LeasesError, RestoringDeletions, RestoringHistory, RestoringLeaseTable, RestoringLeases,
+    Change, Deletion, Deletions, Entry, GrantedLease, History, HistoryError, HistoryLimits, KeyValueMap, Lease,
+    LeaseId, LeaseTableError, Leases, LeasesError, RestoringDeletions, RestoringHistory, RestoringLeaseTable,
+    RestoringLeases,
 };
 
 pub const CHANGES_HEAD_BYTES: usize = 32;
@@ -177,6 +180,7 @@ pub fn put_deletion(deletion: &Deletion, out: &mut Vec<u8>) {
 #[derive(Debug)]
 pub struct RestoringChanges {
     history: RestoringHistory,
+    limits: HistoryLimits,
     history_sum: u64,
     leases: RestoringLeases,
     /// Leases with ids, in place of `leases` from entry version 5 on.
@@ -189,6 +193,16 @@ pub struct RestoringChanges {
     /// What clients written for etcd see of the history, as the numbers of `History::compaction_numbers`. From entry version 7
     /// on.
     compaction_numbers: Option<[u64; 3]>,
+    /// If set, changes and leases are only hashed.
+    sums: Option<Sums>,
+}
+
+/// The digests of the changes and leases that were read.
+#[derive(Debug, Default)]
+struct Sums {
+    history: u64,
+    leases: u64,
+    scratch: Vec<u8>,
 }
 
 impl RestoringChanges {
@@ -202,6 +216,7 @@ impl RestoringChanges {
         let history = RestoringHistory::new(limits, head.get_u64_le());
         Ok(RestoringChanges {
             history,
+            limits,
             history_sum: head.get_u64_le(),
             leases: <_>::default(),
             granted: None,
@@ -209,7 +224,28 @@ impl RestoringChanges {
             deletions: None,
             imported_to: 0,
             compaction_numbers: None,
+            sums: None,
         })
+    }
+
+    /// As `new`, but keeps no changes and leases. It ends with `check_digests`.
+    pub(super) fn for_digests(head: &[u8]) -> Result<RestoringChanges, ChangesError> {
+        let dropped_to = (&head[16..]).get_u64_le();
+        Ok(RestoringChanges { sums: Some(Sums { history: dropped_to, ..Sums::default() }), ..Self::new(head)? })
+    }
+
+    pub(super) fn check_digests(self) -> Result<(), ChangesError> {
+        let sums = self.sums.expect("it was made for digests");
+        if sums.history != self.history_sum {
+            return Err(HistoryError::Digest { stated: self.history_sum, found: sums.history }.into());
+        }
+        if sums.leases != self.leases_sum {
+            return Err(LeaseTableError::Digest { stated: self.leases_sum, found: sums.leases }.into());
+        }
+        if let Some((deletions, stated)) = self.deletions {
+            History::new(self.limits, 0).with_deletions(deletions, stated)?;
+        }
+        Ok(())
     }
 
     /// Takes what `put_leases_head` wrote.
@@ -231,6 +267,10 @@ impl RestoringChanges {
         let id = LeaseId(bytes.get_i64_le());
         let (ttl_ms, ends_ms, ends_with_key) = (bytes.get_u64_le(), bytes.get_u64_le(), bytes.get_u8());
         let lease = GrantedLease::new(ttl_ms, ends_ms, ends_with_key != 0);
+        if let Some(sums) = &mut self.sums {
+            sums.leases = sums.leases.wrapping_add(hash_with_id(id, lease));
+            return Ok(());
+        }
         Ok(self.granted.as_mut().expect("the head comes first").push(id, lease)?)
     }
 
@@ -248,6 +288,11 @@ impl RestoringChanges {
         if previous.is_none() && (history != [0; 3] || id_bytes > 0) {
             return Err(HistoryError::Content { number: self.history.len() as u64 + 1 }.into());
         }
+        if let Some(sums) = &mut self.sums {
+            let previous = previous.map_or(0, |_| Entry::hash_of(&mut sums.scratch, history, key, value, lease));
+            sums.history = sums.history.wrapping_add(hash_of_change(revision, key, previous));
+            return Ok(());
+        }
         Ok(self.history.push_leased(revision, key, previous, lease)?)
     }
 
@@ -257,6 +302,11 @@ impl RestoringChanges {
     /// The lease cannot follow the earlier ones.
     pub fn lease(&mut self, mut bytes: &[u8]) -> Result<(), ChangesError> {
         let lease = Lease { ttl_ms: bytes.get_u64_le(), ends_ms: bytes.get_u64_le() };
+        if let Some(sums) = &mut self.sums {
+            let hash = hash_of_key(&bytes[4..], GrantedLease::new(lease.ttl_ms, lease.ends_ms, true));
+            sums.leases = sums.leases.wrapping_add(hash);
+            return Ok(());
+        }
         Ok(self.leases.push(&bytes[4..], lease)?)
     }
 

@@ -35,7 +35,7 @@ mod write_kind;
 pub use config::{
     BackupLabel, ENTRY_VERSION_OF_MARKS, OfSnapshot, append_label, config_length, configure, decode_config,
     decode_config_of_snapshot, decode_label, decode_members, encode_config, encode_config_of_snapshot, encode_members,
-    members_bytes, settings_as_stored,
+    members_bytes, settings_as_stored, unverified_mark,
 };
 
 pub use author::{append_author, append_prefixes, author_of, has_author, prefixes_of};

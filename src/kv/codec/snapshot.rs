@@ -30,7 +30,6 @@
 //! for one key with its value, or for one session with its answers, and checks by digests that the result is what was
 //! written. `storage` adds compression, checksums and files.
 
-pub mod key_digest;
 pub mod overview;
 
 use core::mem;
@@ -343,8 +342,10 @@ pub struct ImageDecoder {
     /// Whether keys refer to leases by their ids, and whether the image has a table of such leases.
     names_leases: bool,
     has_granted: bool,
-    /// If set, it takes the parts, and no state is built.
+    /// If set, it takes the keys, and no state is built.
     overview: Option<overview::Overview>,
+    /// Sections of later kinds are skipped.
+    kind_max: u32,
 }
 
 /// The part that comes next.
@@ -435,6 +436,7 @@ impl ImageDecoder {
             names_leases: false,
             has_granted: false,
             overview: None,
+            kind_max: u32::MAX,
         }
     }
 
@@ -448,12 +450,14 @@ impl ImageDecoder {
             return Err(ImageError::TooLong { limit_bytes: self.limit_bytes });
         }
         let mut buffer = mem::take(&mut self.rest);
-        buffer.extend_from_slice(bytes);
-        let mut used = 0;
-        while let Some(length) = self.step(&buffer[used..])? {
-            used += length;
+        if buffer.is_empty() {
+            let used = self.steps(bytes)?;
+            buffer.extend_from_slice(&bytes[used..]);
+        } else {
+            buffer.extend_from_slice(bytes);
+            let used = self.steps(&buffer)?;
+            buffer.drain(..used);
         }
-        buffer.drain(..used);
         self.rest = buffer;
         Ok(())
     }
@@ -477,9 +481,6 @@ impl ImageDecoder {
     /// Bytes are missing, or the state does not have its digests.
     pub fn finish(self) -> Result<Image, ImageError> {
         self.check_complete()?;
-        if self.names_leases && !self.has_granted {
-            return Err(ImageError::SectionOrder { kind: SECTION_GRANTED });
-        }
         let map: KeyValueMap = self.restoring.expect("the facts come before the sessions").finish()?;
         let map = match self.changes {
             Some(changes) => changes.finish(map)?,
@@ -504,7 +505,19 @@ impl ImageDecoder {
         if self.kind < SECTION_SESSIONS || self.kind == SECTION_CHANGES {
             return Err(ImageError::SectionOrder { kind: self.kind + 1 });
         }
+        if self.names_leases && !self.has_granted {
+            return Err(ImageError::SectionOrder { kind: SECTION_GRANTED });
+        }
         Ok(())
+    }
+
+    /// Reads all complete parts, and returns their length.
+    fn steps(&mut self, bytes: &[u8]) -> Result<usize, ImageError> {
+        let mut used = 0;
+        while let Some(length) = self.step(&bytes[used..])? {
+            used += length;
+        }
+        Ok(used)
     }
 
     /// Reads one part from the start of `bytes`. Returns its length, or none until all of it is there.
@@ -520,9 +533,8 @@ impl ImageDecoder {
                 let length = layout(self.kind).0;
                 let left_bytes = self.rest_after(left_bytes, length)?;
                 let Some(head) = bytes.get(..length) else { return Ok(None) };
-                match &mut self.overview {
-                    Some(overview) => overview.section_head(self.kind, head),
-                    None => self.section_head(head)?,
+                if self.kind <= self.kind_max {
+                    self.section_head(head)?;
                 }
                 self.at = Place::Part { left_bytes };
                 Ok(Some(length))
@@ -536,9 +548,8 @@ impl ImageDecoder {
                 let length = part_length(self.kind, fixed)?;
                 let left_bytes = self.rest_after(left_bytes, length)?;
                 let Some(part) = bytes.get(..length) else { return Ok(None) };
-                match &mut self.overview {
-                    Some(overview) => overview.part(self.kind, part),
-                    None => self.part(part)?,
+                if self.kind <= self.kind_max {
+                    self.part(part)?;
                 }
                 self.at = Place::Part { left_bytes };
                 Ok(Some(length))
@@ -603,7 +614,10 @@ impl ImageDecoder {
                 let published = (published_index != 0).then_some((published_index, published_sum));
                 self.log_time_ms = log_time_ms;
                 let facts = MapFacts { applied, entries, sum, published };
-                self.restoring = Some(Restoring::new(self.value_bytes_max, facts));
+                match &mut self.overview {
+                    Some(overview) => overview.begin(facts),
+                    None => self.restoring = Some(Restoring::new(self.value_bytes_max, facts)),
+                }
             }
             SECTION_SESSIONS => {
                 let count = |at: usize| usize::try_from(u64_at(head, at)).map_err(|_| ImageError::SessionLimits);
@@ -616,6 +630,7 @@ impl ImageDecoder {
                 };
                 self.sessions = Some(RestoringSessions::new(limits, &head[LIMITS_BYTES..])?);
             }
+            SECTION_CHANGES if self.overview.is_some() => self.changes = Some(RestoringChanges::for_digests(head)?),
             SECTION_CHANGES => self.changes = Some(RestoringChanges::new(head)?),
             SECTION_LEASES => changes().leases_head(head),
             SECTION_GRANTED => changes().granted_head(head),
@@ -639,7 +654,11 @@ impl ImageDecoder {
             return Ok(sessions.push(&part[SESSION_LENGTH_BYTES..])?);
         }
         if self.kind == SECTION_PROGRAM {
-            return take_program_part(self.program.as_mut().expect("the head comes first"), part);
+            let program = self.program.as_mut().expect("the head comes first");
+            if self.overview.is_some() {
+                program.saved.clear();
+            }
+            return take_program_part(program, part);
         }
         if self.kind == SECTION_USERS {
             return self.users.as_mut().expect("the head comes first").push(part);
@@ -662,8 +681,12 @@ impl ImageDecoder {
         let (key, value) = part[KEY_HEAD_BYTES..].split_at(key_bytes as usize);
         let (value, lease) = split_lease_id(value, id_bytes);
         self.names_leases |= id_bytes > 0;
+        let history = [0, 8, 16].map(|at| u64_at(part, at));
+        if let Some(overview) = &mut self.overview {
+            return Ok(overview.key(history, key, value, lease)?);
+        }
         let restoring = self.restoring.as_mut().expect("the facts come before the keys");
-        Ok(restoring.push_leased([0, 8, 16].map(|at| u64_at(part, at)), key, value, lease)?)
+        Ok(restoring.push_leased(history, key, value, lease)?)
     }
 
     /// Bytes left in the newest section after a part of it.
@@ -827,7 +850,7 @@ mod tests {
         bytes
     }
 
-    fn decoded(bytes: &[u8], piece_bytes: usize) -> Result<Image, ImageError> {
+    pub(super) fn decoded(bytes: &[u8], piece_bytes: usize) -> Result<Image, ImageError> {
         let mut decoder = ImageDecoder::new(bytes.len() as u64, VALUE_BYTES_MAX);
         for piece in bytes.chunks(piece_bytes) {
             decoder.feed(piece)?;
@@ -844,7 +867,7 @@ mod tests {
         image.map().scan(all).entries.iter().map(fields).collect()
     }
 
-    fn sample() -> Image {
+    pub(super) fn sample() -> Image {
         let pairs: [(&[u8], &[u8]); 4] = [(b"", b"empty"), (b"a", b""), (b"b", b"1"), (b"a", b"again")];
         let mut image = image(&pairs.map(|(key, value)| (key.to_vec(), value.to_vec())));
         apply(&mut image, 5, b"a", OperationRef::Lease { ttl_ms: 1_000 });

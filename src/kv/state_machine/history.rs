@@ -495,7 +495,7 @@ impl History {
     pub fn sum(&self) -> u64 {
         let of_one = |change: &Change| {
             let previous = change.previous.as_ref().map_or(0, Entry::hash);
-            rapidhash_v3(&[change.revision, rapidhash_v3(change.key()), previous].map(u64::to_le_bytes).concat())
+            hash_of_change(change.revision, change.key(), previous)
         };
         self.iter().fold(self.dropped_to, |sum, change| sum.wrapping_add(of_one(change)))
     }
@@ -514,6 +514,11 @@ impl History {
     pub fn count_after(&self, revision: u64) -> usize {
         self.changes.count_after(revision)
     }
+}
+
+/// `previous` is the hash of the entry before the change, or zero.
+pub(crate) fn hash_of_change(revision: u64, key: &[u8], previous: u64) -> u64 {
+    rapidhash_v3([revision, rapidhash_v3(key), previous].map(u64::to_le_bytes).as_flattened())
 }
 
 impl RestoringHistory {

@@ -80,7 +80,7 @@ pub struct Page {
 }
 
 /// Facts about a map that a snapshot stores besides the entries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MapFacts {
     /// Index of the last entry that was applied.
     pub applied: u64,
@@ -386,6 +386,42 @@ impl KeyValueMap {
     }
 }
 
+impl MapFacts {
+    /// Checks that a key with this history can follow the key `before` in such a map.
+    pub(crate) fn check_key(
+        &self,
+        number: u64,
+        before: Option<&[u8]>,
+        key: &[u8],
+        history: [u64; 3],
+    ) -> Result<(), RestoreError> {
+        if before.is_some_and(|before| before >= key) {
+            return Err(RestoreError::Order { number });
+        }
+        let [created, revision, version] = history;
+        if created < 1 || created > revision || revision > self.applied || version < 1 {
+            return Err(RestoreError::History { number });
+        }
+        Ok(())
+    }
+
+    /// Checks the number and the digest of all keys that were read.
+    pub(crate) fn check_totals(&self, count: u64, sum: u64) -> Result<(), RestoreError> {
+        if count != self.entries {
+            return Err(RestoreError::Count { stated: self.entries, found: count });
+        }
+        if sum != self.sum {
+            return Err(RestoreError::Digest { stated: self.sum, found: sum });
+        }
+        if let Some((index, _)) = self.published
+            && (index == 0 || index > self.applied || !index.is_multiple_of(DIGEST_INTERVAL))
+        {
+            return Err(RestoreError::Published { index });
+        }
+        Ok(())
+    }
+}
+
 impl Restoring {
     /// Begins with an empty map. The finished one must match `facts`.
     pub fn new(value_bytes_max: u64, facts: MapFacts) -> Restoring {
@@ -413,13 +449,7 @@ impl Restoring {
         lease: LeaseId,
     ) -> Result<(), RestoreError> {
         let number = self.map.len() as u64 + 1;
-        if self.last.as_ref().is_some_and(|last| last.key() >= key) {
-            return Err(RestoreError::Order { number });
-        }
-        let [created, revision, version] = history;
-        if created < 1 || created > revision || revision > self.facts.applied || version < 1 {
-            return Err(RestoreError::History { number });
-        }
+        self.facts.check_key(number, self.last.as_ref().map(Entry::key), key, history)?;
         let entry = Entry::restored(&mut self.map.scratch, history, key, value, lease);
         self.map.account(None, Some(&entry));
         self.map.entries.insert(&entry);
@@ -432,19 +462,8 @@ impl Restoring {
     /// # Errors
     /// Keys are missing, surplus or changed, or the published digest has an impossible index.
     pub fn finish(mut self) -> Result<KeyValueMap, RestoreError> {
-        let MapFacts { applied, entries: stated, sum, published } = self.facts;
-        let found = self.map.len() as u64;
-        if found != stated {
-            return Err(RestoreError::Count { stated, found });
-        }
-        if self.map.sum != sum {
-            return Err(RestoreError::Digest { stated: sum, found: self.map.sum });
-        }
-        if let Some((index, _)) = published
-            && (index == 0 || index > applied || !index.is_multiple_of(DIGEST_INTERVAL))
-        {
-            return Err(RestoreError::Published { index });
-        }
+        self.facts.check_totals(self.map.len() as u64, self.map.sum)?;
+        let MapFacts { applied, published, .. } = self.facts;
         self.map.applied = applied;
         self.map.published = published;
         self.map.history = History::new(HistoryLimits::default(), applied);

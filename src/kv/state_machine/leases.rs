@@ -330,11 +330,11 @@ impl RestoringLeaseTable {
     }
 }
 
-fn hash_of_key(key: &[u8], lease: GrantedLease) -> u64 {
+pub(crate) fn hash_of_key(key: &[u8], lease: GrantedLease) -> u64 {
     rapidhash_v3(&[&lease.ttl_ms.to_le_bytes()[..], &lease.ends_ms.to_le_bytes(), key].concat())
 }
 
-fn hash_with_id(id: LeaseId, lease: GrantedLease) -> u64 {
+pub(crate) fn hash_with_id(id: LeaseId, lease: GrantedLease) -> u64 {
     let words = [id.0.cast_unsigned(), lease.ttl_ms, lease.ends_ms, u64::from(lease.ends_with_key)];
     rapidhash_v3(&words.map(u64::to_le_bytes).concat())
 }

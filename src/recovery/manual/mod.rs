@@ -51,7 +51,10 @@ fn read_survivor(frontend: &dyn Frontend, source: &Source) -> Result<Survivor, F
 
 pub(crate) fn read_state(frontend: &dyn Frontend, source: &Source) -> Result<Survivor, Failure> {
     let progress = frontend.progress(&format!("reading {}", source.name()), source.length_bytes());
-    survivor(source, &*progress).map_err(|error| refused(source, &error))
+    let found = survivor(source, &*progress).map_err(|error| refused(source, &error))?;
+    drop(progress);
+    frontend.report_skipped(source);
+    Ok(found)
 }
 
 /// Runs the calls in the survivor's log, if there are any. Returns which are lost if the `program` is `off`.

@@ -25,7 +25,7 @@ use crate::exchange::{FetchId, move_all};
 use crate::out::Out;
 use crate::setup::Limits;
 use taking::Taking;
-use transfers::Arrived;
+use transfers::{Arrived, FailedInstall};
 use unverified::Unverified;
 
 #[derive(Debug, Default)]
@@ -36,6 +36,7 @@ pub(crate) struct Snapshots {
     /// Chunks that arrived while an earlier one was being stored, and their maximum number.
     early: VecDeque<PeerMessage>,
     early_max: usize,
+    failed_install: Option<FailedInstall>,
     /// Chunks on their way out that wait for their bytes; at most one window for each peer.
     fetching: BTreeMap<FetchId, Envelope>,
     backups: Backups,

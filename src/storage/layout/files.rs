@@ -76,6 +76,10 @@ known_files! {
     IN_USE: Data "in-use", "in-use", "the node is running, or did not close its data";
     STARTS: Data "starts", "starts", "the storage IDs with which the data directory was started";
     WITNESS: Data "witness", "witness-seen", "the highest version that the node has seen in the witness";
+    CHECKS: Data "checks", "check-record", "the results of the checks of the state, and its repairs";
+    FILE_CHECK: Data "file-check.json", "file-check", "the schedule and the progress of the daily check of the files";
+    UPLOADS: Data "uploads", "uploads", "the snapshots that the node has uploaded to the archive";
+    EVIDENCE: Data "evidence", "evidence", "copies of a damaged state and of damaged files; no start reads them";
     RECOVERING: Data "recovering", "recovering", "the log was damaged and is not repaired yet";
     RESERVE: Data "reserve", "reserve", "reserved disk space; zeros";
     LOCK: Data "lock", "lock", "locked by the running process; the contents have no meaning";

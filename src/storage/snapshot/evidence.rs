@@ -13,7 +13,12 @@ use crate::{disk, layout};
 
 impl SnapshotStore {
     pub(crate) fn evidence(&self) -> SnapshotStore {
-        SnapshotStore { dir: disk::parent(&self.dir).join("evidence"), has_new: Arc::default(), ..self.clone() }
+        SnapshotStore {
+            dir: layout::files::EVIDENCE.path_in(disk::parent(&self.dir)),
+            is_unverified: true,
+            has_new: Arc::default(),
+            ..self.clone()
+        }
     }
 
     pub(crate) fn write_evidence(&self, head: &SnapshotHead, image: &Image) -> Result<SnapshotMeta, SnapshotError> {

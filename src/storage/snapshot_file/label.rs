@@ -11,7 +11,7 @@ use super::{
     for_users,
 };
 pub use raftctl_kv::codec::entry::BackupLabel;
-use raftctl_kv::codec::entry::{append_label, decode_label};
+use raftctl_kv::codec::entry::{append_label, decode_label, unverified_mark};
 use raftctl_raft::SnapshotMeta;
 
 use crate::disk::{Disk, DiskFile, RealDisk};
@@ -27,15 +27,39 @@ pub fn read(disk: &dyn Disk, path: &Path) -> Result<Option<BackupLabel>, Snapsho
         .map_err(|source| SnapshotError::Config { path: path.to_path_buf(), source })
 }
 
+/// Whether the state in a file may be wrong although the file is intact: it is marked as unverified, or it lies in the
+/// directory of a node that does not trust it.
+///
+/// # Errors
+/// The header cannot be read, or is damaged.
+pub fn is_unverified(disk: &dyn Disk, path: &Path) -> Result<bool, SnapshotError> {
+    let scan = Scan::open(disk, path).map_err(for_users)?;
+    Ok(scan.extra.is_unverified || crate::check_record::distrust(disk, path).is_some())
+}
+
+/// Marks a backup that was built from an unverified one.
+///
+/// # Errors
+/// As `add`.
+pub fn mark_unverified(path: &Path) -> Result<SnapshotMeta, SnapshotError> {
+    add_fields(path, &unverified_mark())
+}
+
 /// Adds a label to a verified file that has none, and syncs it. It works in place, so that a backup needs its disk space
 /// only once. Returns the metadata with the new size and digest.
 ///
 /// # Errors
 /// The file cannot be rewritten. It is then unusable, so it must be a temporary file.
 pub fn add(path: &Path, label: &BackupLabel) -> Result<SnapshotMeta, SnapshotError> {
+    let mut field = Vec::new();
+    append_label(label, &mut field);
+    add_fields(path, &field)
+}
+
+fn add_fields(path: &Path, fields: &[u8]) -> Result<SnapshotMeta, SnapshotError> {
     let failed = |source| SnapshotError::Io { path: path.to_path_buf(), source };
     let old_header = Scan::open(&RealDisk, path).map_err(for_users)?.header;
-    let header = with_label(&old_header, label);
+    let header = with_fields(&old_header, fields);
     let file = RealDisk.open_for_writing(path).map_err(failed)?;
     let size_bytes = replace_start(file.as_ref(), old_header.len() as u64, &header).map_err(failed)?;
     // This pass computes the new digest, and verifies each block at its new place.
@@ -49,9 +73,10 @@ pub fn add(path: &Path, label: &BackupLabel) -> Result<SnapshotMeta, SnapshotErr
     Ok(scan.head.meta(size_bytes, digest))
 }
 
-fn with_label(header: &[u8], label: &BackupLabel) -> Vec<u8> {
+/// The header with more fields in its configuration.
+pub(super) fn with_fields(header: &[u8], fields: &[u8]) -> Vec<u8> {
     let mut header = header[..header.len() - CHECK_BYTES].to_vec();
-    append_label(label, &mut header);
+    header.extend_from_slice(fields);
     let encoded = |length: usize| u32::try_from(length).expect("a header is far below 4 GiB").to_le_bytes();
     let (config_bytes, header_bytes) = (header.len() - HEADER_FIXED_BYTES, header.len() + CHECK_BYTES);
     header.resize(header_bytes, 0);

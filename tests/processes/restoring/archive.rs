@@ -1,5 +1,6 @@
 //! The continuous backup of local clusters, in a directory.
 
+mod damage;
 mod old_nodes;
 
 use std::fs;

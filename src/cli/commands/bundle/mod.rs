@@ -436,7 +436,12 @@ fn inspection(context: &Context, node: &LocalNode, skipped: Option<&str>) -> Par
 fn data_of(node: &LocalNode, may_open: &mut usize) -> Vec<Part> {
     let (dir, root) = (&node.directory, format!("{BUNDLE_ROOT}/{}", node.name));
     let data = layout::data_dir(dir);
-    let marks = [layout::hard_state_file(&data), layout::in_use_file(&data), layout::recovering_file(&data)];
+    let marks = [
+        layout::hard_state_file(&data),
+        layout::in_use_file(&data),
+        layout::recovering_file(&data),
+        layout::files::CHECKS.path_in(&data),
+    ];
     let segments = files_in(&layout::log_dir(&data), |name| layout::parse_segment_name(name).is_some());
     let mut open = |file: PathBuf| part_of_file(&path_in_bundle(&root, dir, &file), &file, u64::MAX, may_open);
     let mut parts: Vec<Part> = marks.into_iter().chain(segments).filter_map(&mut open).collect();

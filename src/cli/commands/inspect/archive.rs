@@ -82,7 +82,7 @@ fn time_of(name: Name) -> Option<u64> {
     let time_ms = match name {
         Name::Log(log) => log.until_ms,
         Name::Part(snapshot, _) => snapshot.since_ms,
-        Name::Head | Name::Split(_) => 0,
+        Name::Head | Name::Split(_) | Name::Untrusted(_) => 0,
     };
     (time_ms > 0).then_some(time_ms)
 }
@@ -126,6 +126,7 @@ fn from_name(path: &Path, name: Option<Name>) -> Finding {
         Some(Name::Part(snapshot, part)) => {
             format!("part {} of {} of a snapshot in an archive", part + 1, snapshot.parts)
         }
+        Some(Name::Untrusted(_)) => "a note in an archive that an outvoted node has uploaded a snapshot".to_owned(),
         Some(Name::Split(_)) => "a note in an archive that a leader has found another history in it".to_owned(),
     };
     let first = match name {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anstyle::{AnsiColor, Style};
 use raftctl_diagnostic::Failure;
-use raftctl_inspect::identify::{Finding, NOT_READ, UNCHECKED_DIGESTS};
+use raftctl_inspect::identify::{Finding, NOT_READ, UNVERIFIED};
 use raftctl_inspect::picture::LEGEND;
 use serde_json::Value;
 
@@ -31,8 +31,9 @@ const SUMMARISED: [&str; 5] = ["cluster-directory", "bundle", "node-directory", 
 /// Kinds of parts that must be checked before a node can be called intact.
 const MAY_HOLD_DATA: [&str; 5] = ["segment", "snapshot", "hard-state", "foreign", "omitted"];
 
-/// Kinds of files that a node never reads back, so no content of theirs is wrong.
-const NOT_CHECKABLE: [&str; 5] = ["node-log", "node-events", "lock", "reserve", "spare-segment"];
+/// Kinds of files on whose content no start depends.
+const NOT_CHECKABLE: [&str; 8] =
+    ["file-check", "uploads", "evidence", "node-log", "node-events", "lock", "reserve", "spare-segment"];
 
 /// Kinds of findings that have a log of their own.
 const WITH_LOG: [&str; 2] = ["data-directory", "etcd-member"];
@@ -95,6 +96,9 @@ fn verdict(finding: &Finding) -> Cell {
 /// The verdict on a finding without damage that cannot be called intact. The verdict on a node is about its data, and
 /// its summary names the other files that were not checked.
 fn doubt(finding: &Finding) -> Option<String> {
+    if everything_in(finding).iter().any(|one| fact(one, UNVERIFIED) == true) {
+        return Some("UNVERIFIED: the state had failed a check when it was saved".to_owned());
+    }
     if let Some(reason) = finding.why_unchecked() {
         let is_unread = reason == NOT_READ || finding.kind == "foreign";
         return Some(format!("{}: {reason}", if is_unread { "not checked" } else { "not fully checked" }));
@@ -125,11 +129,6 @@ pub(super) fn unchecked_rows(finding: &Finding) -> Vec<Row> {
             _ => lines.push(name),
         }
     }
-    let snapshot = everything_in(finding).into_iter().find(|one| !items(one, UNCHECKED_DIGESTS).is_empty());
-    lines.extend(snapshot.map(|snapshot| {
-        let parts: Vec<String> = items(snapshot, UNCHECKED_DIGESTS).iter().map(value_text).collect();
-        format!("the digests of a snapshot's {}", parts.join(", "))
-    }));
     let labels = std::iter::once("not checked").chain(std::iter::repeat(""));
     labels.zip(lines).collect()
 }

@@ -2,12 +2,14 @@
 
 use std::path::Path;
 
+use raftctl_archive::rules::ArchiveError;
 use raftctl_archive::rules::catalog::gaps;
 use raftctl_client::view::BackupView;
 use raftctl_cluster::spec::{self, Source};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::moment::{Numbering, Target};
+use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_recovery::archives::Archive;
 use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, replay_archive};
 use raftctl_storage::layout::BackupConfig;
@@ -62,12 +64,20 @@ pub(super) fn verify(context: &Context, archive: &Archive) -> Result<(ChosenStat
     let spans = reader.spans();
     let is_restorable = |index: &u64| spans.iter().any(|span| (span.first..=span.last).contains(index));
     let compared = reader.head.state.map(|(index, _)| index).filter(is_restorable);
+    let mut replay = |target| {
+        let found = replay_archive(context, archive, &mut reader, target, ProgramUse::Ignored)?;
+        let last = found.state.loaded.meta.last.index;
+        if found.doubts.contains(&Doubt::OtherState { last }) {
+            return Err(archive.failure(ArchiveError::OtherState(last.0), &[]));
+        }
+        Ok(found)
+    };
     // The head has the digest of one state, which may be some seconds older than the newest.
     if let Some(number) = compared.filter(|index| spans.last().is_some_and(|span| span.last != *index)) {
         let target = Target::Revision { number, numbering: Numbering::Index, is_before: false };
-        replay_archive(context, archive, &mut reader, target, ProgramUse::Ignored)?;
+        replay(target)?;
     }
-    let found = replay_archive(context, archive, &mut reader, Target::End, ProgramUse::Ignored)?;
+    let found = replay(Target::End)?;
     if let Some(damage) = &reader.head.damage {
         context.printer.alert(format_args!("the cluster has found damage, and this check skips it: {damage}"));
     }

@@ -9,13 +9,13 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
 use raftctl_recovery::earlier_state::{ProgramUse, handovers_in, in_archive, in_directories};
-use raftctl_storage::snapshot_file::label::BackupLabel;
+use raftctl_storage::snapshot_file::label::{BackupLabel, mark_unverified};
 use raftctl_storage::snapshot_file::write_backup;
 
 use super::save::{SaveArgs, print_file, publish_at};
 use crate::Context;
 use crate::base::files::check_output_file;
-use crate::connection::backup::add_label;
+use crate::connection::backup::{add_label, is_unverified_file, refused};
 use crate::connection::earlier_state::{in_cluster, print_doubts};
 use crate::terminal::output::object;
 use crate::terminal::progress::with_spinner;
@@ -51,6 +51,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let temporary = Temporary::beside(place);
     let write = || write_backup(temporary.path(), backup.cluster_id, &backup.loaded);
     with_spinner(context, "writing the backup", write).map_err(|error| unwritable(place, &error))?;
+    let unverified = inherit_mark(arguments, temporary.path())?;
     let meta = add_label(temporary.path(), &label)?;
     let keys = backup.loaded.image.map().len();
     if to_stdout {
@@ -71,6 +72,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
             removed: Vec::<String>::new(),
             keys: keys as u64,
             warnings,
+            unverified,
         };
         context.printer.document("raftctl.snapshot-save/v1", &saved)?;
         return Ok(Exit::Done);
@@ -83,4 +85,14 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     ))?;
     context.printer.note(format_args!("inspect it: raftctl snapshot show {} --items", quoted_path(place)));
     Ok(Exit::Done)
+}
+
+/// Marks the new backup as unverified if one of its sources is. Returns whether it has.
+fn inherit_mark(arguments: &SaveArgs, backup: &std::path::Path) -> Result<bool, Failure> {
+    for file in &arguments.from {
+        if is_unverified_file(file)? {
+            return mark_unverified(backup).map(|_| true).map_err(|error| refused(&error));
+        }
+    }
+    Ok(false)
 }

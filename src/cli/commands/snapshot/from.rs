@@ -109,6 +109,7 @@ fn write(state: &StateMachine, path: &Path) -> io::Result<u64> {
         sha256.update(page);
         file.write_all(page)
     })?;
+    export.verify().map_err(io::Error::other)?;
     let sha256 = sha256.finish();
     file.write_all(sha256.as_ref())?;
     sync(&file.into_inner().map_err(io::IntoInnerError::into_error)?)?;

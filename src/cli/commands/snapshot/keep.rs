@@ -4,6 +4,7 @@
 //! are the oldest ones removed. A file is removed only if it has a name that such saves use, and by its content it
 //! belongs to the same cluster; an unfinished file may also be empty. Several saves may run at the same time: each
 //! removes only backups that are older than its own, so the newest one always stays.
+//! Unverified backups are counted apart, so they never displace a verified one.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -21,7 +22,7 @@ use raftctl_storage::snapshot_file::{self, SnapshotError};
 use super::save::{SaveArgs, Saved, interrupted, report, unless_interrupted};
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::connection::backup::{fetch, not_as_announced, read_for_cluster};
+use crate::connection::backup::{fetch, is_unverified, not_as_announced, read_for_cluster};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 
@@ -70,6 +71,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, count: usize) -> Resu
     let temporary = Temporary::beside(&directory.join(series.name_at(began)));
     let (id, node, _) = unless_interrupted(&interrupt, fetch(context, arguments.node.as_deref(), temporary.path()))?;
     try_restore(context, temporary.path(), cluster, id)?;
+    let unverified = is_unverified(temporary.path())?;
     if interrupt.is_over() {
         return Err(interrupted());
     }
@@ -78,7 +80,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, count: usize) -> Resu
     let misdated: Vec<PathBuf> = present.into_iter().filter(|path| *path > first_later).collect();
     let outcome = series.remove_oldest(context, &place, &misdated, count, &mut removed);
     let removed = removed.iter().map(|path| path.display().to_string()).collect();
-    let reported = report(context, Saved::new(Some(&place), node, cluster.to_string(), id, removed));
+    let reported = report(context, Saved::new(Some(&place), node, cluster.to_string(), id, removed, unverified));
     outcome.map_err(|error| {
         Failure::new(Code::BackupsKept, "the backup was saved, but some older ones could not be deleted")
             .because(&error)
@@ -208,7 +210,12 @@ impl Series<'_> {
             }
         }
         let own = Backup { has_plausible_time: true, path: own.to_owned() };
-        for Backup { path, .. } in surplus(found, &own, count) {
+        let is_marked = |backup: &Backup| is_unverified(&backup.path).unwrap_or(false);
+        let (marked, verified): (Vec<_>, Vec<_>) = found.into_iter().partition(is_marked);
+        let mut old = surplus(verified, &own, count);
+        let (expired, marked): (Vec<_>, Vec<_>) = marked.into_iter().partition(|backup| Some(backup) < old.last());
+        old.extend(expired.into_iter().chain(surplus(marked, &own, count)));
+        for Backup { path, .. } in old {
             match fs::remove_file(&path) {
                 // Another save has removed it first.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}

@@ -20,17 +20,14 @@ use raftctl_inspect::stopped_nodes::{are_of_etcd, logs_at};
 use raftctl_raft::SnapshotMeta;
 use raftctl_recovery::archives::is_archive;
 use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, in_archive};
-use raftctl_storage::disk::RealDisk;
-use raftctl_storage::snapshot_file;
 use serde::Serialize;
 
 use self::archive::ArchiveView;
 use crate::Context;
 use crate::base::facts;
 use crate::connection::archives::KeyArgs;
-use crate::connection::backup::{file_or_stdin, open_etcd, read_any, read_label, refused};
+use crate::connection::backup::{file_or_stdin, is_unverified, read_any, read_label};
 use crate::terminal::output::{Cell, Table, object, printable};
-use crate::terminal::progress::Progress;
 use crate::terminal::values::{self, ItemView};
 
 /// Back up and restore clusters, and inspect snapshot files
@@ -95,8 +92,8 @@ Examples:
   raftctl snapshot verify backup.snap
   raftctl snapshot verify *.snap -o json
 
-Verifies the checksum of every block and the digest of the whole file, without unpacking anything. An etcd backup is
-read with all its keys. A backup contains every write that was acknowledged before the time under COMPLETE UNTIL.
+Loads each file as a restore does, which needs memory for its keys; `raftctl inspect` checks one with little memory.
+A backup contains every write that was acknowledged before the time under COMPLETE UNTIL.
 A pipe such as <(zcat backup.snap.gz) works like a file.
 Of the archive of a continuous backup, all objects are read, and the newest state is restored as a trial.")]
 pub struct VerifyArgs {
@@ -165,6 +162,8 @@ struct LabelView {
     saved: Option<String>,
     /// The backup contains every write that was acknowledged before this time.
     complete_until: Option<String>,
+    /// Whether the state of its node had failed a check.
+    unverified: bool,
 }
 
 pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
@@ -206,6 +205,7 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     let (label, backup, archive) = match arguments.archive.archive_among(&[file.to_owned()], None)? {
         Some(archive) => {
             let found = in_archive(context, &archive, None, ProgramUse::Ignored)?;
+            found.doubts.iter().for_each(|doubt| context.printer.alert(doubt));
             (LabelView::of(&found), found.into_backup(), Some(ArchiveView::read(&archive)?))
         }
         None => {
@@ -241,7 +241,7 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
             ("file", file),
         ],
     };
-    let LabelView { cluster, saved, complete_until } = &snapshot.label;
+    let LabelView { cluster, saved, complete_until, .. } = &snapshot.label;
     let label = [("cluster", cluster), ("saved", saved), ("complete until", complete_until)];
     let lines = label.map(|(name, value)| (name, or_unknown(value.as_deref()))).into_iter();
     let lines = lines.chain(snapshot.archive.iter().flat_map(ArchiveView::lines)).chain(facts);
@@ -253,19 +253,9 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Checks a snapshot without unpacking it, or a backup of etcd with everything in it.
-fn check_file(context: &Context, file: &Path) -> Result<(SnapshotMeta, LabelView), Failure> {
-    if open_etcd(file)?.is_some() {
-        return Ok((read_any(context, file)?.loaded.meta, LabelView::default()));
-    }
-    let progress = Progress::of_file(context, format!("verifying {}", file.display()), file);
-    let verified = snapshot_file::verify_with_progress(&RealDisk, file, &|bytes| progress.advance(bytes));
-    Ok((verified.map_err(|error| refused(&error))?.1, LabelView::read(file)?))
-}
-
 fn check_any(context: &Context, place: &Path, key: &KeyArgs, path: String) -> Result<Verified, Failure> {
     let Some(archive) = key.archive_among(&[place.to_owned()], None)? else {
-        return check_file(context, place).map(|(meta, label)| Verified::intact(path, &meta, label));
+        return Ok(Verified::intact(path, &read_any(context, place)?.loaded.meta, LabelView::read(place)?));
     };
     let (found, bytes) = archive::verify(context, &archive)?;
     Ok(Verified {
@@ -290,6 +280,12 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
             }
         });
     }
+    if let Some(one) = snapshots.iter().find(|one| one.label.unverified) {
+        let failure = Failure::new(Code::BackupUnverified, format!("{} can be restored, but is unverified", one.path));
+        worst.get_or_insert(
+            failure.fix("prefer the continuous backup or an earlier file; otherwise check the restored data"),
+        );
+    }
     match context.printer.is_table() {
         true => {
             let mut table =
@@ -298,6 +294,7 @@ fn verify(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failure> {
                 table.row([
                     Cell::from(one.path.clone()),
                     Cell::from(match (one.whole, one.is_damaged) {
+                        (true, _) if one.label.unverified => "UNVERIFIED",
                         (true, _) => "intact",
                         (false, true) => "DAMAGED",
                         (false, false) => "not read",
@@ -326,12 +323,15 @@ impl LabelView {
         LabelView {
             cluster: found.cluster_name.clone(),
             saved: None,
+            unverified: false,
             complete_until: found.complete_until_ms.and_then(time_text),
         }
     }
 
     fn read(file: &Path) -> Result<LabelView, Failure> {
-        Ok(read_label(file)?.map_or_else(LabelView::default, |label| LabelView {
+        let unverified = is_unverified(file)?;
+        Ok(read_label(file)?.map_or(LabelView { unverified, ..LabelView::default() }, |label| LabelView {
+            unverified,
             cluster: label.cluster,
             saved: time_text(label.saved_ms),
             complete_until: label.complete_until_ms.and_then(time_text),
@@ -407,7 +407,7 @@ mod tests {
         let context = Context::new(GlobalArguments::default(), Environment::default());
         let packed = tempfile::NamedTempFile::new().expect("a file can be made");
         std::fs::write(packed.path(), b"\x1f\x8b\x08").expect("it can be written");
-        let failure = check_file(&context, packed.path()).map(drop).expect_err("it is compressed");
+        let failure = read_any(&context, packed.path()).map(drop).expect_err("it is compressed");
         assert!(failure.code == Code::UnknownFormat && failure.exit != Exit::Corrupt, "{failure:?}");
         assert!(failure.what.ends_with("is compressed"), "{failure:?}");
     }

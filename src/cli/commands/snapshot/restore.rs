@@ -22,6 +22,7 @@ use raftctl_recovery::waiting_node::FirstNode;
 use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
+use crate::connection::backup::is_unverified_file;
 use crate::connection::earlier_state::{LogsArgs, backup_for_new};
 use crate::local::clusters;
 use crate::local::clusters::findings::print_verdict;
@@ -102,8 +103,9 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     let first = FirstNode { cluster: &arguments.new_cluster, name: &arguments.name, directory: &arguments.data_dir };
     let waiting = first.check(&home, context.global.timeout)?;
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;
-    let backup =
-        read_backup(context, arguments, piped.as_ref().map_or(&arguments.file, Temporary::path), waiting.as_ref())?;
+    let place = piped.as_ref().map_or(arguments.file.as_path(), Temporary::path);
+    let backup = read_backup(context, arguments, place, waiting.as_ref())?;
+    let unverified = is_unverified_file(place)?;
     let (listen, advertise) = (Some(arguments.listen.to_string()), arguments.advertise.clone());
     let given = NodeFlags { listen, advertise, ..NodeFlags::default() };
     let settings = node_settings::of_node(context, &given, None, None, None)?;
@@ -133,7 +135,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
         }
     }
     let made = make_single_node(context, &alone)?;
-    report(context, arguments, &made.cluster, &made.node, &backup)?;
+    report(context, arguments, &made.cluster, &made.node, &backup, unverified)?;
     if let Some(Waiting { reason, .. }) = waiting {
         // Until it has started, the next command would call the cluster stopped.
         let deadline = Instant::now() + START_TIMEOUT;
@@ -195,6 +197,7 @@ fn report(
     directory: &Path,
     data_dir: &Path,
     backup: &Backup,
+    unverified: bool,
 ) -> Result<(), Failure> {
     let known = clusters::read_record(directory)?;
     let last = backup.loaded.meta.last;
@@ -209,6 +212,7 @@ fn report(
         last: last.index.0,
         last_term: last.term.0,
         keys: backup.loaded.image.map().len() as u64,
+        unverified,
     };
     if !context.printer.is_table() {
         return context.printer.document("raftctl.snapshot-restore/v1", &restored);

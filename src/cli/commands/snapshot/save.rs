@@ -22,7 +22,7 @@ use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::base::files::check_output_file;
 use crate::connection::archives::KeyArgs;
-use crate::connection::backup::fetch;
+use crate::connection::backup::{fetch, is_unverified, unverified_warning};
 use crate::connection::earlier_state::MomentArgs;
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
@@ -103,6 +103,8 @@ pub(super) struct Saved {
     digest: String,
     /// Older files that were removed because of --keep.
     removed: Vec<String>,
+    /// Whether the state of the node had failed a check.
+    unverified: bool,
 }
 
 impl Saved {
@@ -112,6 +114,7 @@ impl Saved {
         cluster_id: String,
         id: SnapshotId,
         removed: Vec<String>,
+        unverified: bool,
     ) -> Saved {
         Saved {
             path: path.map(|path| path.display().to_string()),
@@ -122,6 +125,7 @@ impl Saved {
             file_bytes: id.size_bytes,
             digest: format!("{:016x}", id.digest),
             removed,
+            unverified,
         }
     }
 }
@@ -164,13 +168,17 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
         })?,
         false => unless_interrupted(&Interrupt::listen()?, saving)?,
     };
+    let unverified = is_unverified(temporary.path())?;
+    if unverified {
+        context.printer.alert(unverified_warning());
+    }
     if to_stdout {
         print_file(temporary.path())?;
     } else {
         publish_at(temporary.path(), &place, arguments.force)?;
     }
     let path = (!to_stdout).then_some(place.as_path());
-    report(context, Saved::new(path, node, cluster, id, Vec::new()))?;
+    report(context, Saved::new(path, node, cluster, id, Vec::new(), unverified))?;
     Ok(Exit::Done)
 }
 

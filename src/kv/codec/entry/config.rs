@@ -32,6 +32,8 @@ pub struct OfSnapshot {
     pub applied_version: u16,
     /// Sections that continue the image, so that older programs can read the rest of a backup.
     pub sections: Vec<u8>,
+    /// Whether the state has failed a check, and has got new digests so that it can be restored.
+    pub is_unverified: bool,
 }
 
 /// Encodes the configuration in the header of a snapshot.
@@ -44,9 +46,11 @@ pub fn encode_config_of_snapshot(config: &Config, settings: &Settings, sections:
 
 /// Reads what `encode_config_of_snapshot` wrote.
 pub fn decode_config_of_snapshot(payload: &[u8]) -> Result<(Config, Settings, OfSnapshot), EntryError> {
-    let ConfigMessage { applied_version, sections, .. } = ConfigMessage::decode(payload).map_err(malformed)?;
+    let ConfigMessage { applied_version, sections, is_unverified, .. } =
+        ConfigMessage::decode(payload).map_err(malformed)?;
     let applied_version = u16::try_from(applied_version).unwrap_or(u16::MAX);
-    decode_config(payload).map(|(config, settings)| (config, settings, OfSnapshot { applied_version, sections }))
+    decode_config(payload)
+        .map(|(config, settings)| (config, settings, OfSnapshot { applied_version, sections, is_unverified }))
 }
 
 /// What a backup says about itself. The snapshots of nodes have no label. Times are in milliseconds since 1970.
@@ -75,6 +79,11 @@ pub fn append_label(label: &BackupLabel, out: &mut Vec<u8>) {
         complete_until_ms: label.complete_until_ms.unwrap_or_default(),
     });
     out.extend(ConfigMessage { label, ..ConfigMessage::default() }.encode_to_vec());
+}
+
+/// The field that sets `OfSnapshot::is_unverified` when it is appended to an encoded configuration.
+pub fn unverified_mark() -> Vec<u8> {
+    ConfigMessage { is_unverified: true, ..ConfigMessage::default() }.encode_to_vec()
 }
 
 /// Reads the label in an encoded configuration, if it has one.
@@ -131,6 +140,7 @@ fn config_to_message(config: &Config) -> ConfigMessage {
         origin: config.extension(Extension::Origin).unwrap_or_default().to_owned(),
         succession: config.extension(Extension::Succession).unwrap_or_default().to_owned(),
         label: None,
+        is_unverified: false,
     }
 }
 
@@ -316,6 +326,8 @@ message! { ConfigMessage {
     succession: string = 19,
     /// Only in the header of a backup.
     label: message optional<LabelMessage> = 32,
+    /// Only in the header of a snapshot or a backup.
+    is_unverified: bool = 33,
 } }
 
 message! { LabelMessage {

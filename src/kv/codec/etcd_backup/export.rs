@@ -1,6 +1,8 @@
 //! Exports a state as a backup that etcd can restore: all keys, and all changes that clients can still read. The export
 //! refers to the state, and needs only 24 bytes of memory for each key and change.
 
+use core::cell::{Cell, RefCell};
+
 use bytes::BufMut;
 use prost::Message as _;
 use prost::encoding::{encode_varint, encoded_len_varint};
@@ -12,7 +14,7 @@ use super::{
     AUTH, AUTH_ENABLED, AUTH_REVISION, DELETION_BYTES, DELETION_MARK, FINISHED_COMPACTION, KEYS, LEASES, LeaseMessage,
     META, REVISION_BYTES, ROLES, SCHEDULED_COMPACTION, USERS, revision_bytes,
 };
-use crate::state_machine::{Entry, EtcdRevisions, GrantedLease, LeaseId};
+use crate::state_machine::{Damage, Entry, EtcdRevisions, GrantedLease, LeaseId};
 
 /// Index and term in etcd's log that the backup states. Every restore replaces them.
 const LOG_POSITION: u64 = 1;
@@ -21,6 +23,7 @@ type Table = Vec<(Vec<u8>, Vec<u8>)>;
 
 /// The buckets of a backup.
 pub struct Export<'a> {
+    image: &'a Image,
     changes: Changes<'a>,
     leases: Table,
     meta: Table,
@@ -34,6 +37,9 @@ pub struct Export<'a> {
 struct Changes<'a> {
     list: Vec<Change<'a>>,
     revisions: &'a EtcdRevisions,
+    /// A key whose written bytes did not have its hash.
+    damage: Cell<Option<Damage>>,
+    scratch: RefCell<Vec<u8>>,
 }
 
 struct Change<'a> {
@@ -67,6 +73,7 @@ impl<'a> Export<'a> {
             [(AUTH_ENABLED.to_vec(), is_on), (AUTH_REVISION.to_vec(), known.revision().to_be_bytes().to_vec())]
         });
         Export {
+            image,
             auth: auth.collect(),
             users: users.map(|(name, user)| (name.clone().into(), user_to_bytes(name, user))).collect(),
             roles: roles.map(|(name, role)| (name.clone().into(), role_to_bytes(name, role))).collect(),
@@ -77,8 +84,16 @@ impl<'a> Export<'a> {
         }
     }
 
+    /// Checks what the writer has written. The file must not get its checksum before that.
+    ///
+    /// # Errors
+    /// The state is damaged.
+    pub fn verify(&self) -> Result<(), Damage> {
+        self.changes.damage.get().map_or_else(|| self.image.verify(), Err)
+    }
+
     pub fn writer(&self) -> BoltWriter<'_> {
-        let Export { changes, leases, meta, auth, users, roles, empty } = self;
+        let Export { changes, leases, meta, auth, users, roles, empty, .. } = self;
         BoltWriter::new(&[
             ("alarm", empty),
             (AUTH, auth),
@@ -122,7 +137,7 @@ impl<'a> Changes<'a> {
         if list.last().is_none_or(|last| last.revision < newest) && forgotten_to < map.applied() {
             list.push(Change { revision: newest, number: 0, is_deletion: true, entry: None });
         }
-        Changes { list, revisions }
+        Changes { list, revisions, damage: Cell::default(), scratch: RefCell::default() }
     }
 }
 
@@ -158,10 +173,16 @@ impl Rows for Changes<'_> {
         if *is_deletion {
             return;
         }
+        let key = out.len() - entry.key().len()..out.len();
         put_number(2, self.revisions.of(entry.created()), out);
         put_number(3, *revision, out);
         put_number(4, entry.version(), out);
         put_field(5, entry.value(), out);
+        let value = &out[out.len() - entry.value().len()..];
+        let history = [entry.created(), entry.revision(), entry.version()];
+        if Entry::hash_of(&mut self.scratch.borrow_mut(), history, &out[key], value, entry.lease()) != entry.hash() {
+            self.damage.set(Some(Damage::Key { revision: entry.revision() }));
+        }
         put_number(6, entry.lease().0.cast_unsigned(), out);
     }
 }

@@ -1,16 +1,10 @@
-//! Reads an image without building its state, so that memory does not grow with the image.
+//! Checks an image without building its state, so that memory does not grow with the keys.
 //!
-//! It checks the order and the lengths of all sections, and the keys against their digest. The digests of the other
-//! sections need the state, so they are not checked.
+//! The image states the digests that the node has kept up write by write. So this compares the stored bytes with what
+//! the node should have had in its memory. Only loading also checks the references from changes and leases to keys.
 
-use super::{
-    ImageDecoder, ImageError, KEY_HEAD_BYTES, SECTION_FACTS, SECTION_KEYS, SECTION_SESSIONS, split_lease_id, u32_at,
-    u64_at, unmarked_length,
-};
-use crate::state_machine::Entry;
-
-/// Number of keys that an overview keeps.
-const NEWEST_KEYS: usize = 5;
+use super::{ImageDecoder, ImageError, RestoringChanges, SECTION_KEYS};
+use crate::state_machine::{Entry, EtcdRevisions, LeaseId, MapFacts, RestoreError};
 
 /// What an image holds, in numbers.
 #[derive(Clone, Debug, Default)]
@@ -22,67 +16,99 @@ pub struct Overview {
     pub sessions: u64,
     /// The keys that were written last, the oldest first.
     pub newest: Vec<Entry>,
-    /// The number of keys and the sum of their hashes, as the image states them.
-    stated: (u64, u64),
+    newest_max: usize,
+    stated: MapFacts,
     sum: u64,
+    last_key: Vec<u8>,
     scratch: Vec<u8>,
 }
 
+/// Number of keys that an overview keeps.
+const NEWEST_KEYS: usize = 5;
+
 impl Overview {
-    /// Takes the fixed part at the start of a section.
-    pub(super) fn section_head(&mut self, kind: u32, head: &[u8]) {
-        if kind == SECTION_FACTS {
-            self.applied = u64_at(head, 0);
-            self.stated = (u64_at(head, 16), u64_at(head, 24));
-        }
+    pub(super) fn begin(&mut self, facts: MapFacts) {
+        self.applied = facts.applied;
+        self.stated = facts;
     }
 
-    /// Takes one part of a section.
-    pub(super) fn part(&mut self, kind: u32, part: &[u8]) {
-        match kind {
-            SECTION_KEYS => self.key(part),
-            SECTION_SESSIONS => self.sessions += 1,
-            _ => {}
-        }
-    }
-
-    fn key(&mut self, part: &[u8]) {
-        let entry = entry_in(part, &mut self.scratch);
+    pub(super) fn key(
+        &mut self,
+        history: [u64; 3],
+        key: &[u8],
+        value: &[u8],
+        lease: LeaseId,
+    ) -> Result<(), RestoreError> {
+        let before = (self.keys > 0).then_some(&self.last_key[..]);
         self.keys += 1;
-        self.sum = self.sum.wrapping_add(entry.hash());
-        let position = self.newest.partition_point(|kept| kept.revision() <= entry.revision());
-        self.newest.insert(position, entry);
-        if self.newest.len() > NEWEST_KEYS {
-            self.newest.remove(0);
+        self.stated.check_key(self.keys, before, key, history)?;
+        key.clone_into(&mut self.last_key);
+        self.sum = self.sum.wrapping_add(Entry::hash_of(&mut self.scratch, history, key, value, lease));
+        let [_, revision, _] = history;
+        let position = self.newest.partition_point(|kept| kept.revision() <= revision);
+        if position > 0 || self.newest.len() < self.newest_max {
+            self.newest.insert(position, Entry::restored(&mut self.scratch, history, key, value, lease));
+            self.newest.drain(..self.newest.len().saturating_sub(self.newest_max));
         }
+        Ok(())
     }
-
-    /// Whether the keys are those that the node had in its memory when it wrote the image.
-    pub fn has_stated_keys(&self) -> bool {
-        self.stated == (self.keys, self.sum)
-    }
-}
-
-/// Decodes a complete part of the section with the keys.
-pub(super) fn entry_in(part: &[u8], scratch: &mut Vec<u8>) -> Entry {
-    let (key_bytes, id_bytes) = unmarked_length(u32_at(part, 24));
-    let (key, value) = part[KEY_HEAD_BYTES..].split_at(key_bytes as usize);
-    let (value, lease) = split_lease_id(value, id_bytes);
-    Entry::restored(scratch, [0, 8, 16].map(|at| u64_at(part, at)), key, value, lease)
 }
 
 impl ImageDecoder {
     /// A decoder that keeps only an overview. It ends with `finish_overview`.
     pub fn for_overview(limit_bytes: u64) -> ImageDecoder {
-        ImageDecoder { overview: Some(Overview::default()), ..ImageDecoder::new(limit_bytes, 0) }
+        let overview = Overview { newest_max: NEWEST_KEYS, ..Overview::default() };
+        ImageDecoder { overview: Some(overview), ..ImageDecoder::new(limit_bytes, 0) }
+    }
+
+    /// As `for_overview`, but it checks only the keys, and allocates nothing for them. For a writer, which can check the
+    /// other sections in its state.
+    pub fn for_keys() -> ImageDecoder {
+        ImageDecoder { overview: Some(Overview::default()), kind_max: SECTION_KEYS, ..ImageDecoder::new(u64::MAX, 0) }
     }
 
     /// The overview, once all of the image was taken.
     ///
     /// # Errors
-    /// Bytes or sections are missing.
+    /// Bytes or sections are missing, or a section does not have its digest.
     pub fn finish_overview(self) -> Result<Overview, ImageError> {
         self.check_complete()?;
-        Ok(self.overview.expect("the decoder was made for an overview"))
+        let mut overview = self.overview.expect("the decoder was made for an overview");
+        overview.stated.check_totals(overview.keys, overview.sum)?;
+        self.changes.map_or(Ok(()), RestoringChanges::check_digests)?;
+        if !self.runs.is_empty() && EtcdRevisions::restored(self.runs, overview.applied).is_none() {
+            return Err(ImageError::EtcdRevisions);
+        }
+        if let Some(sessions) = self.sessions {
+            overview.sessions = sessions.finish()?.0.len() as u64;
+        }
+        Ok(overview)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{decoded, encoded, sample};
+    use super::*;
+
+    fn is_accepted(bytes: &[u8]) -> bool {
+        let mut decoder = ImageDecoder::for_overview(u64::MAX);
+        bytes.chunks(7).try_for_each(|piece| decoder.feed(piece)).is_ok() && decoder.finish_overview().is_ok()
+    }
+
+    #[test]
+    fn an_overview_and_a_load_agree_about_every_changed_byte() {
+        let mut newest = sample();
+        newest.set_entry_version(raftctl_raft::ENTRY_VERSION_NEWEST);
+        newest.skip(7, 0);
+        for intact in [encoded(&sample()), encoded(&newest)] {
+            assert!(is_accepted(&intact));
+            for at in 0..intact.len() {
+                let mut changed = intact.clone();
+                changed[at] ^= 0x40;
+                let error = decoded(&changed, 7).err();
+                assert_eq!(is_accepted(&changed), error.is_none(), "byte {at}: {error:?}");
+            }
+        }
     }
 }

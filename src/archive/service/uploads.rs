@@ -1,0 +1,56 @@
+//! `data/uploads`: the newest snapshots that this node has uploaded, one name a line.
+//!
+//! An outvoted node withdraws those that may have its wrong state. A range of entries would not do: it also covers the
+//! snapshots of other leaders, which may be all that the archive has.
+
+use std::io;
+use std::path::Path;
+
+use raftctl_storage::check_record;
+use raftctl_storage::disk::{self, RealDisk};
+use raftctl_storage::layout::files::UPLOADS;
+
+use crate::rules::names::{Name, Snapshot};
+use crate::rules::{Objects, Result};
+use crate::store::unusable;
+
+const UPLOADS_MAX: usize = 256;
+
+pub(super) fn add(data_dir: &Path, snapshot: &Snapshot) -> io::Result<()> {
+    let mut uploads = read(data_dir)?;
+    uploads.push(*snapshot);
+    write(data_dir, &uploads[uploads.len().saturating_sub(UPLOADS_MAX)..])
+}
+
+/// Puts a note into the archive for each upload that the node no longer trusts. It need not lead for that.
+pub(super) fn withdraw_untrusted<O: Objects>(data_dir: &Path, open: impl FnOnce() -> Result<O>) -> Result<()> {
+    // The check of the files reports a record that cannot be read.
+    let ranges = check_record::read(&RealDisk, data_dir).unwrap_or_default().distrusted;
+    if ranges.is_empty() {
+        return Ok(());
+    }
+    let is_untrusted =
+        |upload: &Snapshot| ranges.iter().any(|range| range.after.0 < upload.last && upload.last <= range.upto.0);
+    let uploads = read(data_dir).map_err(unusable(data_dir))?;
+    let (untrusted, others): (Vec<_>, Vec<_>) = uploads.into_iter().partition(is_untrusted);
+    if untrusted.is_empty() {
+        return Ok(());
+    }
+    let objects = open()?;
+    untrusted.iter().try_for_each(|snapshot| objects.put(Name::Untrusted(snapshot.note()), &[]))?;
+    write(data_dir, &others).map_err(unusable(data_dir))
+}
+
+fn read(data_dir: &Path) -> io::Result<Vec<Snapshot>> {
+    let text = match std::fs::read(UPLOADS.path_in(data_dir)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+        read => read?,
+    };
+    let snapshot = |line: &str| if let Name::Part(snapshot, _) = Name::parse(line)? { Some(snapshot) } else { None };
+    Ok(String::from_utf8_lossy(&text).lines().filter_map(snapshot).collect())
+}
+
+fn write(data_dir: &Path, uploads: &[Snapshot]) -> io::Result<()> {
+    let text: String = uploads.iter().map(|snapshot| format!("{}\n", Name::Part(*snapshot, 0))).collect();
+    disk::replace(&RealDisk, &UPLOADS.path_in(data_dir), text.as_bytes())
+}
