@@ -127,7 +127,7 @@ impl Service {
         self.turn
             .position(Consistency::Stale, Index(0))
             .await
-            .is_err_and(|error| !matches!(error, StateQueryError::Busy))
+            .is_err_and(|error| matches!(error, StateQueryError::NoLeader))
     }
 
     /// The result of `/health`. Liveness probes ask with `serializable=true`.

@@ -186,8 +186,8 @@ const STATE_REPAIRED: AlertRule = AlertRule {
     name: "RaftctlStateRepaired",
     duration: "1m",
     severity: "warning",
-    summary: "NODE has repaired its state",
-    description: "Test the memory of its machine. For the details, see: raftctl status",
+    summary: "NODE has repaired its state or a file",
+    description: "Test the memory and the disk of its machine. For the details, see: raftctl status",
 };
 
 const STATE_UNVERIFIED: AlertRule = AlertRule {
