@@ -53,6 +53,11 @@ impl Folder {
         Ok(self.store.get(&self.path_of(DELETED), 0)?.is_some())
     }
 
+    /// False if that is unknown. Some stores list a folder within itself.
+    fn is_empty(&self) -> bool {
+        self.store.names(&self.path_of("")).is_ok_and(|names| names.iter().all(|name| *name == self.name.to_string()))
+    }
+
     fn path_of(&self, object: &str) -> String {
         format!("{}/{object}", self.name)
     }
@@ -117,14 +122,21 @@ impl Access {
         let mut names = self.store()?.names("")?;
         names.sort();
         names.dedup();
-        let facts = |name: FolderName| {
+        let mut folders = Vec::new();
+        for name in names.iter().filter_map(|name| FolderName::parse(name)) {
             let unreadable = FolderFacts::new(&name.cluster, name.id);
-            // The folder of another cluster may belong to another user.
-            let problem =
-                |error: ArchiveError| FolderFacts { has_data: true, problem: Some(error.to_string()), ..unreadable };
-            Ok(self.open(name)?.facts().unwrap_or_else(problem))
-        };
-        names.iter().filter_map(|name| FolderName::parse(name)).map(facts).collect()
+            let folder = self.open(name)?;
+            match folder.facts() {
+                // Azure's hierarchical namespace keeps a folder after the deletion of its last object.
+                Ok(facts) if facts.problem.is_some() && !facts.has_data && folder.is_empty() => {}
+                Ok(facts) => folders.push(facts),
+                // The folder of another cluster may belong to another user.
+                Err(error) => {
+                    folders.push(FolderFacts { has_data: true, problem: Some(error.to_string()), ..unreadable })
+                }
+            }
+        }
+        Ok(folders)
     }
 
     /// Deletes the archives of this cluster's predecessors that have no state after `expiry_ms`, and returns their names.
@@ -163,4 +175,23 @@ pub fn mark_deleted(directory: &Path) -> Result<()> {
         return Ok(());
     }
     folder.store.put(&folder.path_of(DELETED), seal::seal(folder.key.as_ref(), folder.name.id, DELETED, &[])?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Reported for Mimir: https://github.com/grafana/mimir/issues/5441
+    #[test]
+    fn a_folder_without_objects_is_no_archive() {
+        let store = tempfile::tempdir().unwrap();
+        let config =
+            BackupConfig { to: Some(store.path().display().to_string()), encrypt: false, ..BackupConfig::default() };
+        let access = Access::of(&config, None).unwrap();
+        let folder = store.path().join(format!("prod-{}", ClusterId(7)));
+        std::fs::create_dir(&folder).unwrap();
+        assert_eq!(access.folders().unwrap(), []);
+        std::fs::write(folder.join(Name::Head.to_string()), "damaged").unwrap();
+        assert!(access.folders().unwrap()[0].problem.is_some());
+    }
 }

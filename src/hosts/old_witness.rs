@@ -22,6 +22,7 @@ async fn open(witness: &NamedWitness) -> Result<(WitnessStore, WitnessState), St
     let address = witness.address.parse::<WitnessAddress>().map_err(|error| format!("has a wrong address: {error}"))?;
     let cluster_id = witness.cluster_id.parse().map_err(|_| "belongs to a cluster with an invalid ID".to_owned())?;
     let store = WitnessStore::open(&address, cluster_id).map_err(|error| error.cause.to_string())?;
+    store.log_in().await.map_err(|error| error.cause.to_string())?;
     let is_named = |state: &WitnessState| [WitnessId::NONE, WitnessId::VOID, state.id].contains(&WitnessId(witness.id));
     match store.carry_out(WitnessRequest::Read).await.map_err(|error| error.cause.to_string())? {
         WitnessAnswer::Holds(state) if is_named(&state) => Ok((store, state)),

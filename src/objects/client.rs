@@ -4,7 +4,7 @@
 //! earlier attempt may have been carried out. So the witness never repeats a conditional write blindly.
 
 use std::fmt;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -24,7 +24,7 @@ use crate::login::{Environment, Login, Method, aws, logins};
 use crate::place::{Cloud, Place, S3Options, parse_endpoint};
 use crate::refusal::{Refusal, no_credentials};
 use crate::tls::TlsFiles;
-use crate::{ObjectVersion, StoreError, on_own_thread};
+use crate::{ObjectVersion, StoreError, on_own_thread, within};
 
 /// Region of S3 stores that have only one.
 const REGION_DEFAULT: &str = "us-east-1";
@@ -34,6 +34,9 @@ const PAUSES_MS: [u64; 4] = [100, 400, 600, 1_500];
 
 /// Time after which a failed request for a token is not repeated. A service that is silent has used it up.
 const LOGIN_REPEATS_TIME_MAX: Duration = Duration::from_millis(1_500);
+
+/// Time to read the files of a login, which may be on a share that has gone away.
+const LOGIN_FILES_TIME_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
@@ -71,7 +74,6 @@ pub(crate) struct Outcome {
 
 pub(crate) struct Client {
     pub place: Place,
-    purpose: Purpose,
     environment: Arc<Environment>,
     /// The URL of the bucket for S3, and that of the service otherwise.
     pub url: Url,
@@ -81,6 +83,9 @@ pub(crate) struct Client {
     stores: Mutex<Vec<(Login, Store)>>,
     /// The position of the login that the store has accepted last.
     accepted: AtomicUsize,
+    /// S3 demands checksums under Object Lock. A witness sends them only on demand, so that it keeps working in a store
+    /// that does not know them.
+    sends_checksums: AtomicBool,
 }
 
 #[derive(Clone)]
@@ -122,14 +127,35 @@ impl Client {
         });
         Ok(Client {
             place: place.clone(),
-            purpose,
             environment: Arc::new(environment),
             url,
             region,
             connections,
             stores: Mutex::default(),
             accepted: AtomicUsize::new(0),
+            sends_checksums: AtomicBool::new(purpose != Purpose::Witness),
         })
+    }
+
+    pub(crate) fn send_checksums(&self) {
+        let mut stores = self.stores.lock().unwrap_or_else(PoisonError::into_inner);
+        if !self.sends_checksums.swap(true, Ordering::Relaxed) {
+            stores.clear();
+        }
+    }
+
+    /// Call this before the time of a request begins, because the command may wait for a person.
+    pub(crate) async fn await_login_command(&self) -> Result<(), StoreError> {
+        // The file of an address names no command.
+        if self.place.credentials.is_some() {
+            return Ok(());
+        }
+        for (login, store) in within(LOGIN_FILES_TIME_MAX, self.current_stores()).await? {
+            if matches!(login.method, Method::Command(_)) {
+                store.get_credentials().await.map_err(|error| no_credentials(&login, &error))?;
+            }
+        }
+        Ok(())
     }
 
     /// Sends a request for the key of the address with this suffix. Repeats it while the store is busy, or with the next
@@ -143,7 +169,7 @@ impl Client {
         let mut may_be_done = false;
         loop {
             let (login, store) = &stores[at];
-            store.log_in().await.map_err(|error| no_credentials(&login.source, &error))?;
+            store.log_in().await.map_err(|error| no_credentials(login, &error))?;
             let answer = match self.send(store, &key, action).await {
                 Ok(reply) => {
                     self.accepted.store(at, Ordering::Relaxed);
@@ -199,7 +225,7 @@ impl Client {
         if !stores.iter().map(|(login, _)| login).eq(&logins) {
             let with_store = |login: Login| match self.build(&login.method) {
                 Ok(store) => Ok((login, store)),
-                Err(error) => Err(no_credentials(&login.source, &error)),
+                Err(error) => Err(no_credentials(&login, &error)),
             };
             *stores = logins.into_iter().map(with_store).collect::<Result<_, _>>()?;
         }
@@ -253,8 +279,7 @@ impl Client {
         let mut builder = AmazonS3Builder::new().with_bucket_name(&self.place.bucket).with_region(&self.region);
         // The URL has the bucket already. Some stores lack the request that deletes several objects.
         builder = builder.with_virtual_hosted_style_request(true).with_disable_bulk_delete(true);
-        if self.purpose != Purpose::Witness {
-            // A bucket with Object Lock refuses an upload without a checksum.
+        if self.sends_checksums.load(Ordering::Relaxed) {
             builder = builder.with_checksum_algorithm(Checksum::SHA256);
         }
         if let Some(kind) = options.sse {

@@ -100,6 +100,7 @@ impl CloudFolder {
         let time_max = TIME_MAX + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN);
         let mut pauses = PAUSES_MS.into_iter();
         let reply = loop {
+            self.client.await_login_command().await?;
             match (within(time_max, self.hedged(name, action, bytes)).await, pauses.next()) {
                 (Err(StoreError::Unreachable(_)), Some(pause_ms)) => {
                     tokio::time::sleep(Duration::from_millis(pause_ms)).await

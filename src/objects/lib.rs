@@ -26,6 +26,7 @@ use raftctl_system::threads::Threads;
 use tokio::time::timeout;
 
 pub use login::CredentialsCopy;
+pub use login::command::share_terminal_with_logins;
 
 /// Why a request to a store has failed. The text continues a sentence that names the store.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -5,6 +5,7 @@
 
 pub(crate) mod aws;
 mod azure;
+pub(crate) mod command;
 mod google;
 pub(crate) mod printed;
 #[cfg(test)]
@@ -23,6 +24,8 @@ pub(crate) struct Login {
     pub method: Method,
     /// Where it comes from, for errors.
     pub source: String,
+    /// What to do if it gives no credentials, where the usual advice is not enough.
+    pub fix: Option<&'static str>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -66,12 +69,16 @@ impl Environment {
 impl Login {
     fn of(source: impl Into<String>, options: impl IntoIterator<Item = (&'static str, Option<String>)>) -> Login {
         let options = options.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        Login { method: Method::Options(options), source: source.into() }
+        Login { method: Method::Options(options), source: source.into(), fix: None }
     }
 
     fn command(words: &[&str]) -> Login {
         let method = Method::Command(words.iter().map(|word| (*word).to_owned()).collect());
-        Login { method, source: format!("the output of `{}`", words.join(" ")) }
+        Login { method, source: format!("the output of `{}`", words.join(" ")), fix: None }
+    }
+
+    fn with_fix(self, fix: &'static str) -> Login {
+        Login { fix: Some(fix), ..self }
     }
 }
 

@@ -9,6 +9,7 @@ use object_store::{PutMode, UpdateVersion};
 
 use crate::client::{Action, Client, Purpose, Reply};
 use crate::place::{Cloud, Place};
+use crate::refusal::Refusal;
 use crate::{ObjectVersion, StoreError};
 
 /// The object at an address. A suffix names another one beside it.
@@ -22,6 +23,11 @@ pub struct CloudObject {
 impl CloudObject {
     pub fn open(place: &Place) -> Result<CloudObject, StoreError> {
         Ok(CloudObject { client: Arc::new(Client::open(place, Purpose::Witness)?), wants_bare_tags: Arc::default() })
+    }
+
+    /// Waits for the command that prints the credentials, if there is one.
+    pub async fn log_in(&self) -> Result<(), StoreError> {
+        self.client.await_login_command().await
     }
 
     pub async fn read(&self, suffix: &str) -> Result<Option<ObjectVersion>, StoreError> {
@@ -69,7 +75,11 @@ impl CloudObject {
             PutMode::Create
         };
         let action = Action::Put(&Bytes::copy_from_slice(text.as_bytes()), &mode);
-        let outcome = self.client.request(suffix, action).await?;
+        let mut outcome = self.client.request(suffix, action).await?;
+        if outcome.reply.as_ref().is_err_and(Refusal::may_demand_checksum) && !outcome.may_be_done {
+            self.client.send_checksums();
+            outcome = self.client.request(suffix, action).await?;
+        }
         let Err(refusal) = outcome.reply else { return Ok(true) };
         match refusal.status() {
             // The condition may have failed because of this writer's own earlier attempt.
@@ -78,6 +88,13 @@ impl CloudObject {
             }
             _ if refusal.is_of_condition() || refusal.is_absent() => Ok(false),
             StatusCode::CONFLICT if refusal.is_busy() => Ok(false),
+            // Google also gives this answer to the losers of a race.
+            StatusCode::TOO_MANY_REQUESTS => match self.read(suffix).await? {
+                Some(found) if Some(found.mark.trim_matches('"')) != old.map(|old| old.trim_matches('"')) => {
+                    Ok(outcome.may_be_done && found.text == text.as_bytes())
+                }
+                _ => Err(refusal.cause(&self.client.place.cloud, action)),
+            },
             StatusCode::NOT_IMPLEMENTED => {
                 Err(StoreError::Untrustworthy("it does not support conditional writes".to_owned()))
             }

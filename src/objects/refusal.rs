@@ -11,6 +11,7 @@ use crate::StoreError;
 use crate::client::Action;
 use crate::connections::Failure;
 use crate::http::Answer;
+use crate::login::Login;
 use crate::place::Cloud;
 
 /// Difference between two clocks from which the stores accept no signature.
@@ -65,6 +66,11 @@ impl Refusal {
     /// Whether the object is not the one that a write has expected.
     pub(crate) fn is_of_condition(&self) -> bool {
         self.status() == StatusCode::PRECONDITION_FAILED || self.error.code == "BlobAlreadyExists"
+    }
+
+    /// S3 has no code of its own for a missing checksum.
+    pub(crate) fn may_demand_checksum(&self) -> bool {
+        matches!(self.error.code.as_str(), "InvalidRequest" | "MissingContentMD5")
     }
 
     /// Whether the store wants the request again later. A conflict means that another write was under way.
@@ -158,7 +164,7 @@ fn encryption_hint(cloud: &Cloud, action: Action<'_>) -> &'static str {
 }
 
 /// The error for a login that gives no credentials.
-pub(crate) fn no_credentials(source: &str, error: &object_store::Error) -> StoreError {
+pub(crate) fn no_credentials(login: &Login, error: &object_store::Error) -> StoreError {
     let cause = match (Failure::behind(error), error) {
         (Some(Failure::NoAnswer(cause @ StoreError::Misconfigured { .. })), _) => return cause,
         (Some(Failure::NoAnswer(cause)), _) => format!("the service for that {cause}"),
@@ -167,5 +173,8 @@ pub(crate) fn no_credentials(source: &str, error: &object_store::Error) -> Store
         (None, error) => error.to_string(),
     };
     let fix = "on your own computer, log in with the cloud's tool; on a server or in a pod, check its role or its key";
-    StoreError::misconfigured(format!("there are no credentials from {source}: {cause}"), fix)
+    StoreError::misconfigured(
+        format!("there are no credentials from {}: {cause}", login.source),
+        login.fix.unwrap_or(fix),
+    )
 }

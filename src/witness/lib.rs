@@ -163,6 +163,15 @@ impl WitnessStore {
         Ok(WitnessStore { address: address.clone(), cluster, store })
     }
 
+    /// Waits for a login that needs a person, which may take longer than a request may.
+    ///
+    /// # Errors
+    /// The login has failed.
+    pub async fn log_in(&self) -> Result<(), WitnessError> {
+        let Store::Cloud(bucket) = &self.store else { return Ok(()) };
+        bucket.log_in().await.map_err(|error| self.error(error.into()))
+    }
+
     /// Carries out a request of the core, within `ANSWER_TIME_MAX`.
     ///
     /// # Errors
@@ -185,11 +194,12 @@ impl WitnessStore {
         }
     }
 
-    /// Tests whether the store is to be trusted, with an object beside that of the cluster, which it removes.
+    /// Tests whether the store is to be trusted, with objects beside that of the cluster, which it removes.
     ///
     /// # Errors
     /// Several writers could replace the same version, or the store did not answer.
     pub async fn test(&self) -> Result<WitnessTest, WitnessError> {
+        self.log_in().await?;
         let suffix = format!("-test-{:08x}", rand::random::<u32>());
         race::test(&self.store, &suffix).await.map_err(|cause| self.error(cause))
     }
@@ -200,6 +210,7 @@ impl WitnessStore {
     /// # Errors
     /// Another cluster or program uses the address, or the store did not answer.
     pub async fn replaceable(&self, is_present: bool) -> Result<Option<WitnessState>, WitnessError> {
+        self.log_in().await?;
         let found = within(ANSWER_TIME_MAX, self.find()).await.map_err(|cause| self.error(cause))?;
         match found.map(|found| contents::decode(self.cluster, &found.text)) {
             None => Ok(None),

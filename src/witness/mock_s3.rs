@@ -34,6 +34,10 @@ pub struct Habits {
     pub wants_bare_tags: bool,
     /// Takes a condition that is not valid HTTP for none.
     pub ignores_bare_tags: bool,
+    /// Whether a write must have a checksum, as under Object Lock, or else must have none.
+    pub demands_checksum: bool,
+    /// The number of writes to each name so far, including refused ones.
+    pub writes: BTreeMap<String, usize>,
     /// Answers to the next writes, the last one first, and whether each write is carried out nevertheless.
     pub failures: Vec<(StatusCode, bool)>,
     /// The answer to every request: its status, a header, and its body.
@@ -111,6 +115,15 @@ impl MockS3 {
             },
             Method::PUT => {
                 let text = body.collect().await.expect("the client sends all of it").to_bytes();
+                *self.habits().writes.entry(name.clone()).or_default() += 1;
+                let demands_checksum = self.habits().demands_checksum;
+                match (head.headers.contains_key("x-amz-checksum-sha256"), demands_checksum) {
+                    (false, true) => {
+                        return response(StatusCode::BAD_REQUEST, "<Error><Code>InvalidRequest</Code></Error>");
+                    }
+                    (true, false) => return response(StatusCode::NOT_IMPLEMENTED, ""),
+                    _ => {}
+                }
                 let is_met = |found: Option<&Bytes>| match condition.as_ref().map(|name| &head.headers[name]) {
                     Some(wanted) if wanted != "*" && self.habits().wants_bare_tags => {
                         found.is_some_and(|found| wanted == tag(found).trim_matches('"'))

@@ -48,71 +48,88 @@ impl fmt::Display for WitnessTest {
     }
 }
 
-/// Tests the store with the object whose name has this suffix, and removes it.
+/// The times of one race.
+struct Race {
+    answer_time: Duration,
+    read_time: Duration,
+    write_time: Duration,
+}
+
+/// Tests the store with objects whose suffixes begin with this one, and removes them. Each race has its own object,
+/// because Google allows about one change a second to each name.
 pub(crate) async fn test(store: &Store, suffix: &str) -> Result<WitnessTest, Cause> {
+    let suffix_of = |number: usize| format!("{suffix}-{number}");
     // A store that cannot report a missing object fails here, before anything is written. So does one that is silent.
-    match within(ANSWER_TIME_MAX, store.read(suffix)).await {
+    match within(ANSWER_TIME_MAX, store.read(&suffix_of(1))).await {
         // The first write makes the directory.
         Ok(_) | Err(Cause::Absent) => {}
         Err(cause) => return Err(cause),
     }
-    let result = race_all(store, suffix).await;
-    let removed = within(ANSWER_TIME_MAX, store.remove(suffix)).await;
-    let test = result?;
-    removed?;
-    match within(ANSWER_TIME_MAX, store.read(suffix)).await? {
-        None => Ok(test),
-        Some(_) => Err(Cause::Untrustworthy("it still has an object after removing it".to_owned())),
-    }
-}
-
-async fn race_all(store: &Store, suffix: &str) -> Result<WitnessTest, Cause> {
-    let (mut old, mut times): (Option<String>, _) = (None, Vec::new());
-    let (mut reads, mut writes, mut slow_races) = (Vec::new(), Vec::new(), 0);
-    let all_began = Instant::now();
-    for race in 1..=RACES {
-        if race > RACES_MIN && all_began.elapsed() > RACES_TIME_MAX {
+    let mut races = Vec::new();
+    let began = Instant::now();
+    for number in 1..=RACES {
+        if number > RACES_MIN && began.elapsed() > RACES_TIME_MAX {
             break;
         }
-        let texts: Vec<String> = (1..=WRITERS).map(|writer| format!("race {race}, writer {writer}\n")).collect();
-        let began = Instant::now();
-        let expected = old.as_deref();
-        let swaps = texts.iter().map(|text| async move {
-            let has_won = within(ANSWER_TIME_MAX, store.swap(suffix, expected, text)).await?;
-            Ok(has_won.then(|| (text, began.elapsed())))
-        });
-        let answers = join_all(swaps).await.into_iter().collect::<Result<Vec<_>, Cause>>()?;
-        times.push(began.elapsed());
-        let winners: Vec<(&String, Duration)> = answers.into_iter().flatten().collect();
-        let [(winner, write_time)] = winners[..] else {
-            let what = format!("{} of {WRITERS} writers replaced the same version in race {race}", winners.len());
-            return Err(Cause::Untrustworthy(what));
-        };
-        let began = Instant::now();
-        let found = within(ANSWER_TIME_MAX, store.read(suffix)).await?.filter(|found| found.text == winner.as_bytes());
-        let Some(found) = found else {
-            return Err(Cause::Untrustworthy(format!("it did not return what was just written, in race {race}")));
-        };
-        let read_time = began.elapsed();
-        reads.push(read_time);
-        writes.push(write_time);
-        slow_races += usize::from(read_time + write_time > SWAP_TIME_MAX);
-        if slow_races == SLOW_RACES_MAX {
-            return Err(too_slow(
-                reads.iter().zip(&writes).map(|(read, write)| *read + *write).max().unwrap_or_default(),
-            ));
-        }
-        let outdated = old.replace(found.mark);
-        if within(ANSWER_TIME_MAX, store.swap(suffix, outdated.as_deref(), "outdated\n")).await? {
-            return Err(Cause::Untrustworthy(format!("it replaced a version that was outdated, in race {race}")));
+        let result = race(store, &suffix_of(number), number).await;
+        let removed = within(ANSWER_TIME_MAX, store.remove(&suffix_of(number))).await;
+        races.push(result?);
+        removed?;
+        let slow = races.iter().map(|race| race.read_time + race.write_time).filter(|time| *time > SWAP_TIME_MAX);
+        if slow.clone().count() == SLOW_RACES_MAX {
+            return Err(too_slow(slow.max().unwrap_or_default()));
         }
     }
+    if within(ANSWER_TIME_MAX, store.read(&suffix_of(races.len()))).await?.is_some() {
+        return Err(Cause::Untrustworthy("it still has an object after removing it".to_owned()));
+    }
     Ok(WitnessTest {
-        races: times.len(),
-        answer_time: median(times),
-        read_time: median(reads),
-        write_time: median(writes),
+        races: races.len(),
+        answer_time: median(races.iter().map(|race| race.answer_time).collect()),
+        read_time: median(races.iter().map(|race| race.read_time).collect()),
+        write_time: median(races.iter().map(|race| race.write_time).collect()),
     })
+}
+
+/// The writers of the first race create their object. Those of the others replace it, as nodes do.
+async fn race(store: &Store, suffix: &str, number: usize) -> Result<Race, Cause> {
+    let untrustworthy = |what: &str| Cause::Untrustworthy(format!("{what} in race {number}"));
+    let mut old = None;
+    if number > 1 {
+        const FIRST: &str = "before the race\n";
+        if !within(ANSWER_TIME_MAX, store.swap(suffix, None, FIRST)).await? {
+            return Err(untrustworthy("it did not create a new object"));
+        }
+        old = Some(read_back(store, suffix, FIRST).await?);
+    }
+    let expected = old.as_deref();
+    let texts: Vec<String> = (1..=WRITERS).map(|writer| format!("race {number}, writer {writer}\n")).collect();
+    let began = Instant::now();
+    let swaps = texts.iter().map(|text| async move {
+        let has_won = within(ANSWER_TIME_MAX, store.swap(suffix, expected, text)).await?;
+        Ok(has_won.then(|| (text, began.elapsed())))
+    });
+    let answers = join_all(swaps).await.into_iter().collect::<Result<Vec<_>, Cause>>()?;
+    let answer_time = began.elapsed();
+    let winners: Vec<(&String, Duration)> = answers.into_iter().flatten().collect();
+    let [(winner, write_time)] = winners[..] else {
+        return Err(untrustworthy(&format!("{} of {WRITERS} writers replaced the same version", winners.len())));
+    };
+    let began = Instant::now();
+    read_back(store, suffix, winner).await?;
+    let read_time = began.elapsed();
+    if within(ANSWER_TIME_MAX, store.swap(suffix, expected, "outdated\n")).await? {
+        return Err(untrustworthy("it replaced an outdated version"));
+    }
+    Ok(Race { answer_time, read_time, write_time })
+}
+
+/// The mark of the text that was just written.
+async fn read_back(store: &Store, suffix: &str, text: &str) -> Result<String, Cause> {
+    match within(ANSWER_TIME_MAX, store.read(suffix)).await? {
+        Some(found) if found.text == text.as_bytes() => Ok(found.mark),
+        _ => Err(Cause::Untrustworthy("it did not return what was just written".to_owned())),
+    }
 }
 
 fn too_slow(swap_time: Duration) -> Cause {

@@ -70,6 +70,28 @@ async fn a_write_is_repeated_while_the_store_is_busy() {
     assert_eq!(witness.store.swap(NO_SUFFIX, Some("\"outdated\""), "late").await, Ok(false));
 }
 
+/// Reported for Delta Lake: https://github.com/delta-io/delta-rs/issues/2451
+#[tokio::test]
+async fn the_test_writes_little_to_each_name_and_a_loser_may_be_told_to_slow_down() {
+    let (_folder, mock, address) = s3().await;
+    let witness = open(&address);
+    witness.test().await.expect("it is atomic");
+    assert_eq!(mock.habits().writes.values().max(), Some(&(WRITERS + 2)));
+    assert!(mock.objects().is_empty());
+
+    assert_eq!(write(&witness, "winner").await, Ok(true));
+    mock.habits().failures = vec![(StatusCode::TOO_MANY_REQUESTS, false); 10];
+    assert_eq!(witness.store.swap(NO_SUFFIX, None, "loser").await, Ok(false));
+}
+
+#[tokio::test]
+async fn a_bucket_with_object_lock_gets_checksums_also_from_a_node_that_has_not_tested_it() {
+    let (_folder, mock, address) = s3().await;
+    mock.habits().demands_checksum = true;
+    open(&address).test().await.expect("it is atomic");
+    assert_eq!(write(&open(&address), "one").await, Ok(true));
+}
+
 #[tokio::test]
 async fn refusals_of_s3_name_their_fix() {
     let (_folder, mock, address) = s3().await;

@@ -34,6 +34,7 @@ pub fn main_with<P: Program>(begin: impl Fn() -> P + Send + Sync + 'static) -> E
 
 fn start(program: Option<LinkedProgram>) -> ExitCode {
     completions::answer_shell();
+    raftctl_recovery::share_terminal_with_logins(|login| crate::terminal::bars::without_bars(login));
     let typed: Vec<OsString> = std::env::args_os().collect();
     ExitCode::from(run(&typed, program).code())
 }

@@ -13,6 +13,11 @@ const DEFAULT: &str = "default";
 /// Keys of a profile whose credentials only the tool of AWS can get.
 const OF_THE_TOOL: [&str; 4] = ["sso_session", "sso_start_url", "role_arn", "login_session"];
 
+/// With a hop limit of 1, the token of IMDSv2 never reaches a container.
+const MACHINE_FIX: &str = "check that this machine has a role; for a container, also raise its hop limit: \
+    aws ec2 modify-instance-metadata-options --instance-id ID --http-put-response-hop-limit 2\n\
+    on your own computer, log in with `aws configure`";
+
 /// What the variables and the profile say about the store.
 #[derive(Default)]
 pub(crate) struct Defaults {
@@ -83,7 +88,9 @@ impl Profile {
         }
         let all = self.texts.iter().flat_map(|text| sections(text)).filter(|section| section.name == self.name);
         let line = all.filter_map(|section| section.raw_value("credential_process")).next()?;
-        Some(Login { method: Method::Command(["sh", "-c", line].map(str::to_owned).to_vec()), source })
+        let method = Method::Command(["sh", "-c", line].map(str::to_owned).to_vec());
+        let fix = Some("run that command yourself, to see what it needs");
+        Some(Login { method, source: format!("the credential_process of {source}"), fix })
     }
 }
 
@@ -151,7 +158,8 @@ fn of_role(environment: &Environment) -> Option<Login> {
     let is_disabled =
         environment.get("AWS_EC2_METADATA_DISABLED").is_some_and(|word| word.eq_ignore_ascii_case("true"));
     let service = environment.get("AWS_EC2_METADATA_SERVICE_ENDPOINT").map(|url| url.trim_end_matches('/').to_owned());
-    (!is_disabled).then(|| Login::of("the role of this machine", [("metadata_endpoint", service)]))
+    (!is_disabled)
+        .then(|| Login::of("the role of this machine", [("metadata_endpoint", service)]).with_fix(MACHINE_FIX))
 }
 
 /// The access keys to try in turn, each with its source. Without a profile: that of `[default]`, and that of the first

@@ -8,6 +8,10 @@ use crate::place::Place;
 /// The option for a shared access signature, which expires.
 pub(super) const SAS: &str = "sas_key";
 
+/// Without the label, AKS gives a pod no token, so the identity of its machine is tried.
+const MACHINE_FIX: &str = "check that this machine has a managed identity; on AKS, give the pod the label \
+    `azure.workload.identity/use: \"true\"`\non your own computer, log in with `az login`";
+
 /// The library would run `az` without a timeout.
 const PRINT_TOKEN: [&str; 6] = [
     "az",
@@ -48,7 +52,7 @@ pub(super) fn login(place: &Place, client_id: Option<String>, environment: &Envi
     };
     let of_role = || {
         let options = [("client_id", client_id.clone()), ("msi_endpoint", variable("IDENTITY_ENDPOINT"))];
-        place.may_use_role.then(|| Login::of("the managed identity of this machine", options))
+        place.may_use_role.then(|| Login::of("the managed identity of this machine", options).with_fix(MACHINE_FIX))
     };
     let login = of_secret("the AZURE_ variables", variable).or_else(of_workload).or_else(of_tool).or_else(of_role);
     login.ok_or_else(|| none_found("az login"))

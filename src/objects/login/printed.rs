@@ -1,33 +1,35 @@
 //! Credentials that a command prints, such as the tool of a cloud after a login. It runs again before they expire.
 
 use std::fmt;
-use std::process::Stdio;
+use std::marker::PhantomData;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use object_store::CredentialProvider;
 use object_store::aws::AwsCredential;
 use object_store::azure::AzureCredential;
 use object_store::gcp::GcpCredential;
 use serde::Deserialize;
-use tokio::process::Command;
-use tokio::sync::Mutex;
 
-/// Time after which the command runs again at the latest. `gcloud` may print a token that has only a few minutes left.
-const KEPT_MAX: Duration = Duration::from_mins(3);
+use super::command;
 
-/// Longest part of the command's complaint that is reported, in characters.
-const COMPLAINT_MAX: usize = 400;
+/// Time for which a token is used. `gcloud` may print one that has only a few minutes left.
+const TOKEN_KEPT: Duration = Duration::from_mins(3);
+
+/// Time for which an access key without an expiry is used. Somebody may have replaced it by then.
+const KEY_KEPT: Duration = Duration::from_hours(1);
+
+/// Time before their expiry at which credentials are renewed, unless that is more than half of what they have left.
+const RENEWAL_MARGIN: Duration = Duration::from_mins(5);
 
 pub(crate) trait Printable: Sized + Send + Sync {
-    /// The credentials, and the time for which they are still valid, if that is known.
-    fn parse(output: &str) -> Option<(Self, Option<Duration>)>;
+    /// The credentials, and the time for which they are used.
+    fn parse(output: &str) -> Option<(Self, Duration)>;
 }
 
 pub(crate) struct Printed<T> {
     words: Vec<String>,
-    /// The last credentials, and until when they are used.
-    last: Mutex<Option<(Arc<T>, Instant)>>,
+    credentials: PhantomData<T>,
 }
 
 /// The output of a `credential_process`.
@@ -41,24 +43,25 @@ struct OfProcess {
 }
 
 impl Printable for AwsCredential {
-    fn parse(output: &str) -> Option<(AwsCredential, Option<Duration>)> {
+    fn parse(output: &str) -> Option<(AwsCredential, Duration)> {
         let printed: OfProcess = serde_json::from_str(output).ok()?;
         let expires = printed.expiration.map(|text| text.parse::<jiff::Timestamp>()).transpose().ok()?;
         let left = expires.map(|at| at.duration_since(jiff::Timestamp::now()).try_into().unwrap_or_default());
+        let kept = left.map_or(KEY_KEPT, |left: Duration| left - RENEWAL_MARGIN.min(left / 2));
         let OfProcess { access_key_id: key_id, secret_access_key: secret_key, session_token: token, .. } = printed;
-        Some((AwsCredential { key_id, secret_key, token }, left))
+        Some((AwsCredential { key_id, secret_key, token }, kept))
     }
 }
 
 impl Printable for GcpCredential {
-    fn parse(output: &str) -> Option<(GcpCredential, Option<Duration>)> {
-        token_in(output).map(|bearer| (GcpCredential { bearer }, None))
+    fn parse(output: &str) -> Option<(GcpCredential, Duration)> {
+        token_in(output).map(|bearer| (GcpCredential { bearer }, TOKEN_KEPT))
     }
 }
 
 impl Printable for AzureCredential {
-    fn parse(output: &str) -> Option<(AzureCredential, Option<Duration>)> {
-        token_in(output).map(|token| (AzureCredential::BearerToken(token), None))
+    fn parse(output: &str) -> Option<(AzureCredential, Duration)> {
+        token_in(output).map(|token| (AzureCredential::BearerToken(token), TOKEN_KEPT))
     }
 }
 
@@ -69,20 +72,7 @@ fn token_in(output: &str) -> Option<String> {
 
 impl<T: Printable> Printed<T> {
     pub(crate) fn new(words: &[String]) -> Arc<Printed<T>> {
-        Arc::new(Printed { words: words.to_vec(), last: Mutex::default() })
-    }
-
-    /// An error never has the output, which may be a secret.
-    async fn run(&self) -> Result<(T, Option<Duration>), String> {
-        let mut command = Command::new(&self.words[0]);
-        command.args(&self.words[1..]).stdin(Stdio::null()).kill_on_drop(true);
-        let output = command.output().await.map_err(|error| format!("cannot run {}: {error}", self.words[0]))?;
-        if !output.status.success() {
-            let words = String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
-            let complaint: String = words.chars().take(COMPLAINT_MAX).collect();
-            return Err(format!("the command has failed ({}): {complaint}", output.status));
-        }
-        T::parse(&String::from_utf8_lossy(&output.stdout)).ok_or_else(|| "the command prints no credentials".to_owned())
+        Arc::new(Printed { words: words.to_vec(), credentials: PhantomData })
     }
 }
 
@@ -91,19 +81,31 @@ impl<T: Printable> CredentialProvider for Printed<T> {
     type Credential = T;
 
     async fn get_credential(&self) -> object_store::Result<Arc<T>> {
-        let mut last = self.last.lock().await;
-        if let Some((credentials, _)) = last.as_ref().filter(|(_, until)| Instant::now() < *until) {
-            return Ok(Arc::clone(credentials));
-        }
         let failed = |because: String| object_store::Error::Generic { store: "login", source: because.into() };
-        let (credentials, left) = self.run().await.map_err(failed)?;
-        let until = Instant::now() + left.map_or(KEPT_MAX, |left| KEPT_MAX.min(left / 2));
-        Ok(Arc::clone(&last.insert((Arc::new(credentials), until)).0))
+        let kept_for = |output: &str| T::parse(output).map(|(_, time)| time).unwrap_or_default();
+        let output = command::output(&self.words, kept_for).await.map_err(failed)?;
+        let (credentials, _) =
+            T::parse(&output).ok_or_else(|| failed("the command prints no credentials".to_owned()))?;
+        Ok(Arc::new(credentials))
     }
 }
 
 impl<T> fmt::Debug for Printed<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Printed").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_used_until_shortly_before_they_expire() {
+        for (left_s, kept_minutes) in [(3_630, 55), (300, 2), (-60, 0)] {
+            let expiry = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(left_s);
+            let output = format!(r#"{{"AccessKeyId": "a", "SecretAccessKey": "b", "Expiration": "{expiry}"}}"#);
+            assert_eq!(AwsCredential::parse(&output).unwrap().1.as_secs() / 60, kept_minutes);
+        }
     }
 }

@@ -151,3 +151,17 @@ fn an_address_with_a_file_takes_nothing_from_the_environment() {
     assert_eq!(endpoint("s3://b/k").as_deref(), Some("http://minio.example"));
     assert_eq!(endpoint("s3://b/k?credentials=/keys"), None);
 }
+
+/// Reported for AWS's SDK: https://github.com/awslabs/aws-sdk-rust/issues/540
+#[test]
+fn the_advice_for_the_role_of_a_machine_names_what_a_container_needs() {
+    let silent = crate::connections::Failure::NoAnswer(StoreError::Unreachable("no answer".to_owned()));
+    let error = object_store::Error::Generic { store: "mock", source: Box::new(silent) };
+    for (address, needed) in
+        [("s3://b/k?auth=role", "hop-limit 2"), ("az://b/k?account=a&auth=role", "azure.workload.identity/use")]
+    {
+        let found = logins(&Place::parse(address).unwrap(), &Environment::default()).unwrap();
+        let said = format!("{:?}", crate::refusal::no_credentials(&found[0], &error));
+        assert!(said.contains(needed), "{said}");
+    }
+}

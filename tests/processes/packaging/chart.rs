@@ -165,6 +165,8 @@ fn the_chart_names_the_value_that_is_wrong() {
         ("cluster: demo\nnodes: ${N}", "", "`nodes`"),
         ("cluster: on\nnodes: 3", "", "`cluster`"),
         ("cluster: demo\nnodes: 1\nbackup: {to: /mnt/backups, key_file: key}", "", "backupSecret"),
+        ("backup: {to: 's3://b/k?credentials=keys', key_file: key}", "backupSecret=own", "`credentials=` needs a path"),
+        ("witness: 's3://b/k?credentials=/keys&ca=ca.pem'", "", "witness: `ca=` needs a path"),
         (PLAIN, "memory=512m", "memory"),
         (PLAIN, "memory=2Mi", "memory"),
         (PLAIN, "storageSize=0Gi", "storageSize"),
@@ -231,6 +233,12 @@ fn a_release_of_the_last_chart_keeps_its_objects_ports_and_immutable_fields() {
     let line = format!("helm template release '{RELEASED_CHART}' --set-file clusterFile=raftctl.yaml --set image=x:1");
     let (old, new) = (objects(&run(file, &line)), objects(&template(file, "commonLabels.team=a")));
     for (name, object) in &old {
+        let mut object = object.clone();
+        // Kubernetes adds these two itself.
+        if let Some(claim) = object.pointer_mut("/spec/volumeClaimTemplates/0") {
+            claim["apiVersion"] = "v1".into();
+            claim["kind"] = "PersistentVolumeClaim".into();
+        }
         for field in ["selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates", "clusterIP"] {
             assert_eq!(new[name]["spec"][field], object["spec"][field], "{name} {field}");
         }

@@ -36,6 +36,13 @@
 {{- if and (ne $store "off") (or (ne (toString $backup.encrypt) "false") $needsCredentials) (not .Values.backupSecret) }}
   {{- fail "the settings have `backup:`: create a Secret with `backup-key` and `backup-credentials`, and add --set backupSecret=NAME" }}
 {{- end }}
+{{- range $key, $address := dict "backup.to" $store "witness" (toString $settings.witness) }}
+  {{- range regexFindAll "[?&](credentials|ca|cert|key)=[^&]*" $address -1 }}
+    {{- if and (contains "://" $address) (not (regexMatch "^[^=]*=(/|%2[fF]|\\$)" .)) }}
+      {{- fail (printf "%s: `%s=` needs a path that begins with `/`; the files of backupSecret are in /etc/raftctl" $key (regexFind "[a-z]+" .)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 
 {{- $secrets := include "raftctl.filledSecrets" . | fromJsonArray }}
 {{- if gt (len $secrets) 100 }}

@@ -98,7 +98,9 @@ spec:
         {{- end }}
   # Kubernetes cannot change this template either, so it gets no labels.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]

@@ -343,7 +343,7 @@ mod tests {
     #[test]
     fn the_fields_that_kubernetes_cannot_change_are_those_of_the_first_release() {
         let released = "{serviceName: demo, podManagementPolicy: Parallel, selector: {matchLabels: {app: demo}}, \
-            volumeClaimTemplates: [{metadata: {name: data}, \
+            volumeClaimTemplates: [{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, \
             spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}}]}";
         let set = part(&spec(FILE), "StatefulSet");
         for (key, value) in serde_yaml::from_str::<serde_yaml::Mapping>(released).unwrap() {

@@ -156,6 +156,8 @@ spec:
               - configMap: {{name: "{name}"}}
               - secret: {{name: {secret_name}, items: [{{key: secret, path: secret}}]}}
 {backup_secret}  volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec: {claim}
