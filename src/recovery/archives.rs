@@ -191,16 +191,7 @@ impl Archive {
         Ok(Archive { history: key.history, newest, is_named, ..Archive::at(access, store_address, name)? })
     }
 
-    /// This folder, read as a node would. `delivered`: as in `Access::of`.
-    pub(crate) fn in_section(
-        section: &BackupConfig,
-        delivered: Option<&Path>,
-        name: FolderName,
-    ) -> Result<Archive, Failure> {
-        Archive::at(Access::of(section, delivered).map_err(unusable)?, section.to.clone().unwrap_or_default(), name)
-    }
-
-    fn at(access: Access, store_address: String, name: FolderName) -> Result<Archive, Failure> {
+    pub(crate) fn at(access: Access, store_address: String, name: FolderName) -> Result<Archive, Failure> {
         let shown = format!("{}/{name}", split_options(&store_address).0);
         let newest = name.id;
         let folder = access.open(name).map_err(unusable)?;
@@ -214,6 +205,11 @@ impl Archive {
             Ok(folders) => (Some(folders), None),
             Err(error) => (self.folder.facts().ok().map(|own| vec![own]), Some(unusable(error))),
         }
+    }
+
+    /// Whether `folders` lists the store at this address, with the keys of `access`.
+    pub(crate) fn is_in(&self, address: &str, access: &Access) -> bool {
+        split_options(&self.store_address) == split_options(address) && self.access.key == access.key
     }
 
     pub fn cluster(&self) -> &str {

@@ -10,6 +10,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use raftctl_archive::access::{Access, key_files, read_keys};
 use raftctl_archive::folder::FolderName;
 use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::make::Backup;
@@ -30,7 +31,7 @@ use raftctl_transport::identity::{Handover, Position};
 
 use self::life::{Voters, WatchedStore};
 use crate::Frontend;
-use crate::archives::{Archive, folders_in, name_of, split_options};
+use crate::archives::{Archive, name_of, split_options, unusable};
 use crate::earlier_state::{ProgramUse, in_archive};
 
 /// Lists the store of the new cluster from a machine that reaches it. None: from this machine.
@@ -45,6 +46,8 @@ pub struct Replacer {
     pub delivered: Option<PathBuf>,
     /// The history that the user has chosen for an automatic restore.
     pub history: Option<u32>,
+    /// A further key that the user has named for it.
+    pub key_file: Option<PathBuf>,
     /// The archive that the user has named.
     restored: Option<Archive>,
     /// The identities that came with the restored data.
@@ -84,6 +87,7 @@ impl Replacer {
             section,
             delivered: None,
             history: None,
+            key_file: None,
             restored: None,
             handovers: Vec::new(),
             gathered: RefCell::default(),
@@ -200,20 +204,39 @@ impl Replacer {
         Ok(Some(backup))
     }
 
+    /// The store of the new cluster, as this machine reaches it.
+    fn access(&self) -> Result<Access, Failure> {
+        let mut access = Access::of(&self.section, self.delivered.as_deref()).map_err(unusable)?;
+        if let Some(file) = &self.key_file {
+            let files = [vec![file.clone()], key_files(&self.section)].concat();
+            access.key = Some(read_keys(&files).map_err(unusable)?);
+        }
+        Ok(access)
+    }
+
     fn open(&self, id: ClusterId) -> Result<Archive, Failure> {
-        let archive = Archive::in_section(&self.section, self.delivered.as_deref(), name_of(&self.folder(id)))?;
+        let archive =
+            Archive::at(self.access()?, self.section.to.clone().unwrap_or_default(), name_of(&self.folder(id)))?;
         archive.check_access().map(|()| archive.with_history(self.history))
     }
 
     fn read_stores(&self, lister: Lister<'_>) {
         let Gathered { own_store, restored_store, life, .. } = &mut *self.gathered.borrow_mut();
-        if self.section.to.is_some() {
-            let listed = lister.map_or_else(|| folders_in(&self.section, self.delivered.as_deref()), |list| list());
+        let restored = self.restored.as_ref().map(|archive| (archive, archive.folders()));
+        if let Some(address) = &self.section.to {
+            let list_here = || match (self.access()?, &restored) {
+                (access, Some((archive, (Some(folders), None)))) if archive.is_in(address, &access) => {
+                    Ok(folders.clone())
+                }
+                (access, _) => access.folders().map_err(unusable),
+            };
+            // Only this machine has the user's key.
+            let listed = lister.filter(|_| self.key_file.is_none()).map_or_else(list_here, |list| list());
             let failure = listed.as_ref().err().cloned();
             own_store.note((listed.ok(), failure), life);
         }
-        if let Some(archive) = &self.restored {
-            restored_store.note(archive.folders(), life);
+        if let Some((_, listing)) = restored {
+            restored_store.note(listing, life);
         }
     }
 

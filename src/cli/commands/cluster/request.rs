@@ -90,6 +90,7 @@ impl Request {
         context.printer.note(format_args!("{} has an archive, and `backup.restore` is `auto`", self.cluster.name));
         self.replacer.intent.start = Start::Automatic;
         self.replacer.history = self.arguments.earlier.key.history;
+        self.replacer.key_file.clone_from(&self.arguments.earlier.key.key_file);
         self.replacer.decide(context, OldNodes::untouched(Vec::new()), None)?;
         let of_file = description.spec.common.program.as_ref().map(|program| program.command.as_str());
         let backup = self.replacer.download(context, self.arguments.program.as_deref().or(of_file))?;
