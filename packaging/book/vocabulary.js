@@ -266,6 +266,9 @@ window.TOPICS = {
     top: `corrupt, checksum, disk failure/dead, bad/broken/replace disk, repair node, data/log/wal corrupt,
       power outage/cut/failure, corrupt/damaged data/disk/node/log/file/database/directory, bit rot`,
   },
+  "emergencies/crashing-entry": {
+    top: "poison pill, poison/fatal entry, panic",
+  },
   "emergencies/stolen-machine": {
     top: "compromised, hacked, breach, attacker, leaked, theft, ca/secret/key stolen/leaked/compromised/exposed",
   },

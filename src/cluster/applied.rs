@@ -12,8 +12,10 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::host_record::AppliedFiles;
+use super::local::LocalCluster;
 use super::make::{self, MakeError};
-use super::record::FlatSettings;
+use super::record::{FlatSettings, node_names};
+use super::spec::{self, Source, Spec};
 
 const APPLYING_FILE: &str = "applying.yaml";
 
@@ -35,6 +37,19 @@ pub fn unfinished_files(directory: &Path) -> Result<Vec<FlatSettings>, MakeError
         Some(Applying::One(facts)) => vec![facts],
         Some(Applying::Several(files)) => files,
     })
+}
+
+/// The description of a cluster without a file. None if applying it again would undo anything.
+pub fn spec_without_file(cluster: &LocalCluster) -> Option<Spec> {
+    let record = make::read_record(&cluster.directory).ok()?.filter(|record| record.file.is_none())?;
+    let source = Source::Size { cluster: cluster.name.clone(), nodes: record.names().len() };
+    let spec = spec::read(&source, Some(&cluster.name), &record.options()).ok()?;
+    let facts = spec.facts();
+    let is_covered = |file: &FlatSettings| {
+        node_names(file).iter().all(|name| node_names(&facts).contains(name))
+            && file.iter().all(|(key, value)| key == "nodes" || facts.get(key) == Some(value))
+    };
+    unfinished_files(&cluster.directory).ok()?.iter().chain([&record.facts]).all(is_covered).then_some(spec)
 }
 
 /// Saves the note about applied files. If that fails, the caller must change nothing.

@@ -6,7 +6,7 @@ use raftctl_storage::layout::{self, NodeFile};
 use crate::host_record::AppliedFiles;
 use crate::inventory::Placement;
 use crate::local::{self, LocalCluster, LocalNode};
-use crate::lost::LostNode;
+use crate::lost::{self, LostNode};
 use crate::make::{self, MakeError};
 use crate::plan::observed::ClusterDirectory;
 use crate::plan::site::{Node, Route, Site, SiteState};
@@ -36,6 +36,10 @@ pub fn observe(cluster: &LocalCluster, goal: &Goal, needs: Needs) -> Result<(Obs
     };
     let lost = NodesHere::of(cluster, nodes.iter().filter(is_started).cloned().collect()).lost;
     observed.sites = nodes.iter().map(|node| site(node, &lost)).collect();
+    let described = goal.description().into_iter().flat_map(|description| &description.spec.nodes);
+    observed.damaged = described.filter_map(|node| lost::damaged(cluster, &node.name)).collect();
+    let linked = nodes.iter().filter(|node| node.directory.is_symlink());
+    observed.run_by_hand = linked.map(|node| node.name.clone()).collect();
     observed.directory = Some(read_directory(cluster, goal.description().is_some())?);
     Ok((observed, lost))
 }

@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 
 use raftctl_client::view::{ClusterView, MemberView};
 use raftctl_kv::api::MemberKind;
-use raftctl_raft::Config;
+use raftctl_raft::{Config, NodeId};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 use raftctl_transport::identity::IdentityError;
 
 use super::check::{self, Obstacle};
 use super::local::{LocalCluster, LocalNode};
+use super::plan::damaged::DamagedNode;
 use super::spec::is_name;
+use super::{damage, process};
 
 /// A node that cannot run because of its directory.
 #[derive(Debug)]
@@ -55,6 +57,21 @@ impl LostNode {
     pub fn with_damaged_data(node: &LocalNode) -> LostNode {
         let (path, because) = (layout::data_dir(&node.directory), "see the log of the node".to_owned());
         LostNode::of(node, Loss::DamagedFile { path, because })
+    }
+
+    pub fn cause(&self) -> String {
+        let directory = self.directory.display();
+        match &self.loss {
+            Loss::Unreadable { path, source } => format!("{} cannot be read: {source}", path.display()),
+            Loss::MissingDirectory => format!("its directory {directory} is missing"),
+            Loss::MissingTarget(target) => {
+                format!("{directory} is a symbolic link to {}, which is missing", target.display())
+            }
+            Loss::MissingFile(path) => format!("{} is missing", path.display()),
+            Loss::EmptyFile(path) => format!("{} is empty", path.display()),
+            Loss::DamagedFile { path, because } => format!("{} is damaged: {because}", path.display()),
+            Loss::Hindered(obstacle) => obstacle.to_string(),
+        }
     }
 
     fn of(node: &LocalNode, loss: Loss) -> LostNode {
@@ -153,6 +170,26 @@ pub fn nodes(cluster: &LocalCluster) -> Vec<LostNode> {
     names.filter_map(|name| LostNode::find(cluster, &name, None)).collect()
 }
 
+/// The node of this name, if it is down, and only a new node can take its place. It may no longer be a member.
+pub fn damaged(cluster: &LocalCluster, name: &str) -> Option<DamagedNode> {
+    let node = cluster.node(name);
+    let id = replaceable_id(cluster, name).filter(|_| !process::is_held(&node.directory))?;
+    let cause = match LostNode::here(&node) {
+        None => damage::in_directory(&node.directory)?,
+        Some(LostNode { loss: Loss::Hindered(_) | Loss::Unreadable { .. }, .. }) => return None,
+        Some(lost) => lost.cause(),
+    };
+    Some(DamagedNode { id, name: name.to_owned(), cause, is_running: false })
+}
+
+/// The id of the node that has or had its directory here. None if that is a link: a user has set the node up elsewhere,
+/// and its service expects it there.
+pub fn replaceable_id(cluster: &LocalCluster, name: &str) -> Option<NodeId> {
+    let directory = Some(cluster.node(name).directory).filter(|directory| !directory.is_symlink())?;
+    let noted = || std::fs::read_to_string(notes_dir(&cluster.directory).join(name)).ok()?.parse().ok().map(NodeId);
+    NodeFile::read(&directory).ok().map(|file| file.id).or_else(noted)
+}
+
 /// Notes the ids of nodes that have their directories on this machine. A member without a note counts as one on another
 /// machine, and is never reported as lost.
 pub fn note_here(cluster: &Path, nodes: &[LocalNode]) {
@@ -188,7 +225,7 @@ pub fn others_have_quorum(view: &ClusterView, lost: &[LostNode]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use raftctl_raft::{Member, NodeId, StorageId};
+    use raftctl_raft::{Member, StorageId};
 
     use super::*;
 

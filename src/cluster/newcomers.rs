@@ -9,7 +9,7 @@ use raftctl_client::view::ClusterReport;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::problems::Problem;
 use raftctl_kv::api::{MemberChange, MemberKind, ProblemKind};
-use raftctl_raft::Member;
+use raftctl_raft::{Member, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::free_port;
 use raftctl_transport::identity::{Identity, Subject};
@@ -18,11 +18,11 @@ use super::carry_out::write;
 use super::local::{self, LocalCluster, LocalNode};
 use super::operator::Operator;
 use super::place;
-use super::progress::Progress;
+use super::progress::{OnProgress, Progress};
 use super::rolling::{check_interrupt, wait_caught_up, wait_for_program};
 use super::spec::{MemberRole, NodeConfig, at_port, with_advertised_port};
 use super::steps::JoiningNode;
-use super::stop::{remove_directory, stop_removed};
+use super::stop::{note_stopped, remove_directory, stop_removed};
 use super::work_error::WorkError;
 
 /// Time for a new node to join, catch up and become a voter.
@@ -44,7 +44,8 @@ pub type Admit<'a> = &'a dyn Fn(Applicant<'_>) -> Result<LocalNode, Failure>;
 /// the data of a removed node with the same name is deleted.
 pub fn create(operator: &dyn Operator, node: &JoiningNode, purge: bool, admit: Admit<'_>) -> Result<(), WorkError> {
     clear_directory(operator, &node.name, purge)?;
-    if find_joined(operator, &node.name)?.is_some() {
+    let replaces_namesake = node.replaces.as_ref() == Some(&node.name);
+    if !replaces_namesake && find_joined(operator, &node.name)?.is_some() {
         return Ok(());
     }
     let (listen, advertise) = addresses(operator.cluster(), &node.config)?;
@@ -165,16 +166,31 @@ fn clear_directory(operator: &dyn Operator, name: &str, purge: bool) -> Result<(
     if purge {
         return Ok(remove_directory(&directory)?);
     }
+    set_aside(&node, id, &|progress| operator.report_progress(progress))
+}
+
+/// Stops a node that no cluster needs, and renames its directory, unless that has nothing to keep.
+///
+/// # Errors
+/// The node is still running, or its directory cannot be moved.
+pub fn set_aside(node: &LocalNode, id: NodeId, on_progress: OnProgress<'_>) -> Result<(), WorkError> {
+    let LocalNode { name, directory } = node;
+    // A supervisor would otherwise start the new node before that has its settings.
+    note_stopped(node, on_progress);
+    stop_removed(node, on_progress)?;
+    if !directory.exists() || place::blocking_files(directory, place::NODE_FILE).is_ok_and(|files| files.is_empty()) {
+        return Ok(());
+    }
     // Ids are never used again. A directory with a dot in its name does not count as a node.
     let renamed = directory.with_file_name(format!("{name}.id{}", id.0));
-    fs::rename(&directory, &renamed).map_err(|source| WorkError::Rename { from: directory, source })?;
-    operator.report_progress(Progress::Renamed { node: name, to: &renamed });
+    fs::rename(directory, &renamed).map_err(|source| WorkError::Rename { from: directory.clone(), source })?;
+    on_progress(Progress::Renamed { node: name, to: &renamed });
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use raftctl_raft::{ClusterId, Config, NodeId, StorageId};
+    use raftctl_raft::{ClusterId, Config, StorageId};
     use raftctl_transport::identity::Authority;
 
     use super::*;

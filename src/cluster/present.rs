@@ -49,6 +49,10 @@ pub struct CurrentMember {
     pub is_leaving: bool,
     /// Whether the node's host has no data of this member, so that a new node has to take its place.
     pub is_lost: bool,
+    /// Whether it is lost because it cannot repair itself.
+    pub is_damaged: bool,
+    /// Whether `raftctl join` may have created it, which knows no cluster file.
+    pub may_lack_file: bool,
     pub is_running: bool,
     /// The configuration in the node's directory; none for a node on another machine.
     pub config: Option<NodeConfig>,
@@ -66,6 +70,8 @@ impl CurrentMember {
             replaces: promotion.and_then(|promotion| promotion.replaces).map(|id| config.name_of(id)),
             is_leaving: config.outgoing.contains(&member.id) && !config.voters.contains(&member.id),
             is_lost: false,
+            is_damaged: false,
+            may_lack_file: false,
             is_running: true,
             config: None,
         }

@@ -28,6 +28,23 @@ pub struct ClusterRecord {
     pub restored_from: Option<RestoredFrom>,
 }
 
+impl ClusterRecord {
+    /// The nodes in the file that was applied last.
+    pub fn names(&self) -> Vec<&str> {
+        node_names(&self.facts)
+    }
+
+    /// The settings with which the cluster was created, as `--set` options.
+    pub fn options(&self) -> Vec<String> {
+        let settings = self.facts.iter().filter(|(key, _)| !key.starts_with("nodes"));
+        settings.map(|(key, value)| format!("{key}={value}")).collect()
+    }
+}
+
+pub(crate) fn node_names(facts: &FlatSettings) -> Vec<&str> {
+    facts.get("nodes").map_or_else(Vec::new, |names| names.split_whitespace().collect())
+}
+
 /// The backup with which a cluster began.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -23,13 +23,14 @@ pub fn was_stopped(cluster: &Path, node: &LocalNode) -> bool {
     layout::is_removed(&node.directory) || supervisor::is_stopped(cluster, &node.name)
 }
 
-/// Whether a started node has ended, and no supervisor will restart it.
+/// Whether a started node has ended, and no restart by a supervisor will help.
 pub fn has_ended(cluster: &Path, node: &LocalNode) -> bool {
     if was_stopped(cluster, node) {
         return false;
     }
     let is_outdated = layout::outdated(&node.directory).is_ok_and(|note| note.is_some());
-    is_outdated || process::running(&node.directory).is_none() && supervisor::restarts(cluster).is_none()
+    let stays_down = || supervisor::restarts(cluster).is_none() || layout::FatalEntry::read(&node.directory).is_some();
+    is_outdated || process::running(&node.directory).is_none() && stays_down()
 }
 
 /// Waits until the leader has heard from these nodes, if enough members run to elect one.

@@ -54,7 +54,7 @@ pub fn stop(nodes: &[LocalNode], on_progress: OnProgress<'_>) -> Result<Vec<(Str
 }
 
 /// Keeps the supervisor from restarting the node.
-fn note_stopped(node: &LocalNode, on_progress: OnProgress<'_>) {
+pub(crate) fn note_stopped(node: &LocalNode, on_progress: OnProgress<'_>) {
     // `CLUSTER/nodes/NODE`
     let cluster = node.directory.ancestors().nth(2);
     if let Some(Err(error)) = cluster.map(|cluster| supervisor::note_stopped(cluster, &node.name)) {

@@ -235,6 +235,7 @@ codes! {
     StateUnverified = "E0763", Condition;
     FileDamaged = "E0764", Condition;
     QuotaFull = "E0765", Condition;
+    FatalEntry = "E0766", Failed;
     BackupUnverified = "E0767", Condition;
 
     // simulated worlds, stories and events

@@ -75,6 +75,7 @@ pub fn act(fleet: &mut Fleet, action: &SiteAction, supplies: Supplies<'_>, notif
             on_all(releases, |(route, _)| ask_with_record::<()>(fleet, route, Request::Save)).map(drop)
         }
         SiteAction::Retire { routes, purge } => retire(fleet, routes, *purge, notify),
+        SiteAction::SetAside { route, .. } => retire(fleet, std::slice::from_ref(route), false, notify),
         SiteAction::SaveSurvivor { route, directory } | SiteAction::SaveOldData { route, directory } => {
             let path = supplies.backup.expect("the caller has chosen a file");
             // Its warnings say that other logs were not given, which the plan has told the user.

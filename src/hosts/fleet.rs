@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftctl_cluster::damage::fatal_entry_failure;
 use raftctl_cluster::host_record::{Binary, HostRecord};
 use raftctl_cluster::inventory::Placement;
+use raftctl_cluster::plan::damaged::DamagedNode;
 use raftctl_cluster::plan::observed::Observed;
 use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::{Offer, Route, Site, SiteState};
@@ -73,6 +75,8 @@ pub enum Notice<'a> {
     Ignored(&'a Route, &'a Path),
     /// The host has the data of a former node, and no plan will change it.
     LeftAlone(&'a Route),
+    /// An entry has crashed a node, which its service may have started again.
+    Crashed(&'a Failure),
     Staged(&'a Route),
     Started(&'a Route),
     Restarted(&'a Route),
@@ -96,6 +100,11 @@ impl Machine {
     /// It has no node.
     pub fn record(&self) -> Result<&HostRecord, Failure> {
         self.site.node().and(self.site.record.as_ref()).ok_or_else(|| no_node(&self.site))
+    }
+
+    fn damaged_node(&self) -> Option<DamagedNode> {
+        let (node, cause) = self.site.node().zip(self.state.damaged_data.clone())?;
+        Some(DamagedNode { id: node.id, name: node.name.clone(), cause, is_running: false })
     }
 
     fn look(&mut self, cluster: &str) -> Result<(), Failure> {
@@ -191,6 +200,8 @@ impl Fleet {
         for machine in &mut self.visited {
             machine.site = self.hosts.at(&machine.site.route).unwrap_or(&machine.site).clone();
         }
+        self.hosts.damaged =
+            self.hosts.sites.iter().filter_map(|site| self.at(&site.route).ok()?.damaged_node()).collect();
         // The agent of another cluster may be too old to read and to pass on marks.
         let begins_archive = self.has_archive && self.hosts.cluster_id().is_none();
         // A machine that was lost before an upgrade returns with its old agent.
@@ -206,6 +217,14 @@ impl Fleet {
             return self.survey(known, notify);
         }
         result
+    }
+
+    /// The error about a node that an entry has crashed, if the last observation has found one.
+    pub fn crash(&self) -> Option<Failure> {
+        self.hosts.nodes().find_map(|(site, _)| {
+            let entry = self.at(&site.route).ok()?.state.fatal_entry.as_ref()?;
+            Some(fatal_entry_failure(&site.route.to_string(), entry))
+        })
     }
 
     fn site(&self, route: &Route) -> Site {

@@ -196,6 +196,12 @@ pub struct HostState {
     pub missing: Option<PathBuf>,
     /// Why the file of the node there cannot be read.
     pub damage: Option<String>,
+    /// The damage that keeps its node from starting, although that file can be read.
+    #[serde(default)]
+    pub damaged_data: Option<String>,
+    /// The entry that has crashed its node, unless that has applied it since.
+    #[serde(default)]
+    pub fatal_entry: Option<raftctl_storage::layout::FatalEntry>,
     /// What the node has outside of its directory, through links. A purge does not follow them.
     #[serde(default)]
     pub linked: Vec<PathBuf>,

@@ -126,6 +126,7 @@ pub struct EventLoop {
     /// Copies of data directories: those that this node has refused, and whether its own directory is an outdated one.
     pub copies: Copies,
     pub(crate) retirement: crate::retirement::Retirement,
+    pub(crate) earlier_crash: crate::last_failure::EarlierCrash,
     pub(crate) old_nodes: OldNodeSearch,
     pub(crate) old_volume: Option<OldVolume>,
     /// Recent events at this node, for clients that ask.
@@ -358,6 +359,7 @@ impl EventLoop {
     }
 
     fn take_inputs(&mut self, arrived: &mut Vec<TransportEvent>, batching: &mut Batching, done: Option<Input>) {
+        self.earlier_crash.follow(self.replica.machine().applied(), &self.log);
         self.follow_old_volume();
         self.take_results(done);
         // A timer or another request may have begun this turn, while network events have to wait for the journal.

@@ -220,7 +220,11 @@ impl EventLoop {
         let witness = self.witness.problem(name, hosts.len() > 1);
         let backup = self.facts.backup.iter().flat_map(|backup| backup.reports.borrow().problems(name));
         let scarce = self.scarce_resources(name).into_iter().chain(witness).chain(backup);
-        let peers = self.refused_copies().into_iter().chain(self.distrusted_peers());
+        let peers = self
+            .refused_copies()
+            .into_iter()
+            .chain(self.distrusted_peers())
+            .chain(name.and_then(|name| self.earlier_crash.problem(name)));
         let peers = peers.chain(self.members_with_other_history()).chain(self.former_nodes(name));
         let peers = peers.chain(self.retired_nodes(name)).chain(self.old_volume_problem(name));
         peers.chain(tcp).chain(http).chain(etcd).chain(client).chain(scarce).chain(self.reached_limits(name)).collect()

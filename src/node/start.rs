@@ -17,7 +17,7 @@ use raftctl_storage::disk::RealDisk;
 use raftctl_storage::disk_space::{DiskSpace, SpaceThresholds, is_full};
 use raftctl_storage::hard_state::{self, Slot};
 use raftctl_storage::kept_logs::SharedOldestState;
-use raftctl_storage::layout::{self, NodeFile, ProgramCommand, RunFile, StorageSection};
+use raftctl_storage::layout::{self, FatalEntry, LastFailure, NodeFile, ProgramCommand, RunFile, StorageSection};
 use raftctl_storage::starts::{self, StartsError};
 use raftctl_storage::{Journal, JournalOptions, OpenError, Recovered, SyncMode};
 use raftctl_story::{NodeEvent, Record};
@@ -39,6 +39,7 @@ use crate::faults::Faults;
 use crate::file_checks::FileChecks;
 use crate::hangup;
 use crate::journal_thread::{JournalThread, describe};
+use crate::last_failure::{self, EarlierCrash};
 use crate::members::{MembershipSync, membership};
 use crate::memory_monitor::MemoryMonitor;
 use crate::new_witness::NewWitness;
@@ -139,6 +140,8 @@ pub enum NodeError {
     System { what: &'static str, source: std::io::Error },
     #[error("the node stopped itself: {0}")]
     Fault(Fault),
+    #[error("{}: {}", .0.message("this node"), .0.cause)]
+    FatalEntry(FatalEntry),
     #[error("cannot close the log: {0}")]
     Close(String),
 }
@@ -159,6 +162,7 @@ impl NodeError {
             NodeError::Open(OpenError::Damaged(_) | OpenError::TermLost { .. }) => Code::Damaged,
             NodeError::Bind(_) | NodeError::Listen { .. } => Code::ListenFailed,
             NodeError::Identity(_) => Code::NodeIdentity,
+            NodeError::FatalEntry(_) => Code::FatalEntry,
             NodeError::Fault(_) | NodeError::Close(_) => Code::NodeStopped,
             NodeError::Open(_)
             | NodeError::Settings(_)
@@ -188,6 +192,11 @@ impl NodeError {
                 | NodeError::Starts(_)
         );
         is_of_file && !self.is_inaccessible()
+    }
+
+    /// Whether its data or its keys are beyond repair, so that a new node must take its place.
+    pub fn needs_replacement(&self) -> bool {
+        self.is_damage() && !matches!(self, NodeError::NoNode(..)) || self.code() == Code::OtherStorage
     }
 
     /// Whether every further start would fail in the same way.
@@ -274,7 +283,14 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
     if let Err(error) = open_files::raise_limit() {
         log.line(Level::Warn, &format!("cannot raise the open file limit: {error}"));
     }
+    // A process has only one hook, so a node that shares its process sets none.
+    if hooks.stop.is_none() {
+        last_failure::name_entry_on_panic(&options.dir, &log, options.echo);
+    }
     let ended = open_and_run(options, &file, &log, hooks);
+    if let Some(error) = ended.as_ref().err().filter(|error| error.needs_replacement()) {
+        last_failure::note(&options.dir, &LastFailure::Damage(describe(error)), &log);
+    }
     // Log and events belong to the node that runs already, so this process writes nothing there if a user has started
     // it and sees the error. A supervisor reads the log.
     if matches!(ended, Err(NodeError::Open(OpenError::Locked { .. }))) && options.supervision == Supervision::None {
@@ -432,6 +448,7 @@ async fn run_until_stopped(
     let mut event_loop = EventLoop {
         file_checks: FileChecks::start(&options.dir, &file, journal.notes(), &log)?,
         noted_witness: recall_witness(&options.dir, &log, &mut replica, clock.now()),
+        earlier_crash: EarlierCrash::read(&options.dir, &log),
         logged_checks: super::self_checks::start(&options.dir, &file, &log, &mut replica, clock.now()),
         old_nodes: super::former_nodes::OldNodeSearch::start(&options.dir, &log),
         program: start_program(&options, &log, &mut replica)?,
@@ -562,6 +579,12 @@ fn start_program(options: &NodeOptions, log: &Arc<Log>, replica: &mut Replica) -
 }
 
 async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Finished, NodeError> {
+    let fatal_entry = match (&ended, event_loop.replica.fatal_entry()) {
+        (Ended::Fault(Fault::Invariant { what }), Some(at)) => {
+            Some(last_failure::note_entry(dir, at, what, &event_loop.log))
+        }
+        _ => None,
+    };
     let conflicts_with_leader = event_loop.replica.conflicts_with_leader();
     let (machine, log) = (event_loop.replica.machine(), Arc::clone(&event_loop.log));
     let core = event_loop.replica.core();
@@ -613,7 +636,7 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
     // If the run file remains, it names a process that has ended. Every reader checks that.
     let _ = std::fs::remove_file(layout::run_file(dir));
     match ended {
-        Ended::Fault(fault) => Err(NodeError::Fault(fault)),
+        Ended::Fault(fault) => Err(fatal_entry.map_or(NodeError::Fault(fault), NodeError::FatalEntry)),
         Ended::Superseded(because) => Err(NodeError::Superseded(because)),
         Ended::Outdated(because) => Err(NodeError::Outdated(because)),
         Ended::Stopped => closed.map(|()| Finished::Stopped).map_err(NodeError::Close),

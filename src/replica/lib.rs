@@ -25,6 +25,7 @@
 #![forbid(unsafe_code)]
 
 mod answers;
+pub mod applying;
 mod checks;
 mod clients;
 mod exchange;

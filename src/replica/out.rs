@@ -23,6 +23,8 @@ pub(crate) struct Out {
     fault: Option<Fault>,
     /// Whether the fault is a record of the leader that does not continue this node's log (I3).
     pub(crate) conflicts_with_leader: bool,
+    /// The entry that could not be applied, if that is the fault.
+    pub(crate) fatal_entry: Option<Index>,
 }
 
 impl Out {

@@ -553,10 +553,12 @@ impl Replica {
             let header =
                 RecordHeader::peek(rest, self.state.applied()).expect("records were checked when they arrived");
             let (record, remainder) = rest.split_at(header.total_bytes());
+            crate::applying::begin(header.id.index);
             match self.state.apply(&header, &record[RECORD_HEADER_BYTES..], &self.core, &mut self.out) {
                 Ok(Outcome::Pending) => break,
                 Ok(outcome) => self.follow_entry(&header, outcome),
                 Err(problem) => {
+                    self.out.fatal_entry = Some(header.id.index);
                     self.out
                         .fail(Fault::Invariant { what: format!("entry {} cannot be applied: {problem}", header.id) });
                     break;
@@ -576,6 +578,7 @@ impl Replica {
                 break;
             }
         }
+        crate::applying::end();
         (rest, count)
     }
 

@@ -45,6 +45,7 @@ pub fn survey(
     frontend.during("looking at the hosts", || fleet.survey(&known, notify))?;
     if is_first {
         fleet.hosts.left_alone.iter().for_each(|route| notify(Notice::LeftAlone(route)));
+        fleet.crash().iter().for_each(|crash| notify(Notice::Crashed(crash)));
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use raftctl_cluster::newcomers;
 use raftctl_cluster::plan::action::{NewNode, Origin, Start};
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::start;
-use raftctl_cluster::steps::Description;
+use raftctl_cluster::steps::{Description, JoiningNode};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{process, stop};
 use raftctl_diagnostic::Failure;
@@ -79,8 +79,11 @@ impl LocalBackend<'_> {
     }
 
     pub(super) fn create(&self, new: &NewNode) -> Result<(), WorkError> {
-        let Origin::Join { node, .. } = &new.origin else { return Ok(self.create_cluster()?) };
+        let Origin::Join { node, replaces } = &new.origin else { return Ok(self.create_cluster()?) };
         let operator = self.workstation.operator();
+        // That member may have left, or may have another name by now.
+        let replaces = replaces.map(|id| operator.config().map(|config| config.name_of(id))).transpose()?;
+        let node = &JoiningNode { replaces, ..(**node).clone() };
         newcomers::create(&*operator, node, self.goal.purges(), &|applicant| self.workstation.admit(applicant))
     }
 

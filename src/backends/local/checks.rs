@@ -16,7 +16,7 @@ use raftctl_recovery::replacer::{Replacer, read_handover};
 
 use super::LocalBackend;
 use super::disks::addresses;
-use super::failures::{access_advice, creation_failure, loss_cause, obstacles, port_failure};
+use super::failures::{access_advice, creation_failure, obstacles, port_failure};
 use crate::Event;
 
 impl LocalBackend<'_> {
@@ -84,7 +84,7 @@ pub fn refuse_unreadable(cluster: &LocalCluster) -> Result<(), Failure> {
             Code::ClusterFiles,
             format!("cannot tell whether {} is running; nothing was stopped", node.name),
         )
-        .cause(loss_cause(&node))
+        .cause(node.cause())
         .fix(access_advice(&node.directory, &node.directory)))
     })
 }

@@ -5,20 +5,21 @@ use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::applied;
 use raftctl_cluster::check::{self, Obstacle};
 use raftctl_cluster::local::LocalNode;
-use raftctl_cluster::lost::{Loss, LostNode};
+use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::make::MakeError;
 use raftctl_cluster::place;
 use raftctl_cluster::ports::PortError;
 use raftctl_cluster::quoting::{quoted, quoted_path};
 use raftctl_cluster::steps::Description;
-use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, EtcdAddress, NodeFile};
 use raftctl_transport::identity::IdentityError;
 
-use super::disks::{cluster_of, config_on_disks, nodes_here};
+use super::disks::{cluster_of, config_on_disks, nodes_here, read_record};
 
 /// The error for a step that only another placement has.
 pub fn wrong_placement(cluster: &str) -> Failure {
@@ -174,21 +175,6 @@ pub fn as_user(user: &str) -> Advice {
     (format!("run the same command as the owner: sudo -u '{user}' {home}"), same_command()).into()
 }
 
-pub fn loss_cause(node: &LostNode) -> String {
-    let directory = node.directory.display();
-    match &node.loss {
-        Loss::Unreadable { path, source } => format!("{} cannot be read: {source}", path.display()),
-        Loss::MissingDirectory => format!("its directory {directory} is missing"),
-        Loss::MissingTarget(target) => {
-            format!("{directory} is a symbolic link to {}, which is missing", target.display())
-        }
-        Loss::MissingFile(path) => format!("{} is missing", path.display()),
-        Loss::EmptyFile(path) => format!("{} is empty", path.display()),
-        Loss::DamagedFile { path, because } => format!("{} is damaged: {because}", path.display()),
-        Loss::Hindered(obstacle) => obstacle.to_string(),
-    }
-}
-
 /// Advice for a user who cannot read a directory, or a file in it.
 pub fn access_advice(place: &Path, file: &Path) -> Advice {
     let user = rustix::process::geteuid().as_raw();
@@ -202,6 +188,23 @@ pub fn access_advice(place: &Path, file: &Path) -> Advice {
 
 /// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
 pub fn replacement_advice(node: &LostNode) -> Advice {
+    replacing_command(node).map_or_else(|| replacement_by_hand(node), Advice::from)
+}
+
+/// None unless the description of the cluster has this node.
+fn replacing_command(node: &LostNode) -> Option<CommandLine> {
+    let cluster = cluster_of(&node.directory);
+    let record = read_record(&cluster.directory).ok()??;
+    lost::replaceable_id(&cluster, &node.name).filter(|_| record.names().contains(&node.name.as_str()))?;
+    let up = raftctl("cluster up").with("-d");
+    match &record.file {
+        // The file may have other edits, so the user must see the questions.
+        Some(file) => Some(up.with(quoted_path(file)).with("--cluster").with(&cluster.name)),
+        None => applied::spec_without_file(&cluster).map(|_| up.with("--yes --cluster").with(&cluster.name)),
+    }
+}
+
+fn replacement_by_hand(node: &LostNode) -> Advice {
     let LostNode { name, directory, loss, address } = node;
     // A node that was created with `--data-dir` is linked here, and its service expects it at the same place.
     let target = std::fs::canonicalize(directory).ok().filter(|_| directory.is_symlink());

@@ -18,7 +18,7 @@ use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::local_sites::{self, record_failure};
 use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::make::Backup;
-use raftctl_cluster::newcomers::Applicant;
+use raftctl_cluster::newcomers::{self, Applicant};
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::plan::action::{Action, Check, SiteAction, Start, WorkstationAction};
 use raftctl_cluster::plan::finding::Question;
@@ -184,6 +184,9 @@ impl Backend for LocalBackend<'_> {
                 applied::save(directory, files).map_err(|error| record_failure(&error))?;
             }
             SiteAction::Retire { routes, purge } => self.retire(routes, *purge)?,
+            SiteAction::SetAside { route, id } => {
+                newcomers::set_aside(&self.cluster.node(&route.node), *id, &self.on_progress())?
+            }
             // Local nodes use the binary, the programs and the files of this command, so nothing is copied or tried.
             SiteAction::Stage(_)
             | SiteAction::CopyRelease { .. }

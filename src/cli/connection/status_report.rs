@@ -9,9 +9,11 @@ use clap::ValueEnum;
 pub use raftctl_admin::status::ANSWER_TIMEOUT;
 use raftctl_admin::status::{ANSWER_TIMEOUT_WHILE_WAITING, State};
 use raftctl_admin::{Admin, LocalFacts, WitnessCheck};
+use raftctl_backends::local::failures::replacement_advice;
 use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
+use raftctl_cluster::lost::{self, LostNode};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
 use raftctl_diagnostic::advice::{Wording, raftctl};
@@ -144,6 +146,9 @@ pub async fn watch(
     if report.view.problems.iter().any(|problem| problem.kind() == ProblemKind::MemberSilent) {
         selection::readable_nodes(cluster).iter().for_each(|node| explain_outdated(&mut report, node));
     }
+    if report.members.iter().any(|member| !member.reachable) {
+        selection::readable_nodes(cluster).iter().for_each(|node| explain_failure(context, &mut report, cluster, node));
+    }
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
         let code = Code::WaitsForPeers.as_str();
@@ -172,6 +177,23 @@ fn explain_outdated(report: &mut ClusterReport, node: &LocalNode) {
             "save its state with `{save}`; `{}` says how to replace it",
             raftctl("explain").with(Code::OutdatedCopy)
         );
+    }
+}
+
+/// Adds the entry or the damage that keeps a node down.
+fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &LocalCluster, node: &LocalNode) {
+    if !report.members.iter().any(|member| member.name == node.name && !member.reachable) {
+        return;
+    }
+    if let Some(entry) = layout::FatalEntry::read(&node.directory) {
+        report.view.problems.push(raftctl_node::fatal_entry_problem(&node.name, &entry));
+    }
+    let Some(damaged) = lost::damaged(cluster, &node.name).filter(|_| report.writable) else { return };
+    let own = report.view.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name));
+    for problem in own.filter(|problem| problem.kind() == ProblemKind::MemberSilent) {
+        let advice = ("replace it: ", replacement_advice(&LostNode::with_damaged_data(node)));
+        problem.message = format!("{} is down, and cannot repair itself: {}", node.name, damaged.cause);
+        problem.fix = context.printer.lines().wording().of(advice);
     }
 }
 

@@ -193,13 +193,26 @@ fn no_node_advice(directory: &Path) -> Advice {
     }
 }
 
+/// The node does not know who has set it up.
+fn damage_advice(directory: &Path, code: Code) -> Advice {
+    let name = NodeFile::read(directory).map_or_else(|_| "NODE".to_owned(), |file| file.name);
+    let first: Advice = if code == Code::OtherStorage {
+        "restore the original directory".into()
+    } else {
+        ("check what is readable with `", raftctl("inspect").with(quoted_path(directory)), "`").into()
+    };
+    let by_file = ("\nif the others accept writes, replace the node: ", raftctl("cluster up").with("FILE"));
+    let token = raftctl("token create").with("--replace").with(name);
+    let by_hand = ("\nif it was set up by hand, move its directory aside, and join again with a token from: ", token);
+    (first, by_file, by_hand).into()
+}
+
 pub fn failure(error: &NodeError, options: &NodeOptions) -> Failure {
     let dir = quoted_path(&options.dir);
     let code = error.code();
     let fix: Advice = match error {
-        NodeError::Open(OpenError::Damaged(_) | OpenError::TermLost { .. }) => {
-            ("check what is readable with `", raftctl("inspect").with(&dir), "`").into()
-        }
+        NodeError::FatalEntry(_) => layout::FatalEntry::FIX.into(),
+        _ if error.needs_replacement() => damage_advice(&options.dir, code),
         NodeError::Newer { .. } => {
             "upgrade raftctl on this machine, then start the node again; keep its directory".into()
         }
@@ -223,11 +236,6 @@ pub fn failure(error: &NodeError, options: &NodeOptions) -> Failure {
             "free the port, or use another one: ",
             raftctl("node").with(format_args!("--data-dir {dir} --listen ADDRESS")),
             format!("; in {dir}/node.yaml change `listen` and `advertise` together"),
-        )
-            .into(),
-        NodeError::NotMember(_) | NodeError::Open(OpenError::NotADataDirectory { .. }) => (
-            "restore the original directory; if it is lost, the machine can join again, even with the same name: ",
-            raftctl("token create").with("--replace NODE"),
         )
             .into(),
         NodeError::Fault(Fault::Invariant { .. }) => (

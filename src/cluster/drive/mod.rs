@@ -136,6 +136,9 @@ impl Driver {
     pub fn look(&self, backend: &dyn Backend) -> Result<Round, Halt> {
         let mut observed =
             backend.observe(plan::needs(&self.goal, backend.placement().policy(), &self.done)).map_err(hindered)?;
+        if plan::replaces_damaged(&self.goal, &observed, &self.done) {
+            quorum::add_damaged(backend, &mut observed).map_err(hindered)?;
+        }
         for named in plan::witnesses_to_read(&self.goal, &observed, &self.done) {
             let found = backend.read_witness(&named);
             observed.remains.witnesses.push(ReadWitness { named, found });

@@ -56,6 +56,16 @@ pub fn keeping_up(backend: &dyn Backend, hosts: &Observed) -> Result<Vec<String>
     Ok(config.members.iter().map(|member| member.name.clone()).filter(|name| safety::keeps_up(&report, name)).collect())
 }
 
+/// Adds the running nodes that cannot repair themselves.
+pub(super) fn add_damaged(backend: &dyn Backend, observed: &mut Observed) -> Result<(), Failure> {
+    let Some(config) = observed.config() else { return Ok(()) };
+    let runs = |name: &str| observed.site(name).is_ok_and(|site| site.is_running());
+    let have_answered = |report: &ClusterReport| report.members.iter().all(|one| one.reachable || !runs(&one.name));
+    let found = safety::beyond_repair(&backend.operator()?.watch(CONTACT_TIMEOUT, &have_answered)?, config);
+    observed.damaged.extend(found);
+    Ok(())
+}
+
 pub(super) fn check_health(backend: &dyn Backend, except: &[String]) -> Result<(), Halt> {
     let operator = backend.operator().map_err(hindered)?;
     let report =
@@ -80,6 +90,10 @@ pub(super) fn wait(backend: &dyn Backend, condition: &Condition) -> Result<(), W
         Condition::Writable => {
             let report = watch(HEALTHY_TIMEOUT, &|report| report.writable)?;
             if report.writable { Ok(()) } else { Err(WorkError::NotWritable(report)) }
+        }
+        Condition::GoodState => {
+            let report = watch(HEALTHY_TIMEOUT, &safety::has_good_state)?;
+            if safety::has_good_state(&report) { Ok(()) } else { Err(WorkError::NotWritable(report)) }
         }
         Condition::Healthy => {
             let report = watch(HEALTHY_TIMEOUT, &safety::is_settled)?;

@@ -105,6 +105,11 @@ pub enum SiteAction {
         routes: Vec<Route>,
         purge: bool,
     },
+    /// Takes a damaged node out of service, so that its successor can have its directory. Its data is kept.
+    SetAside {
+        route: Route,
+        id: NodeId,
+    },
     /// Saves the data of a stopped node on this machine, as the backup for the new cluster.
     SaveSurvivor {
         route: Route,
@@ -135,6 +140,8 @@ pub enum Condition {
         running: usize,
     },
     Writable,
+    /// The cluster is writable, and a voter with a good state keeps up.
+    GoodState,
     /// The leader has heard from these nodes. Until then it refuses changes that need them.
     Heard(Vec<String>),
     /// These nodes have met their peers, or had time for that. A node with outdated data ends then.

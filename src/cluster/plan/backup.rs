@@ -3,7 +3,7 @@
 use super::action::{Action, Check, SiteAction};
 use super::finding::{Refusal, Warning};
 use super::observed::Observed;
-use super::site::{Route, routes};
+use super::site::{Route, Site, routes};
 use super::steps::Description;
 use super::{Plan, has_created};
 use crate::host_record::{Binary, Release};
@@ -53,7 +53,11 @@ fn deliver(mut plan: Plan, hosts: &Observed, done: &[Action]) -> Plan {
     if continues(&plan, done)
         && !done.iter().any(|action| matches!(action, Action::Site(SiteAction::DeliverSecrets(_))))
     {
-        let members = || hosts.nodes().filter(|(site, _)| site.route.is_listed && site.is_member(hosts.config()));
+        let created: Vec<Route> =
+            plan.actions.iter().filter_map(Action::new_node).map(|new| new.route.clone()).collect();
+        let stays =
+            |site: &Site| site.route.is_listed && site.is_member(hosts.config()) && !created.contains(&site.route);
+        let members = || hosts.nodes().filter(|(site, _)| stays(site));
         plan.refuse(members().find_map(|(site, node)| refuse_old(&site.route, &node.release)));
         plan.actions.insert(0, Action::Site(SiteAction::DeliverSecrets(routes(members().map(|(site, _)| site)))));
     }

@@ -9,7 +9,7 @@ use super::observed::Observed;
 use super::order::{self, NodeUpdate};
 use super::site::{Node, Route, Site};
 use super::steps::{self, JoiningNode, Risk, Step, Steps};
-use super::{Plan, addresses, releases};
+use super::{Plan, addresses, damaged, releases};
 use crate::host_record::AppliedFiles;
 use crate::spec::{MemberRole, NodeConfig, OF_NODE};
 
@@ -43,10 +43,11 @@ pub(super) fn reorder(steps: &mut Steps, observed: &Observed, is_creating: bool)
         _ if observed.keeping_up.contains(&config.name_of(id)) => true,
         Some((site, _)) => site.is_running() || site.route.is_listed && steps.start.contains(&site.route.node),
         // Nothing is known about the process of a member that has joined from another machine.
-        None => !observed.policy().file_places_members,
+        None => !observed.policy().file_places_members && !observed.is_damaged(id),
     };
     let is_down = |name: &str| config.member_named(name).is_some_and(|member| !is_up(member.id));
-    order::for_majority(&mut steps.changes, is_down);
+    let leaves_first = |name: &str| observed.damaged_named(name).is_some_and(|node| node.is_running);
+    order::for_majority(&mut steps.changes, is_down, leaves_first);
     if is_creating && config.voters.iter().all(|id| is_up(*id)) {
         // A corrected file may repair the program of the first node, without which no other one can join.
         steps.changes.sort_by_key(|step| !matches!(step, Step::Restart(_)));
@@ -118,13 +119,16 @@ impl Changes<'_> {
 
     fn join(&self, plan: &mut Plan, node: &JoiningNode, site: &Site) -> Result<(), Refusal> {
         let observed = self.observed;
-        let replaces = node.replaces.as_ref().and_then(|name| self.id_of(name));
-        let is_resumed = site.is_member(observed.config());
+        let mut replaces = node.replaces.as_ref().and_then(|name| self.id_of(name));
+        let is_resumed = site.is_member(observed.config()) && observed.damaged_named(&node.name).is_none();
         if !is_resumed {
             let is_on_host = observed.policy().has_services;
             let config = if is_on_host { self.prepare_host(plan, node, site, replaces) } else { node.config.clone() };
             let release = releases::for_new_node(plan, observed, site, self.done)?;
-            self.retire(plan, site);
+            match observed.damaged_named(&node.name) {
+                Some(old) => replaces = damaged::make_room(plan, observed, site, old, replaces),
+                None => self.retire(plan, site),
+            }
             plan.push(SiteAction::Create(Box::new(NewNode {
                 route: site.route.clone(),
                 data_dir: site.data_dir(&observed.cluster),
@@ -139,7 +143,7 @@ impl Changes<'_> {
             plan.push(SiteAction::Start(vec![Start::of(&site.route)]));
         }
         plan.push(Action::Await(Condition::Joined { node: Box::new(node.clone()), replaces, is_resumed }));
-        node.replaces.iter().for_each(|old| self.retire_directory(plan, old));
+        node.replaces.iter().filter(|old| **old != node.name).for_each(|old| self.retire_directory(plan, old));
         Ok(())
     }
 
@@ -150,7 +154,7 @@ impl Changes<'_> {
     /// Plans what must happen before a host gets a new node. Returns the settings of that node.
     fn prepare_host(&self, plan: &mut Plan, node: &JoiningNode, site: &Site, replaces: Option<NodeId>) -> NodeConfig {
         // This member has no data: it is a learner on a wiped host, or its joining was interrupted.
-        if self.id_of(&node.name).is_some_and(|id| Some(id) != replaces) {
+        if self.id_of(&node.name).is_some_and(|id| Some(id) != replaces && !self.observed.is_damaged(id)) {
             plan.push(Action::Change { change: Change::Remove(node.name.clone()), leaving: self.steps.leaving() });
         }
         // The cluster removes the old member as soon as the new one has caught up.

@@ -40,12 +40,13 @@ pub(super) fn compare(observed: &Observed, files: &AppliedFiles, spec: &Spec) ->
         members.try_for_each(refuse_misplaced)?;
     }
     let present = present_state(observed, files, Some(&spec));
-    let lost = present.members.iter().filter(|member| member.is_lost && !member.is_pending_voter);
+    let lost = present.members.iter().filter(|member| member.is_lost && !member.is_pending_voter && !member.is_damaged);
     let lost = lost.map(|member| member.name.clone()).collect();
     let mut steps = changes(&spec, &present);
     // A service starts only a member. A local node that was removed while it was down learns that from its peers.
     let stopped = observed.listed().filter(|site| site.is_startable() && (site.is_member(config) || !has_services));
     steps.start = stopped.map(|site| site.route.node.clone()).collect();
+    steps.start.retain(|name| observed.damaged_named(name).is_none());
     if has_services {
         addresses::complete(observed, &spec, &mut steps.differences);
     }
@@ -56,7 +57,7 @@ pub(super) fn compare(observed: &Observed, files: &AppliedFiles, spec: &Spec) ->
 pub(super) fn present_state(observed: &Observed, files: &AppliedFiles, spec: Option<&Spec>) -> PresentState {
     let policy = observed.policy();
     let placed = spec.filter(|_| policy.file_places_members);
-    let members: Vec<CurrentMember> = match (observed.known_config(), placed) {
+    let mut members: Vec<CurrentMember> = match (observed.known_config(), placed) {
         (Some(config), _) => {
             // A description names such a node, so that it can join again. A number of voters includes it.
             let counts = |member: &&Member| spec.is_none() || !observed.silent_newcomers.contains(&member.id);
@@ -66,6 +67,9 @@ pub(super) fn present_state(observed: &Observed, files: &AppliedFiles, spec: Opt
         (None, Some(spec)) => members_on_hosts(observed, files, spec),
         (None, None) => members_in_directories(observed),
     };
+    if let Some(spec) = spec {
+        members.iter_mut().for_each(|member| add_history(member, observed, spec));
+    }
     let settings = observed.settings();
     let mut earlier_files = match placed {
         _ if policy.file_wins => vec![FlatSettings::new()],
@@ -93,10 +97,25 @@ pub(super) fn present_state(observed: &Observed, files: &AppliedFiles, spec: Opt
     }
 }
 
+/// Notes whether a member is damaged, or may have replaced a damaged one without the file.
+fn add_history(member: &mut CurrentMember, observed: &Observed, spec: &Spec) {
+    let Some(wanted) = spec.nodes.iter().find(|node| node.name == member.name) else { return };
+    if observed.damaged_named(&member.name).is_some() {
+        member.is_lost = true;
+        member.is_damaged = true;
+        member.role = Some(wanted.role);
+        member.config = Some(wanted.own.clone());
+    }
+    // The first nodes have the lowest ids.
+    let is_successor = |node: &Node| node.name == member.name && node.id.0 > spec.nodes.len() as u64;
+    member.may_lack_file = observed.policy().shares_machine && observed.nodes().any(|(_, node)| is_successor(node));
+}
+
 /// Whether the directories of a stopped cluster show too little for a comparison with this description, so that its
 /// logs must be read: the file was edited, or lists other nodes.
 pub fn needs_stored_config(spec: &Spec, observed: &Observed) -> bool {
-    let is_usable = |name: &str| observed.site(name).is_ok_and(Site::is_usable);
+    let is_usable =
+        |name: &str| observed.site(name).is_ok_and(Site::is_usable) && observed.damaged_named(name).is_none();
     is_edited(spec, &observed.files()) || spec.nodes.iter().any(|node| !is_usable(&node.name))
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Only values that the user has edited since the file was last applied are changed in the cluster. Other values differ
 //! if `scale`, `join` or `node --listen` has changed the cluster: these differences are reported, and the cluster keeps
-//! its values.
+//! its values. But a local node that has joined in place of another one gets the file's value wherever it has the default.
 
 use core::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use super::order::NodeUpdate;
 use super::steps::JoiningNode;
 use crate::declared;
 use crate::present::{CurrentMember, PresentState};
-use crate::record::FlatSettings;
+use crate::record::{FlatSettings, node_names};
 use crate::spec::{
     MemberRole, NodeConfig, NodeSpec, OF_NODE, Setting, Spec, address_matches, is_shared, with_advertised_port,
 };
@@ -48,7 +48,14 @@ pub struct Difference {
 /// The value in the cluster for a member whose data is not where the file places its node.
 const LOST: &str = "not on the host in the file";
 
+/// The same for a member that cannot repair itself.
+const DAMAGED: &str = "damaged";
+
 impl Difference {
+    pub fn is_of_damaged_member(&self) -> bool {
+        self.cost == Cost::Members && self.key != "nodes" && self.was.as_deref() == Some(DAMAGED)
+    }
+
     /// Whether a new node takes the place of the member with its name, because that is lost or on another host.
     pub fn replaces_member(&self) -> bool {
         self.was.as_deref() == Some(LOST)
@@ -135,10 +142,6 @@ fn key_of(node: &str, key: &str) -> String {
     format!("nodes.{node}.{key}")
 }
 
-fn names(facts: &FlatSettings) -> Vec<&str> {
-    facts.get("nodes").map_or_else(Vec::new, |names| names.split_whitespace().collect())
-}
-
 struct Comparison<'a> {
     /// The file that was applied last, then those whose application was begun and not finished.
     before: Vec<&'a FlatSettings>,
@@ -207,7 +210,7 @@ impl Comparison<'_> {
         let is_set = self.spec.given.contains(key) || self.now.contains_key(&key_of(node, key));
         let is_former_default = |was: &str| FORMER_DEFAULTS.contains(&(key, was));
         let edits = self.before.iter().map(|facts| {
-            let was = value_in(facts, node, key).filter(|_| names(facts).contains(&node));
+            let was = value_in(facts, node, key).filter(|_| node_names(facts).contains(&node));
             let was = was.filter(|was| is_set || !is_former_default(was));
             if was.is_some() { Some(was != now) } else { is_set.then_some(true) }
         });
@@ -217,14 +220,14 @@ impl Comparison<'_> {
     /// The value in the file before the edit.
     fn applied(&self, node: &str, key: &str) -> Option<String> {
         let now = value_in(&self.now, node, key);
-        let listed = self.before.iter().filter(|facts| names(facts).contains(&node));
+        let listed = self.before.iter().filter(|facts| node_names(facts).contains(&node));
         listed.filter_map(|facts| value_in(facts, node, key)).find(|was| Some(*was) != now).cloned()
     }
 
     /// Finds the nodes that have to join or to leave.
     fn members(&self, found: &mut Found) {
-        let was_listed = |name: &str| self.before.iter().any(|facts| names(facts).contains(&name));
-        let was_always_listed = |name: &str| self.before.iter().all(|facts| names(facts).contains(&name));
+        let was_listed = |name: &str| self.before.iter().any(|facts| node_names(facts).contains(&name));
+        let was_always_listed = |name: &str| self.before.iter().all(|facts| node_names(facts).contains(&name));
         let word = |role: MemberRole| Some(role.word().to_owned());
         for one in self.present.members.iter().filter(|one| self.wanted(&one.name).is_none()) {
             let edited = was_listed(&one.name);
@@ -254,13 +257,17 @@ impl Comparison<'_> {
                 if present.is_some_and(|one| one.is_lost && !one.is_pending_voter) {
                     return (node.role == MemberRole::Voter).then(|| node.name.clone());
                 }
-                let old = names(self.before.first()?).get(place).copied()?;
+                let old = node_names(self.before.first()?).get(place).copied()?;
                 let votes = self.member(old).is_some_and(|one| one.role != Some(MemberRole::Learner));
                 let is_free = votes && found.removed.iter().any(|name| name == old) && present.is_none();
                 (is_free && node.role == MemberRole::Voter).then(|| old.to_owned())
             });
             let key = format!("nodes.{}", node.name);
             match replaces.as_ref().filter(|_| edited) {
+                old if present.is_some_and(|one| one.is_damaged) => {
+                    old.into_iter().for_each(|old| found.cancel_removal(old));
+                    found.add_membership(key, Some(DAMAGED.to_owned()), word(node.role), true, &node.name);
+                }
                 Some(old) if *old == node.name => {
                     found.add_membership(key, Some(LOST.to_owned()), word(node.role), true, &node.name);
                 }
@@ -309,6 +316,8 @@ impl Comparison<'_> {
             let keys = ADDRESSES.into_iter().chain(OF_NODE.iter().map(|setting| setting.key));
             for key in keys.filter(|key| !is.matches(&desired, key)) {
                 let Some(edited) = self.is_edited(&node.name, key) else { continue };
+                let has_default = !ADDRESSES.contains(&key) && is.matches(&NodeConfig::default(), key);
+                let edited = edited || one.may_lack_file && has_default;
                 if edited {
                     config.take(&desired, key);
                 }

@@ -13,7 +13,7 @@ use super::order::NodeUpdate;
 use super::readiness::{self, PlannedNode, Readiness};
 use super::site::{Node, Service, Site, routes};
 use super::steps::{Risk, Step, Steps};
-use super::{FileGoal, Plan, addresses, creation, has_created, has_waited, old_nodes, releases};
+use super::{FileGoal, Plan, addresses, creation, damaged, has_created, has_waited, old_nodes, releases};
 use crate::declared;
 use crate::spec::Spec;
 
@@ -71,12 +71,13 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
     }
     if let Some((name, after)) = without_abandoned_newcomer(observed) {
         let mut plan = apply(spec, purge, &after, done)?;
-        if observed.listed().all(|site| site.route.node != name) {
+        if !observed.policy().file_places_members || observed.listed().all(|site| site.route.node != name) {
             plan.ask(Question::Change(Risk::Remove(name.clone())));
         }
         plan.actions.splice(..0, [Change::Remove(name).into(), Action::Observe]);
         return Ok(plan);
     }
+    let observed = &*damaged::replaceable(observed, spec, done);
     let policy = observed.policy();
     let files = observed.files();
     let (mut steps, lost) = compare(observed, &files, spec)?;
@@ -85,17 +86,20 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
         steps.start.clear();
         steps.settings_before_start.clear();
     }
+    damaged::keep_choices(&mut steps, observed);
     reorder(&mut steps, observed, files.is_creating);
     if files.is_creating {
         // The differences of a cluster that is being created are all that its file says.
         steps.differences.retain(|difference| !difference.edited || !has_created(done));
     }
-    let mut changes = Changes { observed, steps: &steps, begun: files.begun(&spec.facts()), purge, done };
+    let begun = damaged::as_edits(&files, observed, spec).begun(&spec.facts());
+    let mut changes = Changes { observed, steps: &steps, begun, purge, done };
     let mut plan = Plan::default();
     plan.checks.extend(policy.shares_machine.then(|| Check::Sites(Readiness::default())));
     for name in &lost {
         plan.ask(Question::ReplaceLost(observed.site(name)?.route.clone()));
     }
+    changes.ask_about_damage(&mut plan)?;
     plan.questions.extend(addresses::moves(observed, spec));
     plan.questions.extend(steps.risks().into_iter().map(Question::Change));
     plan.refuse(refuse_clients(observed, &steps, done));
@@ -106,7 +110,7 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
         Ok(leader) => {
             if policy.has_services {
                 changes.begun = changes.begun.with_witness(&leader.settings);
-                changes.prepare_services(&mut plan, spec, leader)?;
+                changes.prepare_services(&mut plan, spec)?;
             }
             changes.with_leader(&mut plan, spec, leader)?;
         }
@@ -137,8 +141,12 @@ fn refuse_clients(observed: &Observed, steps: &Steps, done: &[Action]) -> Option
 /// Finds a learner that was to replace a member, and is not on its host in the file. Returns its name, and the hosts
 /// after its removal. The old member then has its name again, so the file may keep it or replace it anew.
 fn without_abandoned_newcomer(hosts: &Observed) -> Option<(String, Observed)> {
-    let config = hosts.config().filter(|_| hosts.policy().file_places_members)?;
+    let config = hosts.config()?;
     let is_abandoned = |id: &NodeId| {
+        if !hosts.policy().file_places_members {
+            let old = config.promotion_of(*id).and_then(|promotion| promotion.replaces);
+            return hosts.silent_newcomers.contains(id) && old.is_some_and(|old| hosts.is_damaged(old));
+        }
         let name = config.name_of(*id);
         match hosts.listed().find(|site| site.route.node == name) {
             Some(site) => site.node().is_none_or(|node| node.id != *id),
@@ -156,6 +164,19 @@ fn without_abandoned_newcomer(hosts: &Observed) -> Option<(String, Observed)> {
 }
 
 impl Changes<'_> {
+    fn ask_about_damage(&self, plan: &mut Plan) -> Result<(), Refusal> {
+        let observed = self.observed;
+        plan.refuse(damaged::refuse_last_copy(observed));
+        // The other local nodes start in any case, also if nobody is there to agree.
+        let is_due = observed.policy().has_services || has_waited(self.done);
+        let questions = if is_due { &mut plan.questions } else { &mut plan.later_questions };
+        for node in &observed.damaged {
+            let route = observed.site(&node.name)?.route.clone();
+            questions.push(Question::ReplaceDamaged { route, cause: node.cause.clone() });
+        }
+        Ok(())
+    }
+
     /// Starts the stopped nodes of a cluster without services. The result of each start is known at once.
     fn start_processes(&self, plan: &mut Plan, spec: &Spec) -> Result<(), Refusal> {
         let observed = self.observed;
@@ -173,6 +194,7 @@ impl Changes<'_> {
         let leaving = self.steps.leaving();
         let is_needed = |site: &&Site| site.is_startable() && !leaving.contains(&site.route.node);
         let stopped = observed.nodes().map(|(site, _)| site).filter(|site| !site.is_running());
+        let stopped = stopped.filter(|site| observed.damaged_named(&site.route.node).is_none());
         let (needed, others): (Vec<&Site>, Vec<&Site>) = stopped.partition(is_needed);
         // A damaged node gets its new settings all the same, for the time when it is repaired.
         let others = others.into_iter().filter(|site| site.is_startable() || self.start(site).config.is_some());
@@ -191,8 +213,8 @@ impl Changes<'_> {
 
     /// The cluster completes such a step by itself once the new node runs. The next plan would then not retire the old one.
     fn is_begun_replacement(&self, step: &Step) -> bool {
-        let (Step::Join(node), Some(config)) = (step, self.observed.config()) else { return false };
-        node.replaces.is_some() && self.observed.site(&node.name).is_ok_and(|site| site.is_member(Some(config)))
+        let (Step::Join(node), Some(_)) = (step, self.observed.config()) else { return false };
+        node.replaces.is_some() && self.observed.site(&node.name).is_ok_and(|site| self.observed.keeps_member(site))
     }
 
     /// Starts all services of a cluster without a leader, also those that will leave. It may need them for a majority.
@@ -232,12 +254,12 @@ impl Changes<'_> {
     }
 
     /// Checks the hosts, and puts all binaries in place before the first change.
-    fn prepare_services(&self, plan: &mut Plan, spec: &Spec, leader: &Leader) -> Result<(), Refusal> {
+    fn prepare_services(&self, plan: &mut Plan, spec: &Spec) -> Result<(), Refusal> {
         self.refuse_overridden()?;
         let mut new_nodes = Vec::new();
         for node in self.steps.joining() {
             let site = self.observed.site(&node.name)?;
-            if !site.is_member(Some(&leader.config)) {
+            if !self.observed.keeps_member(site) {
                 releases::for_new_node(plan, self.observed, site, self.done)?;
                 new_nodes.push(PlannedNode { site, config: resolved(plan, site, &node.config), is_new: true });
             }

@@ -21,6 +21,11 @@ pub enum Question {
     Change(Risk),
     /// The member of this name is not on its host, so a new node replaces it.
     ReplaceLost(Route),
+    /// This member cannot repair itself. Its data is set aside, and a new node replaces it.
+    ReplaceDamaged {
+        route: Route,
+        cause: String,
+    },
     InheritedDirectory(Route, PathBuf),
     /// The host no longer has the address of its node.
     Move {
@@ -229,6 +234,8 @@ pub enum Refusal {
     },
     /// Members are to leave or to lose their votes, and no voter would stay. Among pods, a voter must also run.
     NoVoterStays,
+    /// Damaged nodes are to be replaced, and no voter has a good state.
+    NoGoodState,
     /// Only the old cluster knows these directories.
     UnlistedDirectories(Vec<(String, PathBuf)>),
     Renamed(Route),

@@ -14,6 +14,7 @@ mod backup;
 mod changes;
 pub mod comparison;
 mod creation;
+pub mod damaged;
 pub mod differences;
 mod file;
 pub mod finding;
@@ -221,6 +222,11 @@ pub fn witnesses_to_read(goal: &Goal, observed: &Observed, done: &[Action]) -> V
     }
 }
 
+/// Whether the next plan replaces running nodes that have given up their repair, so that they must be asked.
+pub fn replaces_damaged(goal: &Goal, observed: &Observed, done: &[Action]) -> bool {
+    goal.description().is_some_and(|description| !description.is_fresh) && observed.leader.is_ok() && !has_created(done)
+}
+
 /// Whether these actions create a cluster.
 pub fn has_created(actions: &[Action]) -> bool {
     actions.iter().filter_map(Action::new_node).any(|new| !matches!(new.origin, Origin::Join { .. }))
@@ -259,6 +265,11 @@ impl Plan {
     pub fn findings_of_preview(&self) -> impl Iterator<Item = &Warning> {
         let all = self.unknowns.iter().chain(&self.warnings).chain(&self.remarks);
         all.filter(|warning| !matches!(warning, Warning::NotInForce(_)))
+    }
+
+    /// The questions now and later, for a preview.
+    pub fn all_questions(&self) -> Vec<Question> {
+        [&self.questions[..], &self.later_questions].concat()
     }
 
     /// The question before this witness is closed.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use raftctl_raft::{ClusterId, Config, Member, NodeId};
 
 use super::action::{Action, SiteAction};
+use super::damaged::DamagedNode;
 use super::finding::Refusal;
 use super::policy::Policy;
 use super::remains::Remains;
@@ -44,6 +45,10 @@ pub struct Observed {
     /// Learners that the cluster has admitted, that no site has, and that do not answer. Their joining may have been
     /// interrupted before they had a directory.
     pub silent_newcomers: Vec<NodeId>,
+    /// The nodes that cannot repair themselves.
+    pub damaged: Vec<DamagedNode>,
+    /// The local nodes that a user has set up in other directories. No plan replaces them.
+    pub run_by_hand: Vec<String>,
     pub remains: Remains,
 }
 
@@ -95,6 +100,8 @@ impl Observed {
             has_majority: None,
             keeping_up: Vec::new(),
             silent_newcomers: Vec::new(),
+            damaged: Vec::new(),
+            run_by_hand: Vec::new(),
             remains: Remains::NONE,
         }
     }
@@ -182,6 +189,19 @@ impl Observed {
 
     pub fn is_any_running(&self) -> bool {
         self.sites.iter().any(Site::is_running)
+    }
+
+    pub(super) fn is_damaged(&self, id: NodeId) -> bool {
+        self.damaged.iter().any(|node| node.id == id)
+    }
+
+    pub(super) fn damaged_named(&self, name: &str) -> Option<&DamagedNode> {
+        self.damaged.iter().find(|node| node.name == name)
+    }
+
+    /// Whether this site has a member that is not damaged.
+    pub(super) fn keeps_member(&self, site: &Site) -> bool {
+        site.is_member(self.config()) && site.node().is_some_and(|node| !self.is_damaged(node.id))
     }
 
     /// Whether a host that answers has the node with this id.

@@ -32,15 +32,18 @@ pub(super) struct Ordered {
 
 /// Usually restarts come before removals, because more voters tolerate more failures. A voter that is down tolerates
 /// none, and may keep all others from restarting or leaving. So it loses its vote as soon as the new voters are there.
-pub(super) fn for_majority(steps: &mut [Step], is_down: impl Fn(&str) -> bool) {
+/// `leaves_first`: whether a running member leaves before its successor joins.
+pub(super) fn for_majority(steps: &mut [Step], is_down: impl Fn(&str) -> bool, leaves_first: impl Fn(&str) -> bool) {
     #[derive(PartialEq, Eq, PartialOrd, Ord)]
     enum Rank {
         AddsVote,
         RemovesDownMember,
+        ReplacesRunningMember,
         AddsLearner,
         Other,
     }
     steps.sort_by_key(|step| match step {
+        Step::Join(node) if leaves_first(&node.name) => Rank::ReplacesRunningMember,
         Step::Add | Step::Promote(_) | Step::Join(JoiningNode { role: MemberRole::Voter, .. }) => Rank::AddsVote,
         // A new learner removes the member whose name it takes.
         Step::Remove(name) | Step::Demote(name) | Step::Join(JoiningNode { name, .. }) if is_down(name) => {
@@ -73,8 +76,8 @@ pub(super) fn order(
             waiting.push(NodeUpdate { name: newcomer.name.clone(), config: newcomer.config.clone(), is_running: true });
             newcomer.config = newcomer.config.on_free_ports();
         }
-        ports.give(&newcomer.name, &newcomer.config);
         newcomer.replaces.iter().for_each(|old| ports.free(old));
+        ports.give(&newcomer.name, &newcomer.config);
         ordered.joining.push(newcomer);
     }
     while let Some(batch) = take_ready(&mut waiting, &mut ports) {

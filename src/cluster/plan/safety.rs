@@ -4,8 +4,9 @@ use raftctl_admin::permit::can_spare;
 use raftctl_client::view::{ClusterReport, MemberView};
 use raftctl_kv::api::problems::Gate;
 use raftctl_kv::api::{NodeState, ProblemKind};
-use raftctl_raft::Config;
+use raftctl_raft::{Config, Member};
 
+use super::damaged::DamagedNode;
 use super::finding::Sickness;
 
 /// Age up to which the last answer of a node shows that it runs.
@@ -52,6 +53,27 @@ pub fn is_settled(report: &ClusterReport) -> bool {
         && report.members.iter().all(|member| !member.rising)
         && report.config.as_ref().is_none_or(|config| !config.joint)
         && report.blocker(Gate::Plan).is_none()
+}
+
+/// Whether a new node would get every acknowledged write, and a state that is not known to be wrong.
+pub fn has_good_state(report: &ClusterReport) -> bool {
+    let is_wrong = |member: &MemberView| {
+        report.checks.get(&member.id).is_some_and(|checks| checks.refuses_reads || checks.needs_replacement)
+    };
+    report.writable && report.members.iter().any(|one| one.reachable && keeps_up(report, &one.name) && !is_wrong(one))
+}
+
+/// The members that have given up the repair of their state.
+pub fn beyond_repair(report: &ClusterReport, config: &Config) -> Vec<DamagedNode> {
+    let has_given_up =
+        |member: &&Member| report.checks.get(&member.id.0.to_string()).is_some_and(|checks| checks.needs_replacement);
+    let damaged = |member: &Member| DamagedNode {
+        id: member.id,
+        name: member.name.clone(),
+        cause: "its state is wrong, and it has given up the repair".to_owned(),
+        is_running: true,
+    };
+    config.members.iter().filter(has_given_up).map(damaged).collect()
 }
 
 /// Whether a node reports that nodes of a replaced cluster run.

@@ -14,7 +14,7 @@ use raftctl_cluster::joined;
 use raftctl_cluster::make::CLIENT_DIRECTORY;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::NodeConfig;
-use raftctl_cluster::{place, process};
+use raftctl_cluster::{damage, place, process};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile, RunFile};
@@ -92,6 +92,10 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     };
     if !state.is_saved {
         note_takeover(&mut state, &record, is_removed)?;
+    }
+    if !is_removed && damage::files_read(&directory).iter().all(|file| trust::refuse_special(file).is_ok()) {
+        state.damaged_data = run.is_none().then(|| damage::in_directory(&directory)).flatten();
+        state.fatal_entry = layout::FatalEntry::read(&directory);
     }
     let is_installed = service::is_installed(&record);
     state.is_outside_service = run.is_some() && running.is_none() && !service::is_active(&record);

@@ -213,7 +213,9 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
         Failure::new(Code::ServiceFailed, "its node did not start")
             .cause(if lines.is_empty() { otherwise } else { lines.join("\n") })
             .fix((
-                "fix the cause on that host, and try again; if its files are damaged or outdated: ",
+                "fix the cause on that host, and try again\nif its data is damaged, and the others accept writes, replace it: ",
+                raftctl("cluster up").with_cluster_file(),
+                "\nfor other causes: ",
                 raftctl("explain").with(Code::ServiceFailed),
             ))
     };

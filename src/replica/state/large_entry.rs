@@ -33,12 +33,14 @@ impl LargeEntry {
     pub(crate) fn carry_out(mut self: Box<Self>) -> Input {
         const DECODED: &str = "the replica has decoded the entry before";
         let LogId { index, term } = self.id;
+        crate::applying::begin(index);
         if self.is_tick {
             self.machine.skip(index.0, decode_stamp(&self.payload).expect(DECODED));
         } else {
             let write = decode_command(&self.payload).expect(DECODED);
             self.result = Some(write.apply(&mut self.machine, index.0, term.0, &self.payload));
         }
+        crate::applying::end();
         Input::LargeEntryApplied(self)
     }
 }
@@ -114,5 +116,23 @@ impl State {
         let result = entry.result.take();
         out.free_later(entry);
         Poll::Ready(result)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::catch_unwind;
+
+    use super::*;
+
+    #[test]
+    fn a_panic_can_name_its_entry() {
+        let applied = catch_unwind(|| {
+            let payload = Bytes::from_static(&[0xff]);
+            let machine = StateMachine::new(100, Default::default());
+            Box::new(LargeEntry { id: LogId::new(7, 1), is_tick: false, payload, machine, result: None }).carry_out();
+        });
+        assert!(applied.is_err());
+        assert_eq!(crate::applying::entry(), Some(raftctl_raft::Index(7)));
     }
 }

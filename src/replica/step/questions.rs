@@ -58,6 +58,11 @@ impl Replica {
         self.machine().map()
     }
 
+    /// The entry that could not be applied, if that has stopped the replica.
+    pub fn fatal_entry(&self) -> Option<Index> {
+        self.out.fatal_entry
+    }
+
     /// As `Core::conflicts_with_leader`, and also if only the checksums of the two logs differ.
     pub fn conflicts_with_leader(&self) -> bool {
         self.core.conflicts_with_leader() || self.out.conflicts_with_leader

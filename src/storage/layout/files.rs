@@ -52,6 +52,7 @@ known_files! {
     REMOVED: Node "removed", "removed", "the node was removed from the cluster";
     OUTDATED: Node "outdated", "outdated", "a newer copy of this directory exists";
     BEHIND_ARCHIVE: Node "behind-archive", "behind-archive", "its archive has writes that it lacks; the node must not lead";
+    LAST_FAILURE: Node "last-failure.json", "last-failure", "the damage or the entry that has stopped the node";
     DATA: Node "data", "data-directory", "the persistent state of a node: term, vote, snapshots and log";
     IDENTITY: Node "identity", "identity-directory", "certificates, and private keys, which are never shown";
     PROCESS_LOG: Node "node.log" + suffix, "node-log", "the log of a node's process";

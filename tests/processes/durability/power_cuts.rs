@@ -75,7 +75,7 @@ fn a_damaged_file_stops_at_most_its_own_node_which_can_be_replaced() {
             fs::write(&path, change(&content)).expect("it can be written");
             let refused = home.run(&["cluster", "up", "-d"]);
             assert_eq!(refused.exit, 1, "{file}, {damage}: {}", refused.stderr);
-            assert!(refused.stderr.contains("token create --replace n1"), "{file}, {damage}: {}", refused.stderr);
+            assert!(refused.stderr.contains("raftctl cluster up -d"), "{file}, {damage}: {}", refused.stderr);
             home.ok(&["submit", "put", "colour", "blue"]);
             fs::write(&path, content).expect("it can be written");
             home.ok(&["cluster", "start", "n1"]);
@@ -84,7 +84,7 @@ fn a_damaged_file_stops_at_most_its_own_node_which_can_be_replaced() {
     home.ok(&["cluster", "kill", "n1"]);
     fs::write(node.join("data/hard_state"), "").expect("it can be written");
     let refused = home.run(&["cluster", "start", "n1"]);
-    let advice = refused.stderr.split_once("replace the node: ").expect("it says how").1;
+    let advice = refused.stderr.split_once("replace n1: ").expect("it says how").1;
     assert_eq!(home.follow(advice).exit, 0, "{advice}");
     home.ok(&["status", "--wait", "healthy"]);
 }

@@ -73,7 +73,7 @@ fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(machines: &Ma
 
 fn the_guide_for_a_damaged_node_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
     machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/data/hard_state");
-    reader.follow("docs/emergencies/damaged-node.md", &["## 1.", "## 2.", "## 3.", "## 4."]);
+    reader.follow("docs/emergencies/damaged-node.md", &["## 1.", "## 2.", "## 3."]);
     assert_eq!(machines.status()["voters"], 3);
 }
 

@@ -438,7 +438,10 @@ fn the_advice_for_the_lost_directory_of_one_of_two_nodes_replaces_that_node() {
     home.ok(&["submit", "put", "sale", "paid"]);
     fs::remove_dir_all(directory(&home, "n2")).expect("it is there");
     let refused = home.run(&["cluster", "start", "n2"]);
-    assert!(refused.stderr.contains("--replace n2") && !refused.stderr.contains("--fresh"), "{refused:?}");
+    assert!(
+        refused.stderr.contains("replace n2: raftctl cluster up") && !refused.stderr.contains("--fresh"),
+        "{refused:?}"
+    );
 }
 
 #[test]

@@ -84,7 +84,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let failure = |halt| machine.failure(halt, "the comparison");
     let round = driver.look(&machine.backend()).map_err(failure)?;
     let refused = driver.check(&machine.backend(), &round).err().map(failure);
-    let asks = machine.questions(&round.plan.questions)?;
+    let asks = machine.questions(&round.plan.all_questions())?;
     let comparison = Comparison::of(Some(&context_of(context, &cluster)), &round.plan.steps, asks);
     show_diff(context, file.as_deref(), &Plan::of(&cluster.name, Vec::new(), Vec::new(), refused.as_ref()), &comparison)
 }

@@ -24,7 +24,7 @@ pub(super) fn description_for_new(
 ) -> Result<Option<(Spec, Option<PathBuf>)>, Failure> {
     // If the record cannot be read, the user can still replace the cluster.
     let Some(known) = read_record(&cluster.directory).ok().flatten() else { return Ok(None) };
-    let count = names(&known).len();
+    let count = known.names().len();
     let (mut spec, file) = match &known.file {
         Some(file) if !file.exists() => {
             let line = same_command().with("--nodes", count.to_string());
@@ -41,6 +41,13 @@ pub(super) fn description_for_new(
         keep_program_directory(&mut spec, cluster);
     }
     Ok(Some((spec, file)))
+}
+
+/// The unchanged description of a cluster without a file, if that is known.
+pub(super) fn unchanged_description(cluster: &LocalCluster) -> Option<Spec> {
+    let mut spec = raftctl_cluster::applied::spec_without_file(cluster)?;
+    keep_program_directory(&mut spec, cluster);
+    Some(spec)
 }
 
 /// Keeps the directory in which the user's program runs: the one in which the user first gave its command.
@@ -94,28 +101,18 @@ pub(super) fn note_edited_file(context: &Context, cluster: &LocalCluster) {
 
 /// The description of a cluster without a file: the number of nodes and the options with which it was created.
 fn of_size(cluster: &LocalCluster, known: &ClusterRecord, set: &[String]) -> Result<Spec, Failure> {
-    let source = Source::Size { cluster: cluster.name.clone(), nodes: names(known).len() };
-    read(cluster, &source, &[&options(known)[..], set].concat())
+    let source = Source::Size { cluster: cluster.name.clone(), nodes: known.names().len() };
+    read(cluster, &source, &[&known.options()[..], set].concat())
 }
 
 fn read(cluster: &LocalCluster, source: &Source, overrides: &[String]) -> Result<Spec, Failure> {
     spec::read(source, Some(&cluster.name), overrides).map_err(|error| Failure::from(&error))
 }
 
-fn names(known: &ClusterRecord) -> Vec<&str> {
-    known.facts.get("nodes").map_or_else(Vec::new, |names| names.split_whitespace().collect())
-}
-
 /// Whether the nodes are n1, n2 and so on, as `--nodes` names them.
 fn has_default_names(known: &ClusterRecord) -> bool {
-    let names = names(known);
+    let names = known.names();
     !names.is_empty() && names.iter().zip(1..).all(|(name, number): (_, usize)| **name == format!("n{number}"))
-}
-
-/// The settings with which the cluster was created, as `--set` options.
-fn options(known: &ClusterRecord) -> Vec<String> {
-    let is_option = |key: &str| !key.starts_with("nodes");
-    known.facts.iter().filter(|(key, _)| is_option(key)).map(|(key, value)| format!("{key}={value}")).collect()
 }
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ use raftctl_recovery::replacer::Replacer;
 use raftctl_storage::snapshot_file::write_backup;
 use raftctl_transport::identity::Declarations;
 
-use super::remembered::{description_for_new, original_description};
+use super::remembered::{description_for_new, original_description, unchanged_description};
 use super::up_args::Args;
 use crate::Context;
 use crate::base::arguments::cluster_name;
@@ -284,7 +284,9 @@ fn state_of_existing(cluster: LocalCluster, arguments: &Args) -> Result<(LocalCl
         }
     }
     if arguments.set.is_empty() {
-        return Ok((cluster, None));
+        // The replacement of a damaged node needs both a description and consent.
+        let spec = arguments.yes.then(|| unchanged_description(&cluster)).flatten();
+        return Ok((cluster, spec.and_then(|spec| described(spec, None, false))));
     }
     let (spec, file) = original_description(&cluster, &arguments.set)?;
     Ok((cluster, described(spec, file, false)))

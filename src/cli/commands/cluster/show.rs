@@ -120,7 +120,11 @@ pub(super) fn show_diff(
 
 /// A step of a running cluster on this machine.
 pub(super) fn change_line(step: &Step, purge: bool) -> Line {
-    let deletes = purge && matches!(step, Step::Remove(_) | Step::Join(JoiningNode { replaces: Some(_), .. }));
+    let deletes = match step {
+        // The data of a damaged node is kept.
+        Step::Join(JoiningNode { name, replaces: Some(old), .. }) => purge && old != name,
+        _ => purge && matches!(step, Step::Remove(_)),
+    };
     Line { text: step.text(), deletes }
 }
 
@@ -147,7 +151,7 @@ pub(super) fn show_local_plan(
         }
         Some(spec) if round.plan.steps.create => plan::show(context, &Plan { settings: settings_of(spec), ..plan }),
         Some(_) => {
-            let asks = machine.questions(&round.plan.questions)?;
+            let asks = machine.questions(&round.plan.all_questions())?;
             show_change(context, &plan, &Comparison::of(Some(&context_of(context, cluster)), &round.plan.steps, asks))
         }
     }

@@ -1,13 +1,13 @@
 //! Chooses who looks after the processes of `cluster up`: this process in the foreground, a supervisor in the background,
 //! or nobody.
 
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::sync::mpsc::{self, Sender};
 
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::keep_running::{self, KeepRunning};
-use raftctl_cluster::lost::{self, LostNode};
-use raftctl_cluster::plan::action::Action;
+use raftctl_cluster::lost;
+use raftctl_cluster::plan::action::{Action, SiteAction};
 use raftctl_cluster::present::NodesHere;
 use raftctl_cluster::supervisor;
 use raftctl_diagnostic::{Exit, Failure};
@@ -43,14 +43,14 @@ pub(super) struct Supervision<'a> {
     main_thread: Option<&'a Sender<Message>>,
     choice: OnceCell<Choice>,
     has_started: Cell<bool>,
+    /// The damaged nodes whose names now belong to new ones.
+    replaced: RefCell<Vec<String>>,
 }
 
 /// The supervisor, and the nodes before the first start.
 pub(super) struct Choice {
     running: Vec<LocalNode>,
     stopped: Vec<LocalNode>,
-    /// The error about damaged nodes. With `--detach`, the wait for the cluster reports them.
-    pub lost: Option<Failure>,
     /// None in the foreground, where the main thread handles signals.
     interrupt: Option<Interrupt>,
 }
@@ -68,7 +68,15 @@ impl<'a> Supervision<'a> {
         is_new: bool,
         main_thread: Option<&'a Sender<Message>>,
     ) -> Supervision<'a> {
-        Supervision { context, request, is_new, main_thread, choice: OnceCell::new(), has_started: Cell::new(false) }
+        Supervision {
+            context,
+            request,
+            is_new,
+            main_thread,
+            choice: OnceCell::new(),
+            has_started: Cell::new(false),
+            replaced: RefCell::default(),
+        }
     }
 
     pub fn is_interrupted(&self) -> bool {
@@ -82,6 +90,9 @@ impl<'a> Supervision<'a> {
 
     /// Chooses the supervisor before the first action that needs processes.
     pub fn begin(&self, action: &Action) -> Result<(), Failure> {
+        if let Action::Site(SiteAction::SetAside { route, .. }) = action {
+            self.replaced.borrow_mut().push(route.node.clone());
+        }
         if !matches!(action, Action::Await(_)) && action.starts().is_empty() {
             return Ok(());
         }
@@ -101,18 +112,16 @@ impl<'a> Supervision<'a> {
         let context = self.context;
         let Request { cluster, arguments, .. } = self.request;
         let nodes = selection::nodes(cluster)?;
-        let NodesHere { running, stopped, lost } = NodesHere::of(cluster, nodes.clone());
+        let NodesHere { running, stopped, .. } = NodesHere::of(cluster, nodes.clone());
         lost::note_here(&cluster.directory, &nodes);
         ProgressPrinter::new(context).already_running(&running);
         let supervisor = supervisor::find(&cluster.directory);
         let restart_nodes = arguments.restart_nodes || supervisor.as_ref().is_some_and(supervisor::restarts_nodes);
         keep_running::note(&cluster.directory, KeepRunning { restart_nodes })
             .map_err(|error| unusable(&cluster.directory, &error))?;
-        let others = running.len() + stopped.len();
-        let lost = if arguments.detach { None } else { lost_nodes_failure(cluster, lost, others) };
-        let mut choice = Choice { running, stopped, lost, interrupt: None };
+        let mut choice = Choice { running, stopped, interrupt: None };
         if self.main_thread.is_some() && choice.running.is_empty() && supervisor.is_none() {
-            choice.lost.iter().for_each(|failure| context.printer.failure(failure));
+            self.lost_nodes()?.iter().for_each(|failure| context.printer.failure(failure));
         } else {
             if arguments.restart_nodes {
                 background::ensure(context, cluster)?;
@@ -120,6 +129,18 @@ impl<'a> Supervision<'a> {
             choice.interrupt = Some(Interrupt::listen()?);
         }
         Ok(self.choice.get_or_init(|| choice))
+    }
+
+    /// The error for lost nodes, including those without a directory. With `--detach`, the wait for the cluster reports
+    /// them.
+    pub fn lost_nodes(&self) -> Result<Option<Failure>, Failure> {
+        let Request { cluster, arguments, .. } = self.request;
+        if arguments.detach {
+            return Ok(None);
+        }
+        let NodesHere { running, stopped, mut lost } = NodesHere::of(cluster, selection::nodes(cluster)?);
+        lost.extend(clusters::without_directory(cluster));
+        Ok((!lost.is_empty()).then(|| lost_failure(cluster, &lost, running.len() + stopped.len() > lost.len())))
     }
 
     /// Makes the main thread the supervisor of these nodes, if it is to be one and is none yet. Later starts reach it
@@ -156,14 +177,17 @@ impl<'a> Supervision<'a> {
         leader: Option<String>,
         findings: &Findings,
     ) -> Result<impl Serialize + use<>, Failure> {
-        document(&self.request.cluster, self.is_new, (&choice.running, &choice.stopped), leader, findings.all())
+        let kept = |nodes: &[LocalNode]| -> Vec<LocalNode> {
+            nodes.iter().filter(|node| !self.replaced.borrow().contains(&node.name)).cloned().collect()
+        };
+        document(
+            &self.request.cluster,
+            self.is_new,
+            (&kept(&choice.running), &kept(&choice.stopped)),
+            leader,
+            findings.all(),
+        )
     }
-}
-
-/// The error for lost nodes, including those without a directory. `others`: number of nodes that run or can start.
-fn lost_nodes_failure(cluster: &LocalCluster, mut lost: Vec<LostNode>, others: usize) -> Option<Failure> {
-    lost.extend(clusters::without_directory(cluster));
-    (!lost.is_empty()).then(|| lost_failure(cluster, &lost, others > lost.len()))
 }
 
 pub(super) const UP_SCHEMA: &str = "raftctl.cluster-up/v1";

@@ -143,6 +143,11 @@ impl<'a> ThisMachine<'a> {
     }
 
     pub fn failure(&self, halt: Halt, work: &str) -> Failure {
+        if matches!(&halt, Halt::Failed { error, .. } if matches!(**error, WorkError::NotWritable(_)))
+            && let Some(crash) = selection::readable_nodes(self.cluster).iter().find_map(clusters::crash_of)
+        {
+            return crash;
+        }
         match halt {
             Halt::Refused(refusal) => self.refusal(&refusal),
             Halt::Hindered(failure) => *failure,
@@ -188,6 +193,9 @@ impl<'a> ThisMachine<'a> {
                     );
                 }
                 Question::Change(risk) => lines.push(Line::plain(risk.text(false))),
+                Question::ReplaceDamaged { route, cause } => {
+                    lines.push(Line::plain(losses::replace_damaged(route, cause)))
+                }
                 Question::DeleteContext => lines.push(Line::deletion(deletion(self.cluster))),
                 Question::Restore(found) => {
                     let backup = self.request.and_then(|request| request.backup.as_ref()).map(describe_backup);

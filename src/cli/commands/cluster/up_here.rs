@@ -96,7 +96,7 @@ fn apply(
         let leader = ready.and_then(|view| view.leader);
         context.printer.document(UP_SCHEMA, &supervision.document(choice, leader, &machine.findings)?)?;
     }
-    choice.lost.clone().map_or(Ok(Exit::Done), Err)
+    supervision.lost_nodes()?.map_or(Ok(Exit::Done), Err)
 }
 
 /// Says whether the changes of a running cluster have removed all differences.

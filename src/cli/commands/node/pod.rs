@@ -21,7 +21,7 @@ use raftctl_pods::forming::{self, DataSource, REMINDER_INTERVAL, WaitingNote};
 use raftctl_pods::group::Group;
 use raftctl_pods::{Event, Pod, Process, answers, describe, pre_stop, release_test};
 use raftctl_recovery::Frontend;
-use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::layout::{self, FatalEntry, NodeFile};
 use rustix::process::Signal;
 
 use super::{Args, group};
@@ -94,14 +94,24 @@ fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit
     if let Err(failure) = record(context, group) {
         context.printer.warning(format_args!("commands here will not find this node: {}", failure.what));
     }
+    if let Some(entry) = FatalEntry::read(directory).filter(|entry| group.is_in_container() && crashes_again(entry)) {
+        let failure = Failure::new(Code::FatalEntry, "the node is not started again with this binary");
+        stay_damaged(context, pod, failure.cause(format!("{}; {}", entry.message(&group.name), FatalEntry::FIX)));
+    }
     let fingerprint = duties.begin()?;
     let mut options = node_process::options(context, directory.clone(), Supervision::None, speaks)?;
     options.secret = Some(fingerprint);
     options.shared_port = Some(group.secret.shared_port());
     node_process::run_with(context, &options).map_err(|error| {
         let failure = node_process::failure(&error, &options);
-        if error.is_damage() { damaged(failure) } else { failure }
+        if error.is_damage() || error.needs_replacement() { damaged(failure) } else { failure }
     })
+}
+
+/// One crash may come from bad memory, and another binary may have the fix.
+fn crashes_again(entry: &FatalEntry) -> bool {
+    const CRASHES_MAX: u32 = 3;
+    entry.count >= CRASHES_MAX && entry.build.is_some() && entry.build.as_deref() == raftctl_system::build_id::own()
 }
 
 fn inaccessible(directory: &Path, error: &std::io::Error) -> Failure {

@@ -76,6 +76,9 @@ impl Words<'_> {
             (Action::Site(SiteAction::DeliverSecrets(routes)), _) => {
                 vec![format!("copy the secrets of the backup to {}", super::listed(routes))]
             }
+            (Action::Site(SiteAction::SetAside { route, .. }), _) => {
+                vec![format!("set the damaged data of {route} aside")]
+            }
             (Action::Site(SiteAction::Disable(routes)), _) => {
                 routes.iter().map(|route| self.question(&Question::SetAside(route.clone())).text).collect()
             }

@@ -21,6 +21,10 @@ pub fn names_binaries(goal: &Goal) -> bool {
 
 impl Words<'_> {
     pub fn halt(&self, halt: Halt, done: &[Action]) -> Failure {
+        let starts_nodes = matches!(self.goal, Some(Goal::File(_) | Goal::Running(_) | Goal::Restarted { .. }));
+        if let Some(crash) = self.fleet.crash().filter(|_| starts_nodes && lacks_nodes(&halt)) {
+            return crash.also(&self.plain(halt).what);
+        }
         match halt {
             Halt::Failed { action, error } => self.with_progress(&action, *error, done),
             Halt::RolledBack { cause, rollback } => self.rolled_back(*cause, rollback.map(|halt| *halt)),
@@ -159,6 +163,15 @@ impl Words<'_> {
                     "\nif a host is gone for good, first take it out of the file, and apply that",
                 )),
         }
+    }
+}
+
+/// Whether a command has stopped because nodes do not run.
+fn lacks_nodes(halt: &Halt) -> bool {
+    match halt {
+        Halt::Refused(refusal) => matches!(**refusal, Refusal::NotRunning(_) | Refusal::NoLeader(_)),
+        Halt::Failed { error, .. } => matches!(**error, WorkError::NotWritable(_) | WorkError::Unhealthy(_)),
+        Halt::Hindered(_) | Halt::RolledBack { .. } => false,
     }
 }
 

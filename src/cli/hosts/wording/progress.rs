@@ -46,6 +46,7 @@ pub fn notice(context: &Context, notice: Notice<'_>) {
                 .alert(format_args!("{route}: ignoring the node in {directory:?}, which uses the same cluster name"));
         }
         Notice::LeftAlone(route) => printer.alert(left_alone(route)),
+        Notice::Crashed(crash) => printer.alert(format_args!("{} ({})", crash.what, crash.code)),
         Notice::Staged(route) => printer.note(format_args!("{route}: is ready")),
         Notice::Started(route) => printer.note(format_args!("{route}: started")),
         Notice::Restarted(route) => printer.note(format_args!("{route}: restarted")),

@@ -25,6 +25,7 @@ impl Words<'_> {
             Question::DeleteContext => return self.context_deletion(),
             Question::Change(risk) => risk.text(false),
             Question::ReplaceLost(route) => self.replacement(route),
+            Question::ReplaceDamaged { route, cause } => losses::replace_damaged(route, cause),
             Question::InheritedDirectory(route, directory) => {
                 format!(
                     "create {} in {}, as an earlier node there, and not in the default directory",

@@ -44,6 +44,7 @@ impl Words<'_> {
             | Refusal::OutOfReach { .. }
             | Refusal::OtherFile { .. }
             | Refusal::NoVoterStays
+            | Refusal::NoGoodState
             | Refusal::ClientsNeedUpgrade(_)
             | Refusal::NotSettling => general_refusal(cluster, refusal),
             Refusal::Unreachable(routes) => self.unreachable(routes),

@@ -126,6 +126,11 @@ pub fn general_refusal(cluster: &str, refusal: &Refusal) -> Failure {
                 )
                 .fix("keep one of the present voters in the file, or add a voter with a new name")
         }
+        Refusal::NoGoodState => {
+            Failure::new(Code::InvalidChange, format!("the damaged nodes of {cluster} cannot be replaced"))
+                .cause("no voter has a good state that a new node could copy")
+                .fix("keep all data directories, and follow docs/emergencies/restore-a-backup.md")
+        }
         Refusal::NotSettling => {
             Failure::new(Code::StateNotReached, format!("{cluster} keeps changing, so this command has given up"))
                 .cause("nodes end after their start, or another command undoes its work")
@@ -153,6 +158,9 @@ pub fn difference(difference: &Difference) -> String {
         Cost::Members => "changes the members".to_owned(),
         Cost::Restart => format!("restarts {who}"),
     };
+    if difference.is_of_damaged_member() {
+        return format!("{key}: the member cannot repair itself, so a new {is} replaces it ({cost})");
+    }
     if difference.replaces_member() {
         return format!("{key}: the member has no data where the file places it, so a new {is} replaces it ({cost})");
     }

@@ -2,6 +2,7 @@
 
 use raftctl_cluster::plan::finding::{Question, RestoreLoss};
 use raftctl_cluster::plan::remains::Remains;
+use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::WitnessFinding;
 
 use crate::Context;
@@ -116,4 +117,8 @@ pub fn leave_witness_open(address: &str, cause: &str) -> String {
         "leave the witness {address} open, because it {cause}\n    make sure that the lost nodes never start again: one \
          of them could continue alone, and accept writes for the old cluster"
     )
+}
+
+pub fn replace_damaged(route: &Route, cause: &str) -> String {
+    format!("replace {route} with a new node, and set its damaged data aside\n    {cause}")
 }

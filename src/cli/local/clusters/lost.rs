@@ -1,7 +1,7 @@
 //! Errors about nodes that have lost their data: the cause, and the commands that replace the nodes one after another.
 
 use raftctl_backends::local::disks::{cluster_of, config_on_disks, nodes_here};
-use raftctl_backends::local::failures::{access_advice, loss_cause, obstacle_advice, replacement_advice};
+use raftctl_backends::local::failures::{access_advice, obstacle_advice, replacement_advice};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::quoting::quoted_path;
@@ -22,7 +22,7 @@ pub fn without_directory(cluster: &LocalCluster) -> Vec<LostNode> {
 /// The error for lost nodes. `others_have_quorum`: the remaining nodes can still replace the lost ones.
 pub fn lost_failure(cluster: &LocalCluster, lost: &[LostNode], others_have_quorum: bool) -> Failure {
     let names: Vec<&str> = lost.iter().map(|node| node.name.as_str()).collect();
-    let causes: Vec<String> = lost.iter().map(|node| format!("{}: {}", node.name, loss_cause(node))).collect();
+    let causes: Vec<String> = lost.iter().map(|node| format!("{}: {}", node.name, node.cause())).collect();
     let failure = Failure::new(Code::DataLost, format!("{} cannot run", names.join(" "))).cause(causes.join("\n"));
     let next = if lost.len() > 1 { "; then the next one" } else { "" };
     match &lost[0].loss {
@@ -87,7 +87,7 @@ pub fn damaged_data_advice(node: &LocalNode) -> Advice {
     match running * 2 > nodes.len() || !members_elsewhere(&cluster).is_empty() {
         true => {
             let lost = LostNode::with_damaged_data(node);
-            ("replace the node: ", replacement_advice(&lost)).into()
+            (format!("replace {}: ", node.name), replacement_advice(&lost)).into()
         }
         false => advice_without_quorum(&cluster, &[LostNode::with_damaged_data(node)]),
     }

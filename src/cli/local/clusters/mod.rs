@@ -23,7 +23,7 @@ use raftctl_cluster::lock::{self, Lock};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::start::StartError;
 use raftctl_cluster::stop::{self};
-use raftctl_cluster::{make, settle, start};
+use raftctl_cluster::{damage, make, settle, start};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
@@ -119,6 +119,9 @@ pub fn not_started(context: &Context, node: &LocalNode) -> Failure {
     let lines = last_lines(&log, LOG_LINES_SHOWN);
     // Lines after the last error only repeat it and suggest a fix.
     let last = lines.iter().rfind(|line| line.contains(" ERROR ")).or(lines.last()).map_or("nothing", String::as_str);
+    if let Some(crash) = crash_of(node).filter(|_| last.contains(Code::FatalEntry.as_str())) {
+        return crash;
+    }
     let failure = Failure::new(Code::NotStarted, format!("{} did not start", node.name));
     let says = format!("its log, {}, says: {last}", log.display());
     let start = raftctl("cluster start").with(&node.name);
@@ -140,6 +143,11 @@ pub fn not_started(context: &Context, node: &LocalNode) -> Failure {
             StartFault::Other => ("fix the cause, then run: ", start).into(),
         }),
     }
+}
+
+/// The error for a node that an entry has crashed, unless it has applied that since.
+pub fn crash_of(node: &LocalNode) -> Option<Failure> {
+    layout::FatalEntry::read(&node.directory).map(|entry| damage::fatal_entry_failure(&node.name, &entry))
 }
 
 /// Why a node has not started.

@@ -8,7 +8,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems::Gate;
 use raftctl_storage::layout;
 
-use super::{ClusterOperator, lost_failure, not_started, show_log};
+use super::{ClusterOperator, crash_of, lost_failure, not_started, show_log};
 use crate::Context;
 
 /// Waits until the cluster accepts writes and all nodes except those in `without` answer, or until `is_interrupted`
@@ -38,6 +38,9 @@ pub fn wait_until_ready(
         NotReady::BehindArchive(problem) => Failure::from(&problem),
         NotReady::Lost { nodes, others_have_quorum } => lost_failure(cluster, &nodes, others_have_quorum),
         NotReady::TimedOut { nodes, ended, report } => {
+            if let Some(crash) = ended.as_ref().and_then(crash_of) {
+                return Err(crash);
+            }
             let ended = ended.map(|node| not_started(context, &node));
             for node in &nodes {
                 let log = layout::node_log(&node.directory);

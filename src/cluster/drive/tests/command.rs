@@ -314,7 +314,9 @@ impl<'a> Command<'a> {
     /// A member on its host in the file is never given up, whether that host answers or not.
     pub fn expect_dispensable(&self, world: &World, cluster: usize, id: NodeId) {
         let name = world.clusters[cluster].config.name_of(id);
-        let is_it = |disk: &Disk| (disk.cluster, disk.id) == (cluster, id) && !disk.is_copy && !disk.is_removed;
+        let is_it = |disk: &Disk| {
+            (disk.cluster, disk.id) == (cluster, id) && !disk.is_copy && !disk.is_removed && disk.damage.is_none()
+        };
         let has_it =
             |route: &Route| route.node == name && world.machines[host_of(route)].disk.as_ref().is_some_and(is_it);
         self.run.expect(!self.typed.file.iter().flatten().any(has_it), Rule::Silence);
@@ -449,6 +451,7 @@ pub(super) fn write_node(world: &mut World, new: &NewNode, cluster: usize, id: N
         is_disabled: false,
         successor: None,
         is_copy: false,
+        damage: None,
     });
 }
 
@@ -548,6 +551,8 @@ impl Command<'_> {
                 hosts.has_majority = quorum::has_majority(self, Duration::ZERO)?;
             }
         }
+        let disks = hosts.nodes().filter_map(|(site, _)| world.machines[host_of(&site.route)].disk.as_ref());
+        hosts.damaged = disks.filter_map(Disk::as_damaged).collect();
         let is_read = |site: &&Site| needs.logs || needs.old_logs && matches!(site.state, SiteState::Replaced(_));
         hosts.remains.logs = hosts.answering().filter(is_read).filter_map(|site| log_of(&world, site)).collect();
         if needs.logs && matches!(self.typed.goal, Goal::File(_)) {
@@ -597,6 +602,10 @@ impl Command<'_> {
             ),
             SiteAction::Retire { routes, purge } => self.on_hosts(routes, |world, route| {
                 self.retire(world, route, *purge);
+                Ok(())
+            }),
+            SiteAction::SetAside { route, .. } => self.on_hosts(std::slice::from_ref(route), |world, route| {
+                self.set_aside(world, route);
                 Ok(())
             }),
             SiteAction::Disable(routes) => self.on_hosts(routes, |world, route| {

@@ -55,8 +55,8 @@ impl Facts<'_> {
             Halt::Hindered(_) => self.lacks_majority(),
             Halt::Failed { action, error } => self.explain_failure(action, error),
             Halt::RolledBack { rollback, .. } => {
-                let is_a_copy_tried = self.disks().any(|disk| disk.is_copy);
-                (self.command.typed.binary == BAD || is_a_copy_tried)
+                let cannot_start = self.disks().any(|disk| disk.is_copy || disk.damage.is_some());
+                (self.command.typed.binary == BAD || cannot_start)
                     && rollback.as_ref().is_none_or(|halt| self.justify(halt))
             }
         }
@@ -122,6 +122,7 @@ impl Facts<'_> {
                 self.command.seen.borrow().routes.iter().any(|route| route.node == *name && !self.world.answers(route))
             }),
             Refusal::Unhealthy(Sickness::Silent(name)) => self.is_down(name),
+            Refusal::NoGoodState => self.cluster.is_some_and(|at| !self.world.has_good_state(at)),
             Refusal::NoVoterStays => config.voters.iter().all(|id| !self.keeps_vote(&config.name_of(*id))),
             _ => false,
         }
@@ -186,6 +187,7 @@ impl Facts<'_> {
                 self.config().is_some_and(|config| config.members.iter().any(|member| self.is_down(&member.name)))
                     || self.is_witness_closed()
             }
+            WorkError::NotWritable(_) => self.cluster.is_some_and(|at| self.works() && !self.world.has_good_state(at)),
             WorkError::NodeNeeded { node, .. } => self.is_needed(node),
             WorkError::Behind { node, .. } | WorkError::NotPromoted { node, .. } => self.is_down(node),
             WorkError::UnknownNode(_) => {

@@ -1,4 +1,4 @@
-//! A cluster on this machine in the model. Each directory is a machine of the world, and one that `is_off` is damaged.
+//! A cluster on this machine in the model. Each directory is a machine of the world, and one that `is_off` cannot be read.
 
 use raftctl_diagnostic::Failure;
 use raftctl_raft::NodeId;
@@ -63,6 +63,14 @@ impl Command<'_> {
             return Ok(observed);
         }
         observed.sites = world.machines.iter().filter_map(site).collect();
+        if self.typed.goal.description().is_some() {
+            let missing = world
+                .set_aside
+                .iter()
+                .filter(|disk| disk.cluster == at && self::directory(&world, &disk.name).is_none());
+            let disks = world.machines.iter().filter_map(|machine| machine.disk.as_ref());
+            observed.damaged = disks.chain(missing).filter_map(world::Disk::as_damaged).collect();
+        }
         observed.directory = Some(directory);
         observed.leader = world.leader(at).filter(|_| needs.leader.is_some()).ok_or(NoLeader::NoAnswer);
         let Some(config) = observed.config() else {
@@ -102,6 +110,13 @@ impl Command<'_> {
             }),
             SiteAction::Retire { routes, purge } => self.request(|world| {
                 routes.iter().for_each(|route| self.retire_directory(world, &route.node, *purge));
+                Ok(())
+            }),
+            SiteAction::SetAside { route, .. } => self.request(|world| {
+                if let Some(route) = directory(world, &route.node) {
+                    self.set_aside(world, &route);
+                    world.set_aside.extend(world.machines[host_of(&route)].disk.take());
+                }
                 Ok(())
             }),
             SiteAction::Clean(_)
@@ -238,6 +253,7 @@ impl Run {
         for turn in 0..=COMMANDS {
             self.save_backup();
             (0..self.below(5).saturating_sub(2)).for_each(|_| self.break_a_directory());
+            self.maybe_damage_a_node();
             let exists = self.world.borrow().local_files.is_some();
             let goal = self.local_goal(&mut file, if turn == 0 || !exists { 0 } else { self.below(17) });
             let typed = Typed { operator: 0, goal, file: None, binary: OLD };

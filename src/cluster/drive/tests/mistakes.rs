@@ -35,6 +35,7 @@ pub(super) enum Mistake {
     RemovesSilentPod,
     MiscountsReplicas,
     ShowsOneChange,
+    ReplacesUnasked,
 }
 
 thread_local! {
@@ -95,6 +96,7 @@ fn alter(mistake: Mistake, driver: &Driver, observed: &Observed, mut plan: Plan)
         ShowsOneChange | SkipsRollback => {}
         HidesLostWrites => plan.questions.retain(|question| !matches!(question, Question::GiveUp { .. })),
         LeavesWitnessOpen => plan.actions.retain(|action| !matches!(action, Action::CloseWitness { .. })),
+        ReplacesUnasked => plan.questions.retain(|question| !matches!(question, Question::ReplaceDamaged { .. })),
         IgnoresOldCluster => plan.refusal = None,
         SkipsDecision => plan.checks.retain(|check| !matches!(check, Check::Replacement(_))),
         RestartsAllAtOnce => {
@@ -160,6 +162,7 @@ fn each_rule_finds_a_mistake_on_hosts() {
             (Rule::LostWrites, HidesLostWrites, 131),
             (Rule::Witness, LeavesWitnessOpen, 171),
             (Rule::Deletion, DeletesUnasked, 1),
+            (Rule::Damage, ReplacesUnasked, 13),
             (Rule::Deletion, SkipsDecision, 525),
             (Rule::Finishes, SkipsSettings, 1),
             (Rule::EmptyPlan, NeverRecordsFile, 1),
@@ -182,6 +185,7 @@ fn the_rules_find_mistakes_on_this_machine() {
             (Rule::Majority, RestartsAllAtOnce, 60),
             (Rule::Finishes, RefusesWithoutReason, 0),
             (Rule::Deletion, DeletesUnasked, 4),
+            (Rule::Damage, ReplacesUnasked, 12),
             (Rule::EmptyPlan, NeverRecordsFile, 0),
             (Rule::Preview, OmitsForecast, 0),
             (Rule::Permit, WritesPermitBlindly, 800),

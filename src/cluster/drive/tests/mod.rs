@@ -5,6 +5,7 @@
 
 mod archive;
 mod command;
+mod damage;
 mod halts;
 mod local;
 mod mistakes;
@@ -76,6 +77,8 @@ enum Rule {
     Retired,
     /// A permit leaves a majority, and no two callers hold one at the same time.
     Permit,
+    /// A node is set aside only if it is damaged, the user has agreed, and the others work and have a good state.
+    Damage,
 }
 
 /// Files without nodes. They differ in settings of the cluster, and in one that needs a restart.
@@ -112,6 +115,8 @@ struct Run {
     /// Whether a script competes for the stop permit, and the reboot that it has begun.
     has_rival: bool,
     reboot: Cell<Option<Reboot>>,
+    /// Whether nodes get damage that they cannot repair.
+    has_damage: bool,
     random: RefCell<SmallRng>,
     world: RefCell<World>,
     contexts: RefCell<[Option<SavedContext>; 2]>,
@@ -147,6 +152,7 @@ fn effect(action: &Action) -> Option<String> {
             Some(format!("retire {} (purge: {purge})", names(routes.iter().collect())))
         }
         Action::Change { change, .. } => Some(change.step().text()),
+        Action::Site(SiteAction::SetAside { route, .. }) => Some(format!("set {route} aside")),
         Action::HandOver => Some("hand over".to_owned()),
         Action::Site(SiteAction::Create(new)) => Some(format!("create {} with {}", new.route, new.release.binary.hash)),
         Action::Site(SiteAction::SaveReleases(releases)) => {
@@ -496,6 +502,12 @@ impl Run {
             let is_open = |route: &Route| {
                 world.machines[host_of(route)].record.as_ref().is_some_and(|record| record.release.former.is_some())
             };
+            if routes
+                .iter()
+                .any(|route| world.machines[host_of(route)].disk.as_ref().is_some_and(|disk| disk.damage.is_some()))
+            {
+                continue;
+            }
             // A replaced pair cannot spare a voter for a restart, although its configuration has a witness.
             if world.has_finish_begun || world.clusters[at].witness.is_closed || !routes.iter().any(is_open) {
                 continue;
@@ -545,6 +557,7 @@ impl Run {
             placement: placement_of(seed),
             has_rival: seed / 4 % 3 == 2,
             reboot: Cell::new(None),
+            has_damage: seed / 12 % 3 == 1,
             random: RefCell::new(SmallRng::seed_from_u64(seed)),
             world: RefCell::default(),
             contexts: RefCell::default(),
@@ -589,6 +602,7 @@ impl Run {
                 (0..=self.below(2)).for_each(|_| self.edit(&mut file));
             }
             (0..self.below(5).saturating_sub(2)).filter(|_| turn > 0).for_each(|_| self.break_a_host());
+            self.maybe_damage_a_node();
             versions.push(self.description(&file));
             // The second operator has any earlier version of the file.
             let operator = usize::from(self.below(5) == 0);

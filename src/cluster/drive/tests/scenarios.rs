@@ -6,7 +6,7 @@ use raftctl_raft::NodeId;
 
 use super::command::{Command, Typed};
 use super::pods::{SET, pod};
-use super::world::{HOSTS, Machine, OLD, World};
+use super::world::{Damage, HOSTS, Machine, OLD, World};
 use super::{File, Run};
 use crate::drive::{Driver, Halt};
 use crate::inventory::Placement;
@@ -244,4 +244,49 @@ fn a_voter_that_is_down_is_demoted_before_one_that_runs() {
     spec.nodes.iter_mut().enumerate().for_each(|(ordinal, node)| node.name = pod(ordinal));
     pods.lose(2);
     pods.finishes(&typed(Goal::Pods(PodGoal::Roles(Box::new(spec)))));
+}
+
+#[test]
+fn a_damaged_node_is_replaced_wherever_the_command_is_killed() {
+    let mut with_learner = voters(&[1, 2]);
+    with_learner.nodes[1].2 = MemberRole::Learner;
+    let cases = [
+        (voters(&[1, 2, 3]), Damage::Files),
+        (voters(&[1, 2, 3]), Damage::State),
+        (voters(&[1, 2]), Damage::State),
+        (File { template: 3, ..voters(&[1, 2]) }, Damage::Files),
+        (with_learner, Damage::Files),
+    ];
+    for (placement, (file, damage)) in
+        cases.iter().flat_map(|case| [(Placement::Local, case), (Placement::Hosts, case)])
+    {
+        for moment in 0.. {
+            let run = Run::with_cluster(placement, file);
+            run.damage(1, *damage);
+            let requests = Cell::new(0);
+            let kill = |command: &Command<'_>| command.is_killed.set(requests.replace(requests.get() + 1) >= moment);
+            let has_finished = run.run_with(&run.up(file), &kill);
+            if !has_finished {
+                run.finishes(&run.up(file));
+            }
+            let config = run.world.borrow().clusters[0].config.clone();
+            run.assert(config.members.len() == file.nodes.len() && !config.is_member(NodeId(2)));
+            if has_finished {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn a_damaged_node_stays_if_the_majority_or_the_last_good_state_would_go() {
+    for placement in [Placement::Local, Placement::Hosts] {
+        for damages in [&[Damage::Files; 2][..], &[Damage::State; 3], &[Damage::State, Damage::State, Damage::Files]] {
+            let file = voters(&[1, 2, 3]);
+            let run = Run::with_cluster(placement, &file);
+            damages.iter().enumerate().for_each(|(host, damage)| run.damage(host, *damage));
+            run.assert(run.command(&run.up(&file), false).is_err());
+            run.assert((1..=3).all(|id| run.world.borrow().holder(0, NodeId(id)).is_some()));
+        }
+    }
 }

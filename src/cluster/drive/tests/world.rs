@@ -51,6 +51,16 @@ pub(super) struct Disk {
     pub successor: Option<String>,
     /// The cluster refuses a copy.
     pub is_copy: bool,
+    pub damage: Option<Damage>,
+}
+
+/// What a node cannot repair.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Damage {
+    /// It does not start.
+    Files,
+    /// It runs and votes, and asks for its replacement.
+    State,
 }
 
 #[derive(Clone, Default)]
@@ -99,6 +109,8 @@ pub(super) struct World {
     pub start_count: u64,
     /// The files that were applied to the local cluster; none while there is none.
     pub local_files: Option<AppliedFiles>,
+    /// The local nodes whose directories were set aside. A note still has their ids.
+    pub set_aside: Vec<Disk>,
     pub clusters: Vec<Cluster>,
     /// Whether a `--finish` has changed a record.
     pub has_finish_begun: bool,
@@ -178,7 +190,9 @@ impl World {
     pub fn is_broken(&self, host: usize) -> bool {
         let machine = &self.machines[host];
         let has_bad_binary = machine.record.as_ref().is_some_and(|record| record.release.binary.hash == BAD);
-        machine.is_off || has_bad_binary && host % 2 == 1 || machine.disk.as_ref().is_some_and(|disk| disk.is_copy)
+        machine.is_off
+            || has_bad_binary && host % 2 == 1
+            || machine.disk.as_ref().is_some_and(|disk| disk.is_copy || disk.damage == Some(Damage::Files))
     }
 
     fn can_run(&self, host: usize) -> bool {
@@ -197,6 +211,8 @@ impl World {
                 Some(Process { hash: release.binary.hash.clone(), hold: release.hold, is_outside_service: false });
             self.start_count += 1;
             machine.start = self.start_count;
+            // A start builds the state anew.
+            machine.disk.iter_mut().for_each(|disk| disk.damage = None);
         }
         self.machines[host].process.is_some()
     }
@@ -321,6 +337,9 @@ impl World {
             let id = config.member_named(&member.name).expect("it is a member").id;
             member.started = Some(self.starts(at, id).to_string());
             report.matched.insert(id, Index(self.clusters[at].index));
+            if self.holder(at, id).and_then(|machine| machine.disk.as_ref()?.damage).is_some() {
+                report.checks.entry(member.id.clone()).or_default().needs_replacement = true;
+            }
         }
         report
     }

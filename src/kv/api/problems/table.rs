@@ -74,6 +74,7 @@ pub(super) const POLICIES: &[Policy] = &[
     warning(Code::StateUnverified, &[Check], Own(STATE_UNVERIFIED)),
     warning(Code::FileDamaged, &[Check], Own(FILE_DAMAGED)),
     warning(Code::QuotaFull, &[Check], Own(QUOTA_FULL)),
+    error(Code::FatalEntry, HEALTH, CoveredBy(&["RaftctlNodeDown", "RaftctlProblem"])),
 ];
 
 /// A problem of a later version counts by its severity.

@@ -63,6 +63,7 @@ fn faults_among_three_voters() {
     machines.status();
     members::removals_and_upgrades_wait_for_the_stop_permit(&machines);
     members::a_wiped_host_gets_a_new_voter_after_a_confirmation(&machines);
+    members::a_node_with_a_damaged_key_is_replaced_and_its_data_is_kept(&machines);
     members::a_host_whose_disk_fails_holds_up_no_other_and_can_be_given_up(&machines);
 }
 

@@ -184,3 +184,16 @@ fn a_rollback_names_an_unreachable_member_that_the_file_lacks() {
     let said = cluster.says(&Goal::RolledBack { is_automatic: false }, Some(ONE));
     assert_has(&said, &["error[E0246]: the rollback leaves out n2"]);
 }
+
+#[test]
+fn a_damaged_node_is_replaced_on_its_host_but_not_one_that_an_entry_has_crashed() {
+    let mut cluster = Described::cluster(THREE);
+    cluster.node("h2").process = None;
+    let entry = raftctl_storage::layout::FatalEntry::new(7, "a bug", None, None);
+    cluster.hosts.get_mut("h2").unwrap().fatal_entry = Some(entry);
+    assert_eq!(cluster.says(&up(THREE), None), "step: start n2");
+
+    cluster.hosts.get_mut("h2").unwrap().damaged_data = Some("hard_state is empty".to_owned());
+    let steps = "step: set the damaged data of n2 (h2) aside\nstep: replace n2 with a new node";
+    assert_has(&cluster.says(&up(THREE), None), &[steps, "question: replace n2 (h2)", "hard_state is empty"]);
+}

@@ -1,0 +1,77 @@
+//! The way out when no node can apply an entry.
+
+use std::path::Path;
+
+use bytes::BytesMut;
+use raftctl::codec::{Kind, WriteBatch, append_record};
+use raftctl::raft::{Index, LogId, Rules, WriteSeq};
+use raftctl::storage::layout::{self, NodeFile};
+use raftctl::storage::{Journal, JournalOptions};
+
+use crate::access::sharing::assert_prints;
+use crate::common::Home;
+
+/// Commits a command that has a valid checksum and no meaning, in the log of a stopped node.
+fn append_fatal_entry(node: &Path) -> Index {
+    let storage = NodeFile::read(node).unwrap().storage;
+    let options =
+        JournalOptions { segment_size_bytes: storage.segment_size_bytes, sync: storage.sync, rules: Rules::sound() };
+    let (mut journal, found) = Journal::open(&layout::data_dir(node), options).unwrap();
+    let index = found.entries.last().next();
+    let id = LogId { index, term: found.hard_state.term };
+    let mut record = BytesMut::new();
+    append_record(&mut record, found.last_check, Kind::Command, id, raftctl::node::wall_ms(), |payload| {
+        payload.extend_from_slice(&[0xff])
+    });
+    let batch = WriteBatch {
+        seq: WriteSeq(1),
+        hard_state: None,
+        reset_to: None,
+        truncate_from: None,
+        records: vec![record.freeze()],
+        range: Some((index, index)),
+        commit_hint: index,
+        compact_to: None,
+    };
+    journal.write_group(&[batch]).unwrap();
+    journal.close().unwrap();
+    index
+}
+
+/// Follows the guide until it has a copy of the directories, and then these sections.
+fn rehearse(backup: &str, headings: &[&str]) {
+    const PAGE: &str = "docs/emergencies/crashing-entry.md";
+    let home = Home::new();
+    let reader = &mut home.reader();
+    reader.ok(&format!(
+        "mkdir store; openssl rand -hex 32 >key; echo \"{{cluster: prod, nodes: 1, {backup}}}\" >prod.yaml"
+    ));
+    reader.ok("raftctl cluster up -d prod.yaml && raftctl put colour green");
+    if !backup.is_empty() {
+        reader.ok("raftctl snapshot check prod.yaml");
+    }
+    reader.ok("raftctl cluster down");
+    let index = append_fatal_entry(&home.0.path().join("prod/nodes/n1")).to_string();
+    for (shown, own) in
+        [("1204", index.as_str()), ("~/.local/state/raftctl", "$RAFTCTL_HOME"), ("s3://backups/raftctl", "$PWD/store")]
+    {
+        reader.replacements.push((shown.to_owned(), own.to_owned()));
+    }
+    reader.follow(PAGE, &["## 1.", "## 2."]);
+    for command in ["cluster start", "status", "cluster logs"] {
+        assert_prints(reader, &format!("raftctl {command}"), &format!("has crashed while applying entry {index}"));
+    }
+    reader.ok(&format!("raftctl log show n1 --index {index}"));
+    reader.follow(PAGE, headings);
+}
+
+#[test]
+fn the_guide_returns_to_the_state_in_the_directories() {
+    rehearse("", &["## On hosts", "## 3."]);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_guide_returns_to_the_state_in_the_archive() {
+    rehearse("backup: {to: $PWD/store, key_file: key}", &["## From the archive"]);
+}
