@@ -104,3 +104,16 @@ fn the_only_node_runs_on_without_a_good_state_and_offers_an_unverified_backup() 
     home.ok(&["cluster", "up", "--detach", "--name", "next", "--nodes", "1", "--restore", &backup_path(&home)]);
     assert_eq!(home.ok(&["get", "later", "--cluster", "next"]).stdout.trim(), "kept");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_node_that_may_not_repair_itself_is_replaced() {
+    let home = cluster("2");
+    home.ok(&["cluster", "up", "-d", "--name", "bank", "--set", "storage.on_corruption=refuse", "--yes"]);
+    home.ok(&["put", "filler", &"y".repeat(8_192)]);
+    damage_memory(&home, "n2");
+    check_until(&home, "n2", "replace the node");
+    home.ok(&["cluster", "up", "-d", "--yes"]);
+    assert!(node_dir(&home, "n2.id2").exists());
+    assert_eq!(home.ok(&["get", "account", "--node", "n2"]).stdout.trim(), RIGHT);
+}
