@@ -119,7 +119,7 @@ impl Quotas {
             2..=NAMED_MAX => format!("the quotas of {} are full", full.join(", ")),
             count => format!("the quotas of {} and {} more are full", full[..NAMED_MAX].join(", "), count - NAMED_MAX),
         };
-        let fix = "delete keys, or raise `quota`; for the use, see: raftctl top";
+        let fix = "raise `quota`, or delete keys; for the use, see: raftctl top";
         Some(Problem::new(Code::QuotaFull.as_str(), Severity::Warning, None, message, fix))
     }
 

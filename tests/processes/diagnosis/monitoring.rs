@@ -94,6 +94,8 @@ fn one_prometheus_watches_two_clusters_and_an_alert_names_the_one_without_a_majo
 
 fn every_query_of_the_dashboard_finds_data(home: &Home, files: &Path, address: &str) {
     home.reader().ok("raftctl cert issue --cluster shop --role client --name app --out app");
+    // Only a certificate that is in use has an expiry metric.
+    home.reader().ok("raftctl put colour red --cluster shop --identity app");
     // The series of an error exists only once it has happened. Here, the key is missing.
     let status = home.json(&["status", "--cluster", "shop"]);
     home.reader().ok(&format!("curl -sS --noproxy '*' -d '{{}}' {}/v3/kv/put", status["members"][0]["etcd"]));

@@ -118,6 +118,7 @@ mod tests {
             Code::MachineProblem,
             Code::ProgramSilent,
             Code::UnknownProgram,
+            Code::BackupUnverified,
         ];
         for code in Code::ALL.iter().filter(|code| code.as_str().starts_with("E07")) {
             assert_ne!(Policy::of(code.as_str()).is_some(), failures.contains(code), "{code}");

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
+use raftctl::state_machine::InjectedDamage;
 use raftctl::storage::{layout, snapshot_file};
 use serde_json::Value;
 
@@ -60,21 +61,14 @@ impl Cluster {
         files.filter(|path| path.extension().is_some_and(|ending| ending == "snap")).max()
     }
 
-    /// Gives n2 a snapshot that agrees with itself, but lacks some writes.
+    /// Gives n2 a snapshot that agrees with itself, but has another value.
     fn let_n2_diverge(&self) {
-        self.ok("raftctl snapshot save early.snap");
-        let (id, mut early) = snapshot_file::inspect(&self.home.0.path().join(".work/early.snap")).unwrap();
         self.write();
-        wait_until("n2 has a later snapshot", || {
-            self.member("n2")["snapshot"].as_u64() > Some(early.image.applied() + 20)
-        });
+        wait_until("n2 has a snapshot", || self.member("n2")["snapshot"].as_u64() > Some(0));
         self.ok("raftctl cluster kill n2");
         let path = self.newest_snapshot("n2").unwrap();
-        let (_, mut snapshot) = snapshot_file::inspect(&path).unwrap();
-        for index in early.image.applied() + 1..=snapshot.image.applied() {
-            early.image.skip(index, 0);
-        }
-        snapshot.image = early.image;
+        let (id, mut snapshot) = snapshot_file::inspect(&path).unwrap();
+        assert!(snapshot.image.inject(InjectedDamage::ValueAndHash, 0));
         fs::remove_file(&path).unwrap();
         snapshot_file::write_backup(&path, id, &snapshot).unwrap();
         self.ok("raftctl cluster start n2");
@@ -112,6 +106,10 @@ impl Cluster {
         });
     }
 
+    fn alarms(&self, node: &str) -> String {
+        self.ok(&format!("etcdctl --command-timeout 60s --endpoints {} alarm list", self.member(node)["etcd"]))
+    }
+
     /// `port` is `http` or `etcd`.
     fn assert_probes(&self, node: &str, port: &str, paths: &[&str], expected: &str) {
         let address = self.member(node)[port].take();
@@ -125,7 +123,7 @@ impl Cluster {
 #[test]
 #[ignore = "thorough"]
 fn prometheus_fires_for_each_problem_and_is_silent_beside_a_busy_cluster() {
-    if !["prometheus", "curl"].into_iter().all(has_program) {
+    if !["prometheus", "etcdctl", "curl"].into_iter().all(has_program) {
         return;
     }
     let pair = Cluster::up("pair", 2, "");
@@ -168,6 +166,7 @@ fn prometheus_fires_for_each_problem_and_is_silent_beside_a_busy_cluster() {
     }
     old.assert_probes("n1", "etcd", &["/health", "/readyz"], "200");
     pair.assert_probes("n1", "etcd", &["/health", "/readyz/data_corruption"], "503");
+    assert!(pair.alarms("n1").contains("CORRUPT"));
     pair.assert_probes("n1", "http", &["/readyz"], "200");
 }
 
@@ -187,8 +186,6 @@ fn a_node_that_refuses_reads_is_live_but_not_ready() {
     let readiness = ["/health", "/readyz", "/readyz/data_corruption", "/readyz/serializable_read"];
     cluster.assert_probes("n2", "etcd", &readiness, "503");
     cluster.assert_probes("n1", "etcd", &readiness, "200");
-    let alarms = |node| cluster.ok(&format!("etcdctl --endpoints {} alarm list", cluster.member(node)["etcd"]));
-    assert!(alarms("n2").contains("CORRUPT"));
-    assert_eq!(alarms("n1"), "");
+    assert_eq!(cluster.alarms("n1"), "");
     cluster.ok("raftctl member allow-stop n2");
 }

@@ -119,7 +119,7 @@ mod tests {
             let advice = rule["annotations"]["description"].as_str().unwrap();
             assert!(advice.contains(": raftctl ") && advice.contains(" --cluster {{ $labels.cluster }}"), "{advice}");
         }
-        assert!(!ON_MEASUREMENTS.contains("raftctl_problem"), "such an alert belongs in the table of problems");
+        assert!(!ON_MEASUREMENTS.contains("expr: raftctl_problem"), "such an alert belongs in the table of problems");
     }
 
     fn alert_row(rule: &Value) -> String {
