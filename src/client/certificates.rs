@@ -24,7 +24,8 @@ pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool, wording
         error if error.is_expired() => (
             Code::ClockSkew.as_str(),
             format!(
-                "{correct}; if both are right, {node} could not renew its certificate: {sign}; or replace it: {replace}"
+                "{correct}; if both are right, {node} could not renew its certificate: {sign}; or, while the \
+                 cluster accepts writes, replace it: {replace}"
             ),
         ),
         error if error.is_about_time() => (Code::ClockSkew.as_str(), correct),

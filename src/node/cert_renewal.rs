@@ -191,10 +191,11 @@ async fn renew(renewal_state: &RenewalState, key: &mut Option<SigningRequest>) -
     }
 }
 
-/// A later certificate that the admin has put into the node's directory.
+/// A new certificate that the admin has put into the node's directory.
 fn installed(directory: &Path, own: &Identity) -> Option<Identity> {
     let found = Identity::load(directory).ok()?;
-    (found.facts().name == own.facts().name && found.expires() > own.expires()).then_some(found)
+    let is_new = found.facts() != own.facts() && !is_due(&found, jiff::Timestamp::now());
+    (is_new && found.facts().name == own.facts().name).then_some(found)
 }
 
 /// Sends the request to one voter after another, until one can answer it. If none can, returns the last refusal.

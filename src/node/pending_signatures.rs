@@ -4,10 +4,15 @@
 //! the certificate can answer.
 
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use raftctl_kv::api::CertifyRequest;
 use raftctl_raft::{MEMBERS_MAX, NodeId};
 use raftctl_transport::identity::{CertificateFacts, IdentityError, Subject, public_key_hash};
+
+/// Time after which a node that has not repeated its request has a certificate from elsewhere. Version 0.4 repeats it
+/// every ten minutes.
+const REPEATED_WITHIN: Duration = Duration::from_secs(11 * 60);
 
 /// The newest request of each node, for at most as many nodes as there can be members.
 #[derive(Default)]
@@ -18,6 +23,7 @@ pub struct PendingSignatures {
 struct Waiting {
     key_hash: [u8; 32],
     request: CertifyRequest,
+    asked: Instant,
     /// The certificate that the admin has signed.
     chain: Option<Vec<Vec<u8>>>,
 }
@@ -30,10 +36,11 @@ impl PendingSignatures {
     /// The bytes are not a signing request.
     pub fn ask(&mut self, id: NodeId, request: &CertifyRequest) -> Result<Option<Vec<Vec<u8>>>, IdentityError> {
         let key_hash = public_key_hash(&request.request)?;
-        if let Some(known) = self.waiting.get(&id).filter(|known| known.key_hash == key_hash) {
+        if let Some(known) = self.waiting.get_mut(&id).filter(|known| known.key_hash == key_hash) {
+            known.asked = Instant::now();
             return Ok(known.chain.clone());
         }
-        self.waiting.insert(id, Waiting { key_hash, request: request.clone(), chain: None });
+        self.waiting.insert(id, Waiting { key_hash, request: request.clone(), asked: Instant::now(), chain: None });
         if self.waiting.len() > MEMBERS_MAX {
             // The node with the lowest id has probably been removed. If not, it repeats its request.
             self.waiting.pop_first();
@@ -53,7 +60,11 @@ impl PendingSignatures {
 
     /// The requests that are not signed yet.
     pub fn requests(&self) -> Vec<CertifyRequest> {
-        self.waiting.values().filter(|one| one.chain.is_none()).map(|one| one.request.clone()).collect()
+        self.waiting
+            .values()
+            .filter(|one| one.chain.is_none() && one.asked.elapsed() < REPEATED_WITHIN)
+            .map(|one| one.request.clone())
+            .collect()
     }
 }
 

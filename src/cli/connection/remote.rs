@@ -436,12 +436,7 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
             }
             false if identity.facts().is_managed => crate::targets::identity_secret::MANAGED_ADVICE.into(),
             false if identity.facts().external.is_some() => "get a new one from the CA that has issued it".into(),
-            false
-                if selection::target(context).is_ok_and(|target| target.cluster.is_some())
-                    && context.global.identity.is_none() =>
-            {
-                ("no node here has the CA key, so sign with yours: ", raftctl("cert sign").with("--ca DIR")).into()
-            }
+            false if lacks_local_key(context) => sign_for_admin(),
             false => (raftctl("explain").with(Code::ClientExpired), " explains how to get a new one").into(),
         }));
     }
@@ -451,11 +446,23 @@ fn check_lifetime(context: &Context, identity: &Identity, directory: &Path) -> R
     if left_s < CERTIFICATE_NOTED_S && !is_renewed {
         let days = left_s / (24 * 3_600);
         let expires = format!("the certificate of this client expires in {}; ", counted(days, "day"));
-        let advice =
-            crate::targets::identity_secret::replacement(identity, directory).unwrap_or_else(|| renewal(identity));
+        let advice = crate::targets::identity_secret::replacement(identity, directory)
+            .unwrap_or_else(|| if lacks_local_key(context) { sign_for_admin() } else { renewal(identity) });
         context.printer.warning(context.printer.worded((expires, advice)));
     }
     Ok(())
+}
+
+/// Whether the command uses the admin of a local cluster with an external CA.
+fn lacks_local_key(context: &Context) -> bool {
+    let cluster = selection::target(context).ok().and_then(|target| target.cluster);
+    let nodes = cluster.and_then(|cluster| selection::nodes(&cluster).ok()).unwrap_or_default();
+    context.global.identity.is_none()
+        && nodes.iter().any(|node| raftctl_storage::layout::external_authority_file(&node.directory).exists())
+}
+
+fn sign_for_admin() -> Advice {
+    ("no node has the CA key, so sign with yours: ", raftctl("cert sign").with("--ca DIR")).into()
 }
 
 /// How the user of this identity gets a new certificate. The cluster renews only those of admins on request.

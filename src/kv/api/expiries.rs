@@ -189,6 +189,10 @@ pub fn client_advice(client: &KnownClient, is_renewed: bool, is_key_external: bo
     if client.managed {
         return "the log of the leader says why it cannot renew the Secret".into();
     }
+    if client.is_local_admin() && is_key_external {
+        let issue = raftctl("cert issue").with("--ca DIR --role admin --name cli --out IDENTITY --force");
+        return ("for a local cluster, run: ", raftctl("cert sign").with("--ca DIR"), "; otherwise: ", issue).into();
+    }
     let name = &client.name;
     let mut issue = raftctl("cert issue");
     if client.declared {
@@ -204,7 +208,8 @@ pub fn client_advice(client: &KnownClient, is_renewed: bool, is_key_external: bo
     }
     // The date keeps the directory apart from that of the present identity.
     let date = jiff::Timestamp::from_second(client.expires_s).unwrap_or_default().strftime("%Y-%m-%d");
-    (issue.with(format_args!("--out {name}-after-{date}")), "; then restart its program with these files").into()
+    (issue.with(format_args!("--out {name}-after-{date}")), "; replace its files with these, and restart its program")
+        .into()
 }
 
 /// One problem for each code and node, about the certificate that expires first. They are warnings, because the commands

@@ -21,7 +21,7 @@ use super::files::{
     read_private_file, write_files,
 };
 use super::names::{ClientRole, Subject, URI_START, any_server_name, is_client_name, is_server_name, node_server_name};
-use super::parameters::{AUTHORITY_VALID_DAYS, certificate_params};
+use super::parameters::{AUTHORITY_VALID_DAYS, certificate_params, random_serial};
 use super::request::{SigningRequest, new_key};
 use super::rights::Rights;
 use super::spare::SpareCa;
@@ -285,6 +285,8 @@ impl Authority {
         now: OffsetDateTime,
     ) -> Result<Vec<Vec<u8>>, IdentityError> {
         let mut params = certificate_params(&subject.to_string(), lifetime, now);
+        // The default comes from the key, which a node keeps when its file is signed.
+        params.serial_number = Some(random_serial());
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         match subject {

@@ -76,6 +76,7 @@ mod tests {
         let rotating = Authority::succeed(&authority).unwrap();
         NodeCertificate::read(&directory, &rotating).unwrap().renew(&rotating).unwrap();
         let new = Identity::load(&directory).unwrap();
+        assert_ne!(new.facts().serial, old.facts().serial);
         assert_ne!(new.facts().issuer, old.facts().issuer);
         assert_eq!((new.subject(), &new.facts().hosts), (old.subject(), &old.facts().hosts));
     }

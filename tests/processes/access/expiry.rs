@@ -62,7 +62,7 @@ impl Years {
             status["problems"].as_array()?.iter().find(is_wanted).cloned()
         });
         assert_eq!(self.shell.run("raftctl status --check").1, 5);
-        assert!(self.shell.run("raftctl cert show").0.concat().contains("must be replaced"));
+        assert!(self.shell.run("raftctl cert show").0.concat().contains("needs a new certificate"));
         self.expect_alert();
         let steps = problem["fix"].as_str().unwrap().split("; ");
         steps.filter_map(|step| Some(step[step.find("raftctl ")?..].to_owned())).collect()

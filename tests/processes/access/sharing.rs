@@ -250,6 +250,11 @@ fn a_stored_list_of_clients_still_opens() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/formats/entries-14/authors/clients.json");
     let known: KnownClients = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     assert_eq!(known.certificates[0].prefixes, ["shop/"]);
+
+    let stored = include_str!("../../formats/clients-with-use.json");
+    let known: KnownClients = serde_json::from_str(stored).unwrap();
+    assert!(known.others[0].is_external() && known.certificates[0].needed_ms.is_some());
+    assert_eq!(serde_json::json!(known), stored.parse::<serde_json::Value>().unwrap());
 }
 
 #[test]

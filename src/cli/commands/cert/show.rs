@@ -447,7 +447,7 @@ fn print(context: &Context, shown: &[CertificateView], clients: &Clients) -> Res
     printer.table(&table)?;
     for one in shown {
         if let Some(fix) = &one.fix {
-            printer.line(format_args!("{} {} must be replaced: {fix}", one.role, one.name))?;
+            printer.line(format_args!("{} {} needs a new certificate: {fix}", one.role, one.name))?;
         }
     }
     if shown.iter().any(|certificate| certificate.secret_fingerprint.is_some()) {

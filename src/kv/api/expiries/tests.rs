@@ -1,3 +1,5 @@
+//! Tests of when an expiry is a problem, and of when a client still uses a certificate.
+
 use super::*;
 use crate::api::clients::{ChainLink, KnownClients};
 
