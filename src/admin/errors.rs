@@ -34,9 +34,7 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_expired() => node_expired(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_about_time() => clocks_differ(error),
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_other_cluster() => {
-            Failure::new(Code::CertificateRefused, "another cluster answers at this address")
-                .because(error)
-                .fix(new_identity())
+            Failure::new(Code::CertificateRefused, UNKNOWN_CA).because(error).fix(new_identity())
         }
         ClientError::Denied(_) => not_accepted(error),
         ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => {
@@ -134,10 +132,13 @@ fn if_lasting() -> Advice {
     ("if it stays unavailable: ", raftctl("explain").with(Code::NotWritable)).into()
 }
 
-/// Advice for a client whose cluster was created again.
+/// A client that cannot verify a node cannot tell these two apart.
+pub const UNKNOWN_CA: &str = "another cluster answers at this address, or its CA was replaced";
+
+/// Advice for a client whose cluster was created again, or has a new CA.
 pub fn new_identity() -> Advice {
     (
-        "check that you have selected the cluster of this identity; if it was created again, get a new one: ",
+        "check that you have selected the cluster of this identity; if so, get a new identity or ca.pem: ",
         raftctl("cert issue").with("--help"),
     )
         .into()

@@ -2,6 +2,7 @@
 //! authorities, and newcomers and administrators get their answers.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
@@ -95,8 +96,8 @@ impl MembershipSync {
         let named = &access.identity().facts().hosts;
         let lacks_host = needed.iter().any(|host| !named.contains(host));
         // A name that was removed ends now, and not weeks later at the next renewal.
-        let has_removed_host =
-            !needed.is_empty() && named.iter().any(|host| !hosts.contains(host) && !is_loopback(host));
+        let is_local = |host: &str| is_loopback(host) || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+        let has_removed_host = !needed.is_empty() && named.iter().any(|host| !hosts.contains(host) && !is_local(host));
         let renewal_state = RenewalState {
             identity: access.identity().clone(),
             directory: access.directory().to_path_buf(),

@@ -7,7 +7,9 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
-use raftctl_admin::errors::{OPEN_THE_PORT, new_identity, not_accepted, repeat_only_if_harmless, wait_for_writes};
+use raftctl_admin::errors::{
+    OPEN_THE_PORT, UNKNOWN_CA, new_identity, not_accepted, repeat_only_if_harmless, wait_for_writes,
+};
 use raftctl_backends::local::failures::as_user;
 use raftctl_client::{
     Aim, Client, ClientError, ClientOptions, Completion, DataRequest, Done, Endpoint, IdentifyError, Reply,
@@ -697,8 +699,8 @@ fn unavailable(what: &str) -> Failure {
 
 /// The failure for an address at which a node of another cluster answers.
 fn other_cluster(error: &IdentifyError, target: &Target) -> Failure {
-    let failure = Failure::new(Code::CertificateRefused, "another cluster answers at this address")
-        .cause(format!("{error}; the identity in {} belongs to a different cluster", target.identity.display()));
+    let failure = Failure::new(Code::CertificateRefused, UNKNOWN_CA)
+        .cause(format!("{error}; the identity in {} does not have the CA of that node", target.identity.display()));
     let Some(name) = target.name.as_ref().filter(|_| target.cluster.is_none()) else {
         return failure.fix(new_identity());
     };

@@ -97,6 +97,20 @@ mod tests {
     }
 
     #[test]
+    fn only_the_identities_of_a_successor_list_the_ca_of_its_predecessor() {
+        let [old, new] = [1, 2].map(|id| Authority::create("db", ClusterId(id)).unwrap());
+        let (mut expected, _) = filled_by(&new);
+        expected.rules.predecessors.push(Predecessor::new(old.cluster(), old.certificates(), 0));
+        let identity = new.issue_managed("shop", &expected.rules.declarations.clients["shop"].rights, 600).unwrap();
+        let content = expected.content(Some(&identity));
+        assert_eq!(content["ca.crt"], pem_of(&[new.certificates(), old.certificates()].concat()));
+        assert_eq!(expected.content(None)["ca.crt"], pem_of(&new.certificates()));
+        assert_eq!(expected.reason_to_fill(Some("shop"), &content), None);
+        expected.rules.predecessors.clear();
+        assert_eq!(expected.reason_to_fill(Some("shop"), &content), Some("the CA has changed"));
+    }
+
+    #[test]
     fn a_secret_is_filled_again_only_for_a_reason() {
         let authority = Authority::create("db", ClusterId(1)).unwrap();
         let is_due = |change: fn(&mut Expectation, &mut Content)| {

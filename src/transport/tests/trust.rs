@@ -62,7 +62,10 @@ async fn old_and_new_authority_are_trusted_side_by_side() {
     node.transport.set_identity(&only_new).expect("it is an identity");
     assert!(end_of(&mut of_old).await.to_string().contains("no longer trusted"));
     timeout(Duration::from_millis(50), of_new.responses()).await.expect_err("it stays connected");
-    let refused = connect_as(old_client(), &node).await.err().expect("the old authority is no longer trusted");
+    let unverified = connect_as(old_client(), &node).await.err().expect("the link to the old authority is gone");
+    assert!(matches!(unverified, DialError::Untrusted { .. }), "{unverified}");
+    let with_new_ca = old_client().trusting(&new.certificates()).unwrap();
+    let refused = connect_as(with_new_ca, &node).await.err().expect("the old authority is no longer trusted");
     assert!(matches!(refused, DialError::RefusedCertificate { .. }), "{refused}");
     connect_as(new_client(), &node).await.expect("it is of the new authority");
 }

@@ -47,7 +47,7 @@ END"#);
         }
         let mut site = Site::new();
         site.shell.ok(&format!(
-            "coproc PATH=$PATH:{} GOCACHE=$PWD/cache GRPC_VERBOSITY=NONE /usr/bin/python3 '{}/tests/clients/tls/probes.py'",
+            "coproc PATH=$PATH:{} GOCACHE=$PWD/cache GRPC_VERBOSITY=NONE /usr/bin/python3 '{}/tests/tls/probes.py'",
             NGINX_DIRECTORIES.join(":"),
             env!("CARGO_MANIFEST_DIR")
         ));
@@ -77,11 +77,12 @@ END"#);
         wait_until("the list is saved", || self.shell.run(&search).1 == 0);
     }
 
-    /// Loses the cluster, and returns the JSON result of its restore.
+    /// Replaces the cluster, and returns the JSON result of its restore.
     fn restore(&mut self) -> Value {
         wait_until("the archive can be restored", || self.home.json(&["status"])["backup"]["verified"].is_string());
-        self.shell.ok("raftctl cluster down demo && rm -r $RAFTCTL_HOME/demo");
-        self.json("raftctl cluster up -d demo.yaml --restore store")
+        // The restore would watch each earlier archive for signs of life.
+        self.shell.ok("raftctl cluster down demo && rm -rf $earlier && earlier=$(ls -d store/*)");
+        self.json("raftctl cluster up -d demo.yaml --restore store --fresh --yes")
     }
 
     fn json(&mut self, command: &str) -> Value {
@@ -142,8 +143,9 @@ fn the_name_of_any_member_follows_to_a_successor_until_a_rotation_names_it() {
         return;
     }
     let mut site = Site::new();
-    site.shell.ok("sed '/^nodes/s/]$/, {name: n2, role: learner, etcd_name: [Second.Test]}]/' demo.yaml >two.yaml");
+    site.shell.ok("sed '/^nodes/s/]$/, {name: n2, role: learner}]/' demo.yaml >two.yaml");
     site.shell.ok("raftctl cluster up -d two.yaml && issue app");
+    site.shell.ok("echo Second.Test >$RAFTCTL_HOME/demo/nodes/n2/identity/names && raftctl cluster restart n2");
     site.wait_until_noted("Second.Test");
     for _ in 0..2 {
         assert!(warnings(&site.restore(), "client-settings").contains("second.test"));
@@ -170,6 +172,7 @@ fn the_end_of_a_rotation_tests_the_ca_file_of_each_connected_client() {
     shell.ok("raftctl cert rotate --ca --finish --yes && raftctl put a second");
     wait_until("only one goes on", || shell.run("grep second by-updated && grep ended by-http").1 == 0);
     shell.ok("! grep second by-stale");
+    assert_prints(shell, "raftctl get a --identity stale", "CA was replaced");
     shell.run("kill $(jobs -p)");
 }
 

@@ -20,7 +20,7 @@ TIMEOUT_S = 60
 POLL_S = 0.005
 
 # These start slowly, so each runs only once.
-PROGRAMS = {
+PROGRAMS: dict[str, list[str | Path]] = {
     "java": ["java", "-XX:-UsePerfData", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", HERE / "Probe.java"],
     "go": ["go", "run", HERE / "probe.go"],
     "node": ["node", HERE / "probe.js"],
@@ -48,6 +48,7 @@ http {{
 
 
 def with_program(program: subprocess.Popen[str], port: str, identity: Path) -> str:
+    assert program.stdin and program.stdout
     print(port, identity, file=program.stdin, flush=True)
     return program.stdout.readline().strip() or sys.exit(f"{program.args} has ended")
 
@@ -55,17 +56,19 @@ def with_program(program: subprocess.Popen[str], port: str, identity: Path) -> s
 def with_openssl(port: str, identity: Path) -> str:
     options = "-quiet -verify_return_error -verify_hostname localhost -CAfile ca.pem -cert cert.pem -key key.pem"
     command = ["openssl", "s_client", "-connect", f"127.0.0.1:{port}", *options.split()]
-    ran = subprocess.run(command, cwd=identity, input=REQUEST, capture_output=True, timeout=TIMEOUT_S)
+    ran = subprocess.run(command, cwd=identity, input=REQUEST, capture_output=True, timeout=TIMEOUT_S, check=False)
     return "ok" if b" 200 " in ran.stdout else ran.stderr.decode()
 
 
 def with_grpc(port: str, identity: Path) -> str:
-    credentials = grpc.ssl_channel_credentials(*[(identity / f"{name}.pem").read_bytes() for name in ["ca", "key", "cert"]])
+    credentials = grpc.ssl_channel_credentials(
+        *[(identity / f"{name}.pem").read_bytes() for name in ["ca", "key", "cert"]]
+    )
     with grpc.secure_channel(f"127.0.0.1:{port}", credentials, [("grpc.enable_http_proxy", 0)]) as channel:
         try:
             channel.unary_unary("/etcdserverpb.Maintenance/Status")(b"", timeout=TIMEOUT_S)
         except grpc.RpcError as error:
-            return error.details()
+            return str(error.details())
     return "ok"
 
 
@@ -78,7 +81,7 @@ def with_nginx(port: str, identity: Path, depth: str | None = None) -> str:
             connection.settimeout(TIMEOUT_S)
             while connection.connect_ex(f"{prefix}/socket"):
                 if nginx.poll() is not None:
-                    sys.exit(f"nginx has ended: {nginx.stderr.read()}")
+                    sys.exit(f"nginx has ended: {nginx.communicate()[1].decode()}")
                 time.sleep(POLL_S)
             connection.sendall(REQUEST)
             status = connection.makefile().readline()
