@@ -50,7 +50,7 @@ http {{
 def with_program(program: subprocess.Popen[str], port: str, identity: Path) -> str:
     assert program.stdin and program.stdout
     print(port, identity, file=program.stdin, flush=True)
-    return program.stdout.readline().strip() or sys.exit(f"{program.args} has ended")
+    return program.stdout.readline().strip() or sys.exit(f"{program.args!r} has ended")
 
 
 def with_openssl(port: str, identity: Path) -> str:
