@@ -111,7 +111,7 @@ impl FileChecks {
             add(Code::FileDamaged, problem, fix);
         }
         if let Some(damage) = report.schedule.recent_repair(wall_ms()) {
-            let fix = "check its disk; this warning ends a day after the repair".to_owned();
+            let fix = "check its disk and its memory; this warning ends a day after the repair".to_owned();
             add(Code::StateRepaired, &format!("has repaired a damaged file: {damage}"), fix);
         }
     }

@@ -277,7 +277,7 @@ pub fn replay_archive(
     let mut found = replay(&log);
     // Either the snapshot or the leader was wrong. It was the snapshot if the one before it leads to the leader's keys.
     if (found.as_ref().is_ok_and(differs) || !log.source.take_warnings().is_empty())
-        && let Ok(mut other) = reader.without(log.base)
+        && let Ok(mut other) = reader.skipping(log.base)
         && let Ok(older) = archive.download(frontend, &mut other, target)
         && let Some(state) = replay(&older).ok().filter(|state| found.is_err() || !differs(state))
     {

@@ -211,14 +211,8 @@ fn search(
                 let cluster_name = Some(cluster_name.clone());
                 let promised = oldest.filter(|oldest| oldest.index >= state.loaded.meta.last.index);
                 let since_ms = state.since_ms(&source).or(promised.map(|oldest| oldest.wall_ms));
-                return Ok(ChosenState {
-                    state,
-                    from: name.clone(),
-                    doubts,
-                    since_ms,
-                    complete_until_ms,
-                    cluster_name,
-                });
+                let from = name.clone();
+                return Ok(ChosenState { state, from, doubts, since_ms, complete_until_ms, cluster_name });
             }
             Err(error) if error.is_ambiguous() => return Err(moment_failure(&source, moment, &error)),
             Err(error) => {

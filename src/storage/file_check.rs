@@ -3,10 +3,10 @@
 //! The node writes, moves and removes files meanwhile. So damage counts only if a second reading finds it at the same
 //! place. `rules` decides when to check and what to repair, and `slow_disk` reads past the cache at the caller's pace.
 
+#[cfg(test)]
+mod damage_tests;
 pub mod rules;
 mod slow_disk;
-#[cfg(test)]
-mod tests;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -184,13 +184,20 @@ impl FileCheck {
     /// The disk has failed, or has little room.
     pub fn keep_evidence(&self, findings: &[Finding]) -> io::Result<()> {
         let disk = self.disk.inner();
+        // The other files stay where they are, and may hold private keys.
+        let is_copied = |finding: &&Finding| {
+            finding.part != Part::Other && disk.exists(&self.disk.locate(&finding.file)).unwrap_or(true)
+        };
+        let copied: Vec<&Finding> = findings.iter().filter(is_copied).take(EVIDENCE_FILES_MAX).collect();
+        if copied.is_empty() {
+            return Ok(());
+        }
         let folder = files::EVIDENCE.path_in(&self.data_dir);
         disk.create_directory(&folder)?;
         for name in disk.list(&folder)?.iter().filter(|name| name.ends_with(EVIDENCE_ENDING)) {
             disk.remove(&folder.join(name))?;
         }
-        // The other files stay where they are, and may hold private keys.
-        for finding in findings.iter().filter(|finding| finding.part != Part::Other).take(EVIDENCE_FILES_MAX) {
+        for finding in copied {
             if disk.free_bytes(&folder)? < 8 * EVIDENCE_BYTES_MAX {
                 return Err(io::ErrorKind::StorageFull.into());
             }

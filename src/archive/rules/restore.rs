@@ -101,7 +101,7 @@ impl<'a, O: Objects> Reader<'a, O> {
     }
 
     /// A reader that takes this snapshot for a wrong one.
-    pub fn without(&self, snapshot: Snapshot) -> Result<Self> {
+    pub fn skipping(&self, snapshot: Snapshot) -> Result<Self> {
         let faults = [&self.faults[..], &[ArchiveError::WrongSnapshot(snapshot)]].concat();
         let mut reader = Reader {
             objects: self.objects,

@@ -35,6 +35,9 @@ pub(super) const NO_LEADER_FIX: &str = "wait until the cluster accepts writes";
 /// Longest wait for a snapshot in one round.
 const SNAPSHOT_WAIT_MAX: Duration = Duration::from_millis(500);
 
+/// Pause before a node that has answered with an unverified backup is asked again. It writes one for each request.
+const UNVERIFIED_PAUSE: Duration = Duration::from_mins(10);
+
 /// Pause before the log is read again.
 const READ_PAUSE: Duration = Duration::from_millis(100);
 
@@ -56,6 +59,8 @@ pub(super) struct LocalNode<'a> {
     pub committed: u64,
     /// The request for a snapshot, which ends with whether one was taken.
     request: Option<JoinHandle<bool>>,
+    /// When the answer was an unverified backup.
+    unverified_at: Option<Instant>,
     opening: Option<Opening>,
     /// The open snapshot.
     snapshot: Option<(File, SnapshotMeta)>,
@@ -73,6 +78,7 @@ impl<'a> LocalNode<'a> {
             tail: LogTail::default(),
             committed: 0,
             request: None,
+            unverified_at: None,
             opening: None,
             snapshot: None,
             comparison: None,
@@ -187,10 +193,14 @@ impl Node for LocalNode<'_> {
     fn open_snapshot(&mut self, at_least: u64, take: bool) -> Result<Option<Snapshot>> {
         self.opening.take_if(|(last, _)| *last < at_least);
         if self.opening.is_none() {
-            let is_taken = take && self.request_snapshot(at_least)?;
+            self.unverified_at.take_if(|at| at.elapsed() >= UNVERIFIED_PAUSE);
+            let is_taken = take && self.unverified_at.is_none() && self.request_snapshot(at_least)?;
             self.opening = self.begin_opening(at_least)?;
-            // An unverified backup is not among the node's snapshots.
-            if is_taken && self.opening.is_none() {
+            if self.opening.is_some() {
+                self.unverified_at = None;
+            } else if is_taken || self.unverified_at.is_some() {
+                // An unverified backup is not among the node's snapshots.
+                self.unverified_at.get_or_insert_with(Instant::now);
                 return Err(unverified());
             }
         }

@@ -198,7 +198,7 @@ pub fn verify_received(path: &Path, id: SnapshotId) -> Result<String, Failure> {
         SnapshotError::Image { source, .. } => {
             Failure::new(Code::Damaged, "the node has sent a snapshot that cannot be restored")
                 .cause(format!("the state in its snapshot is wrong: {source}"))
-                .fix("save it from another node with --node")
+                .fix("save it from another node with --node, or from the log with --at 0s")
         }
         _ => not_as_announced(error.to_string()),
     })?;

@@ -70,8 +70,9 @@ fn the_files_of_all_earlier_versions_are_intact() {
     let has_data = |path: &PathBuf| {
         path.ends_with("export.jsonl") || path.extension().is_some_and(|ending| ending == "seg" || ending == "snap")
     };
+    let is_sound = |path: &PathBuf| !path.starts_with(Path::new(FORMATS).join("wrong-state"));
     let home = Home::new();
-    for file in files_below(Path::new(FORMATS)).into_iter().filter(has_data) {
+    for file in files_below(Path::new(FORMATS)).into_iter().filter(has_data).filter(is_sound) {
         let printed = home.ok(&["inspect", &file.display().to_string()]).stdout;
         assert!(printed.contains(": no damage found\n") && printed.contains("|\n  s snapshot"), "{printed}");
     }

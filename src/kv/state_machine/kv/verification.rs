@@ -47,7 +47,8 @@ impl KeyValueMap {
 
     fn has_possible_etcd_revisions(&self) -> bool {
         let runs = self.etcd_revisions.runs().map(|run| [run.index, run.revision, run.length]);
-        !self.etcd_revisions.count_changes() || EtcdRevisions::restored(runs, self.applied.max(1)).is_some()
+        // A state that was imported from etcd already has the revision of its next entry.
+        !self.etcd_revisions.count_changes() || EtcdRevisions::restored(runs, self.applied + 1).is_some()
     }
 
     /// Called before a new entry is computed from this one. The new entry gets a matching hash in any case, so the
