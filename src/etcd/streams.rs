@@ -58,6 +58,8 @@ impl Stream {
         let service = Arc::clone(service);
         tokio::spawn(async move {
             let mut turn = service.turn.clone();
+            // A stream of the health reports that itself.
+            let needs_keys = !matches!(self, Stream::Health);
             let end = {
                 let mut answer = pin!(async {
                     match self {
@@ -80,6 +82,7 @@ impl Stream {
                     tokio::select! {
                         end = answer.as_mut() => end,
                         () = service.watches.until_leaderless(), if needs_leader => Err(Failure::NO_LEADER),
+                        () = service.watches.until_refusing(), if needs_keys => Err(Failure::STOPPED),
                     }
                 };
                 tokio::select! {

@@ -37,6 +37,8 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(30);
 
 /// Interval between checks for a leader, for streams that end without one.
 const LEADER_CHECK_EVERY: Duration = Duration::from_millis(500);
+/// Time for which streams wait while their node repairs its state. Then their clients must try another node.
+const REFUSAL_MAX: Duration = Duration::from_secs(3);
 
 /// Interval at which copies of earlier states are freed.
 const FORGET_PAST_EVERY: Duration = Duration::from_millis(500);
@@ -56,6 +58,7 @@ pub struct Watches {
     first_watch: Notify,
     /// Whether there has been no leader for some time. Its receivers are the streams that need a leader.
     is_leaderless: watch::Sender<bool>,
+    is_refusing: watch::Sender<bool>,
     /// Notified when such a stream may be the first one.
     first_listener: Notify,
     /// Counts the node's own watches, which share their places as one identity.
@@ -79,6 +82,7 @@ impl Watches {
             hub: Mutex::new(hub),
             first_watch: Notify::new(),
             is_leaderless,
+            is_refusing: watch::Sender::new(false),
             first_listener: Notify::new(),
             own_load: Arc::default(),
         }
@@ -119,16 +123,23 @@ impl Watches {
         hub.wake(&woken);
     }
 
-    /// Checks for a leader while a stream needs one, even without watches, until the node stops.
+    /// While there are streams, checks that the node has a leader and serves keys, until the node stops.
     pub async fn follow_leader(&self) {
         let mut check = interval(LEADER_CHECK_EVERY);
         check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut refused_since: Option<tokio::time::Instant> = None;
         loop {
-            if self.is_leaderless.receiver_count() == 0 {
+            if self.is_leaderless.receiver_count() + self.is_refusing.receiver_count() == 0 && refused_since.is_none() {
                 self.first_listener.notified().await;
             }
             check.tick().await;
-            match self.turn.position(Consistency::Stale, Index(0)).await {
+            let position = self.turn.position(Consistency::Stale, Index(0)).await;
+            // A stale read needs no leader, so this error means that the node serves no keys.
+            let is_refused = matches!(position, Err(StateQueryError::NoLeader));
+            refused_since = is_refused.then(|| refused_since.unwrap_or_else(tokio::time::Instant::now));
+            let is_refusing = refused_since.is_some_and(|since| since.elapsed() >= REFUSAL_MAX);
+            self.is_refusing.send_if_modified(|known| core::mem::replace(known, is_refusing) != is_refusing);
+            match position {
                 Ok(view) => self.note_leader(view.is_leaderless),
                 Err(StateQueryError::Stopping) => return,
                 // The next check comes soon.
@@ -173,6 +184,14 @@ impl Watches {
         self.first_listener.notify_one();
         // The sender lives as long as the service.
         let _ = leaderless.wait_for(|is_leaderless| *is_leaderless).await;
+    }
+
+    /// Completes when this node has served no keys for some time, so that a stream would stay silent.
+    pub async fn until_refusing(&self) {
+        let mut refusing = self.is_refusing.subscribe();
+        self.first_listener.notify_one();
+        // The sender lives as long as the service.
+        let _ = refusing.wait_for(|is_refusing| *is_refusing).await;
     }
 
     fn hub(&self) -> MutexGuard<'_, Hub> {

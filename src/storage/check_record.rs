@@ -58,3 +58,19 @@ fn parse(text: &[u8]) -> Option<CheckRecord> {
 fn checksum(json: &str) -> String {
     format!("{:08x}", crc32fast::hash(json.as_bytes()))
 }
+
+#[cfg(test)]
+mod tests {
+    use raftctl_raft::Index;
+
+    use super::*;
+
+    #[test]
+    fn the_sample_is_read_unless_a_digit_has_changed() {
+        let sample = include_str!("../../tests/formats/check-record/checks");
+        let record = parse(sample.as_bytes()).unwrap();
+        assert_eq!((record.distrusts(Index(70)), record.distrusts(Index(71))), (false, true));
+        assert_eq!((record.distrusted[0].after, record.repairs.len()), (Index(70), 1));
+        assert_eq!(parse(sample.replace("70", "90").as_bytes()), None);
+    }
+}

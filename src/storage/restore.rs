@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 pub use super::snapshot_file::Loaded;
 use crate::bootstrap::{self, Bootstrap, BootstrapError};
+use crate::check_record::{self, CheckRecord};
 use crate::disk::{Disk, RealDisk};
 use crate::layout::SyncMode;
 use crate::snapshot::SnapshotStore;
@@ -76,7 +77,9 @@ pub fn bootstrap_joining(
 ) -> Result<(), BootstrapError> {
     let (config, settings) = (Config::clone(&from.meta.config), from.settings.clone());
     let new = Bootstrap { cluster_id, node, storage, config, settings, wall_ms: 0 };
-    bootstrap_after_snapshot(&(Arc::new(RealDisk) as Arc<dyn Disk>), dir, &new, from)
+    let mut record = CheckRecord::default();
+    record.copied = true;
+    bootstrap_after_snapshot(&(Arc::new(RealDisk) as Arc<dyn Disk>), dir, &new, from, Some(&record))
 }
 
 /// `bootstrap_from_snapshot` on any disk.
@@ -93,7 +96,7 @@ pub fn bootstrap_from_snapshot_on(
     // The node would do the same when it reads the snapshot, but a backup may keep more changes than the new cluster.
     configure(&mut image, &new.config, &new.settings);
     let moved = Loaded { meta, settings: from.settings.clone(), image };
-    bootstrap_after_snapshot(disk, dir, new, &moved)
+    bootstrap_after_snapshot(disk, dir, new, &moved, None)
 }
 
 fn bootstrap_after_snapshot(
@@ -101,6 +104,7 @@ fn bootstrap_after_snapshot(
     dir: &Path,
     new: &Bootstrap,
     from: &Loaded,
+    record: Option<&CheckRecord>,
 ) -> Result<(), BootstrapError> {
     let last = from.meta.last;
     let head = SnapshotHead {
@@ -115,6 +119,9 @@ fn bootstrap_after_snapshot(
         let snapshots = SnapshotStore::new(disk.clone(), data, new.cluster_id, SyncMode::Always);
         snapshots.prepare()?;
         snapshots.write(&head, &from.image).map_err(into_io)?;
+        if let Some(record) = record {
+            check_record::write(disk.as_ref(), data, record)?;
+        }
         bootstrap::write_continuing(disk.as_ref(), data, new, last, from.meta.link)
     })
 }

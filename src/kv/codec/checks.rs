@@ -66,6 +66,8 @@ pub struct CheckRecord {
     pub agreed_to: Index,
     /// Whether a majority has had another state since, and this node has no snapshot of a repaired state yet.
     pub outvoted: bool,
+    /// Whether the log of the outvoted node has given its own state again, so that the majority may be wrong.
+    pub reproduced: bool,
     /// As `CheckReport::is_copy`.
     pub copied: bool,
     /// The newest ranges in which this node may have written wrong snapshots. An archive may have copies of them.

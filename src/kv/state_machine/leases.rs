@@ -170,6 +170,10 @@ impl Leases {
     /// Ends a lease, which must have no keys any more.
     pub(super) fn end(&mut self, id: LeaseId) {
         self.by_id.set(id, None, |lease| hash_with_id(id, lease));
+        // After damage, the two tables may name different ends. The row that is left would stay overdue for ever.
+        if self.by_id.by_end.get_min().is_some_and(|(_, next)| *next == id) {
+            self.by_id.by_end.remove_min();
+        }
     }
 
     pub(super) fn attach(&mut self, id: LeaseId, key: &[u8]) {

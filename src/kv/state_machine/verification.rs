@@ -165,6 +165,14 @@ mod tests {
     }
 
     #[test]
+    fn a_lease_with_a_damaged_end_does_not_stay_overdue() {
+        let mut machine = sample();
+        machine.inject(InjectedDamage::Lease, 0);
+        machine.skip(machine.applied() + 1, 10_000);
+        assert_eq!(machine.map().leases().next_end_ms(), None);
+    }
+
+    #[test]
     fn a_wrong_value_with_its_hash_shows_only_in_the_digest() {
         let mut machine = sample();
         machine.inject(InjectedDamage::ValueAndHash, 0);

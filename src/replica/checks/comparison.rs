@@ -21,13 +21,15 @@ pub(super) struct Comparison {
     pub(super) verdict: Option<Verdict>,
     /// Members that serve clients, and differ at the newest checkpoint that both have.
     pub(super) differing: BTreeSet<NodeId>,
-    /// Whether there is a difference that this node's memory may explain.
+    /// Whether a decision may be waiting for a pass over this node's memory.
     pub(super) needs_pass: bool,
 }
 
 pub(super) fn compare<'a>(id: NodeId, own: &'a CheckReport, mut reports: Reports<'a>, config: &Config) -> Comparison {
     let mut found = Comparison::default();
     for (peer, report) in &reports {
+        // A wrong member may need this node as a source, which takes a recent pass.
+        found.needs_pass |= report.is_wrong;
         let newest = own.checkpoints.iter().rev().find_map(|own| Some((own, counterpart(report, own)?)));
         if let Some((checkpoint, _)) = newest.filter(|(own, other)| own != other) {
             found.needs_pass |= checkpoint.index > own.verified_to;
@@ -35,15 +37,22 @@ pub(super) fn compare<'a>(id: NodeId, own: &'a CheckReport, mut reports: Reports
         }
     }
     reports.insert(id, own);
-    found.verdict = own.checkpoints.iter().rev().find_map(|checkpoint| {
+    let mut is_contradicted = false;
+    for checkpoint in own.checkpoints.iter().rev() {
         if is_agreed(checkpoint, &reports, config) {
-            return Some(Verdict::Agreed(checkpoint.index));
+            found.verdict = (!is_contradicted).then_some(Verdict::Agreed(checkpoint.index));
+            break;
         }
         let mut others = reports.values().filter_map(|report| counterpart(report, checkpoint));
-        let right = others.find(|other| is_proven(other, &reports, config))?;
+        is_contradicted |= others.clone().any(|other| other != checkpoint && is_agreed(other, &reports, config));
         // A node looks at its own memory first. If that is damaged, its snapshots need no distrust.
-        (checkpoint.index <= own.verified_to).then_some(Verdict::Outvoted(*right))
-    });
+        if checkpoint.index <= own.verified_to
+            && let Some(right) = others.find(|other| is_proven(other, &reports, config))
+        {
+            found.verdict = Some(Verdict::Outvoted(*right));
+            break;
+        }
+    }
     found
 }
 
@@ -108,6 +117,19 @@ mod tests {
         assert_eq!(verdict(3, &[1, 2, 2], |report| report.is_copy = true), None);
         assert_eq!(verdict(3, &[1, 2, 2], |report| report.verified_to = Index(8)), None);
         assert_eq!(verdict(3, &[1, 2, 2], |report| report.checkpoints[0].check = 8), None);
+    }
+
+    #[test]
+    fn an_earlier_agreement_does_not_count_after_a_majority_has_differed() {
+        let report = |digest| {
+            let mut report = CheckReport::default();
+            report.verified_to = Index(5);
+            report.checkpoints = vec![Checkpoint::new(Index(5), 3, 1), Checkpoint::new(Index(9), 7, digest)];
+            report
+        };
+        let config = Config { voters: (1..=3).map(NodeId).collect(), ..Config::default() };
+        let found = compare(NodeId(1), &report(1), [(NodeId(2), &report(2)), (NodeId(3), &report(2))].into(), &config);
+        assert_eq!((found.verdict, found.needs_pass), (None, true));
     }
 
     #[test]

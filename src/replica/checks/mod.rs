@@ -294,7 +294,8 @@ impl Checks {
             self.compared_ms = Some(turn.wall_ms);
         }
         if self.wrong.is_some() {
-            if self.own.verified_to > Index(0) {
+            // After a restart, the entries at which the state went wrong may not be applied yet.
+            if self.own.verified_to > Index(0) && (!self.record.outvoted || index > self.record.agreed_to) {
                 self.end_repair(turn);
             }
         } else if !self.record.outvoted {
@@ -335,11 +336,9 @@ impl Checks {
         let newest = core.snapshot().map_or(Index(0), |snapshot| snapshot.last.index);
         let is_current = self.written.as_ref().is_some_and(|written| {
             let is_confirming = !self.is_recording && written.agreed_to < newest.min(self.record.agreed_to);
-            !is_confirming
-                && written.copied == self.record.copied
-                && written.outvoted == self.record.outvoted
-                && written.distrusted == self.record.distrusted
-                && written.repairs == self.record.repairs
+            let mut others = written.clone();
+            others.agreed_to = self.record.agreed_to;
+            !is_confirming && others == self.record
         });
         if !is_current {
             self.is_recording = true;

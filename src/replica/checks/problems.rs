@@ -36,17 +36,11 @@ impl Checks {
         own.into_iter().chain(self.difference_problem(now, &name, core)).collect()
     }
 
-    /// An outvoted node whose log gives its own state again may be the only one that is right.
-    fn may_be_the_right_one(&self, wrong: &Wrong) -> bool {
-        self.record.outvoted && matches!(wrong.stage, Stage::Reproduced)
-    }
-
+    /// The node may have the only copy of some entries, unless a good voter is connected.
     fn needs_replacement(&self, core: &Core) -> bool {
-        self.wrong.as_ref().is_some_and(|wrong| {
-            wrong.is_stuck()
-                && !self.may_be_the_right_one(wrong)
-                && (self.record.outvoted || self.has_proven_voter(core))
-        })
+        self.wrong.as_ref().is_some_and(Wrong::is_stuck)
+            && !self.record.reproduced
+            && self.proven_voters(core).any(|voter| self.is_good(voter))
     }
 
     fn wrong_problem(&self, wrong: &Wrong, name: &str, core: &Core) -> Problem {
@@ -55,7 +49,10 @@ impl Checks {
             Stage::Due | Stage::Running | Stage::CatchingUp(_) => "it is repairing itself".to_owned(),
             Stage::Confirming => "it waits until a majority confirms its present state".to_owned(),
             Stage::Resting(_) => format!("it could not get the state of another node: {failure}"),
-            Stage::NeedsPeer(_) => format!("no majority offers a state, and it cannot rebuild its own: {failure}"),
+            Stage::NeedsPeer { .. } => format!("no majority offers a state, and it cannot rebuild its own: {failure}"),
+            Stage::Exhausted if !failure.is_empty() => {
+                format!("the last of {ATTEMPTS_MAX} repairs within a day has failed: {failure}")
+            }
             Stage::Exhausted => format!("it has already tried {ATTEMPTS_MAX} repairs within a day"),
             Stage::Reproduced => format!("{failure}, so the cause is a bug"),
             Stage::Forbidden => "`on_corruption: refuse` forbids a repair".to_owned(),
@@ -68,7 +65,7 @@ impl Checks {
         let fix = if self.needs_replacement(core) {
             "test the memory of its machine, then replace the node: raftctl cluster up FILE; \
              without a cluster file: raftctl explain E0761"
-        } else if self.may_be_the_right_one(wrong) {
+        } else if self.record.reproduced {
             "keep all data directories, because this node may be the right one: raftctl explain E0708"
         } else if wrong.is_stuck() {
             "no other voter is known to have a good state: raftctl explain E0761"

@@ -8,6 +8,7 @@ use core::mem;
 use raftctl_kv::codec::Loaded;
 use raftctl_kv::codec::checks::{Checkpoint, DistrustedRange, RecordedRepair};
 use raftctl_kv::state_machine::{Damage, StateMachine};
+use raftctl_raft::quorum::reached;
 use raftctl_raft::{Core, Index, NodeId, Time};
 
 use super::comparison::sources;
@@ -20,8 +21,8 @@ pub(super) const ATTEMPTS_MAX: usize = 3;
 pub(super) const DAY_MS: u64 = 24 * 3_600_000;
 /// Number of attempts, and of distrusted ranges, that stay on record.
 const RECORDED_MAX: usize = 32;
-/// Number of intervals after a failed download before the next attempt.
-const RETRY_INTERVALS: u32 = 6;
+/// Number of intervals between a failed attempt and the next one.
+const RETRY_INTERVALS: u32 = 12;
 const OPEN_END: Index = Index(u64::MAX);
 
 #[derive(Clone, Copy, Debug, thiserror::Error)]
@@ -54,8 +55,8 @@ pub(super) enum Stage {
     Due,
     /// A job rebuilds or downloads a state. No entry is applied meanwhile.
     Running,
-    /// The node's own files cannot serve. It looks for a majority at this time.
-    NeedsPeer(Time),
+    /// The node's own files cannot serve. It looks for a majority at the time `next`.
+    NeedsPeer { since: Time, next: Time },
     /// A peer's state waits until this node has applied as many entries.
     CatchingUp(Box<Loaded>),
     /// The state may be right, and a majority must say so.
@@ -80,7 +81,7 @@ impl Wrong {
     }
 
     pub(super) fn is_stuck(&self) -> bool {
-        matches!(self.stage, Stage::NeedsPeer(_) | Stage::Exhausted | Stage::Reproduced | Stage::Forbidden)
+        matches!(self.stage, Stage::NeedsPeer { .. } | Stage::Exhausted | Stage::Reproduced | Stage::Forbidden)
     }
 }
 
@@ -137,7 +138,7 @@ impl Checks {
         let is_idle = !turn.snapshots.is_taking() && !turn.state.awaits_large_entry();
         let next = match stage {
             Stage::Due if is_idle => self.begin_attempt(turn),
-            Stage::NeedsPeer(time) if turn.now >= time && is_idle => self.begin_fetch(turn),
+            Stage::NeedsPeer { since, next } if turn.now >= next && is_idle => self.begin_fetch(since, turn),
             Stage::CatchingUp(loaded) if loaded.meta.last.index <= turn.state.applied() => self.adopt(*loaded, turn),
             Stage::Resting(time) if turn.now >= time => Stage::Due,
             Stage::Exhausted if self.has_attempts_left(turn.wall_ms) => Stage::Due,
@@ -153,14 +154,18 @@ impl Checks {
         }
     }
 
-    /// Whether a voter has passed a check since the entry at which this node has failed. So no bug affects all nodes.
-    pub(super) fn has_proven_voter(&self, core: &Core) -> bool {
-        let Some(wrong) = &self.wrong else { return false };
-        self.good_to.iter().any(|(peer, good_to)| core.config().is_voter(*peer) && *good_to >= wrong.at)
+    /// The voters that have passed a check since the entry at which this node has failed, so that no bug affects all nodes.
+    pub(super) fn proven_voters(&self, core: &Core) -> impl Iterator<Item = NodeId> {
+        let is_proven = |voter: &NodeId| {
+            self.good_to.get(voter).zip(self.wrong.as_ref()).is_some_and(|(good_to, wrong)| *good_to >= wrong.at)
+        };
+        core.config().voters.iter().copied().filter(is_proven)
     }
 
+    /// A follower may only be cut off from such a voter. A leader has a quorum without it, and must not wait for it.
     fn has_better_voter(&self, core: &Core) -> bool {
-        self.has_proven_voter(core) || core.config().voters.iter().any(|voter| self.is_good(*voter))
+        core.config().voters.iter().any(|voter| self.is_good(*voter))
+            || !core.is_leader() && self.proven_voters(core).next().is_some()
     }
 
     fn has_attempts_left(&self, wall_ms: u64) -> bool {
@@ -190,16 +195,28 @@ impl Checks {
                 self.replace_state(*machine, turn);
                 self.end_repair(turn);
             }
-            Err(RebuildError::Unusable(because)) => self.fail(Stage::NeedsPeer(turn.now), because),
-            Err(RebuildError::Reproduced(because)) => self.fail(Stage::Reproduced, because),
+            Err(RebuildError::Unusable(because)) if self.record.reproduced => self.fail(Stage::Reproduced, because),
+            Err(RebuildError::Unusable(because)) => {
+                self.fail(Stage::NeedsPeer { since: turn.now, next: turn.now }, because)
+            }
+            Err(RebuildError::Reproduced(because)) => {
+                self.record.reproduced = self.record.outvoted;
+                self.fail(Stage::Reproduced, because);
+            }
         }
     }
 
-    fn begin_fetch(&mut self, turn: &Turn<'_>) -> Stage {
-        let sources = sources(&self.comparable(turn.core), turn.core.config());
+    fn begin_fetch(&mut self, since: Time, turn: &Turn<'_>) -> Stage {
+        let config = turn.core.config();
+        let can_have_source = reached(config, None, |id| id != turn.core.id());
+        if !can_have_source && turn.now.since(since) >= self.interval * RETRY_INTERVALS {
+            // What has kept the node's own files from serving may have passed.
+            return Stage::Due;
+        }
+        let sources = sources(&self.comparable(turn.core), config);
         // Each attempt asks another node, in case one of them cannot write a snapshot.
         let from: Option<&NodeId> = sources.iter().cycle().nth(self.record.repairs.len());
-        let Some(&from) = from else { return Stage::NeedsPeer(turn.now + self.interval / 2) };
+        let Some(&from) = from else { return Stage::NeedsPeer { since, next: turn.now + self.interval / 2 } };
         self.work.fetch = Some(StateFetch { from, at_least: turn.state.applied(), generation: self.generation });
         Stage::Running
     }
@@ -241,6 +258,7 @@ impl Checks {
         if let Some(range) = self.record.distrusted.last_mut().filter(|range| range.upto == OPEN_END) {
             range.upto = turn.state.applied();
         }
+        self.record.reproduced = false;
         turn.snapshots.end_rest();
         if self.record.outvoted || !wrong.failure.is_empty() {
             // The next start must find the repaired state.

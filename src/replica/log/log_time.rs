@@ -106,6 +106,12 @@ impl Log {
         u64::try_from(now.since(self.clock.stamped_at).as_millis()).unwrap_or(u64::MAX)
     }
 
+    /// Lets no log time pass up to now, as without a leader. Clients that are refused cannot renew their leases.
+    pub(crate) fn hold_clock(&mut self, now: Time) {
+        self.clock.stamped_at = now;
+        self.clock.next_tick_from = now + TICK_RETRY;
+    }
+
     /// Time since this node became the leader.
     pub(crate) fn led_for(&self, now: Time) -> Duration {
         now.since(self.clock.led_since)

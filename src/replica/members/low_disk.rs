@@ -106,7 +106,8 @@ impl Members {
         let can_go_on_alone = |id: &NodeId| self.contact_reports.witness_of(*id).is_some_and(|report| report.is_usable);
         let is_enough = |id: NodeId| reached(config, Some(id).filter(can_go_on_alone), stores);
         // A transfer stops all writes until its target has the whole log, so the target must be nearly there.
-        let candidates = core.peers().filter(|peer| config.is_voter(peer.id) && peer.counted >= core.commit());
+        let candidates =
+            core.peers().filter(|peer| self.can_take_over(now, peer.id, core) && peer.counted >= core.commit());
         let target = candidates.filter(|peer| stores(peer.id) && is_enough(peer.id)).max_by_key(|peer| peer.matched);
         if let Some(target) = target.map(|peer| peer.id) {
             // If the core refuses, this node tries again after the pause.

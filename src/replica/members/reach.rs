@@ -61,7 +61,6 @@ impl ContactReports {
         let is_broken = |program: &ProgramReport| program.stuck.is_some() || program.out.is_some();
         self.own(node).is_none_or(|own| {
             !own.was_slow
-                && !own.checks.as_ref().is_some_and(|checks| checks.is_wrong)
                 && !own.lacks_memory
                 && own.has_room != Some(false)
                 && !own.program.as_ref().is_some_and(is_broken)
@@ -87,6 +86,12 @@ impl Members {
         self.note_peers_memory(core);
         self.note_witness_versions(core);
         self.note_round_trips(now, core);
+    }
+
+    /// Whether a voter is heard, and would not hand the leadership back because its state is wrong.
+    pub(crate) fn can_take_over(&self, now: Time, id: NodeId, core: &Core) -> bool {
+        let checks = self.contact_reports.own(id).and_then(|own| own.checks.as_ref());
+        core.config().is_voter(id) && self.is_heard(now, id, core) && checks.is_none_or(|checks| !checks.is_wrong)
     }
 
     /// What the other voter has seen in the witness counts like a read of this node. So this node refuses a copy of the
@@ -131,7 +136,7 @@ impl Members {
             true => is_reached(id) && self.is_at_listed_address(id, core) != Some(false),
             false => !self.is_out_of_reach(id, core) && self.is_at_listed_address(id, core) == Some(true),
         };
-        let may_lead = |id: NodeId| core.config().is_voter(id) && self.is_heard(now, id, core) && is_better(id);
+        let may_lead = |id: NodeId| self.can_take_over(now, id, core) && is_better(id);
         let transferee = core.peers().filter(|peer| may_lead(peer.id)).max_by_key(|peer| peer.matched);
         if let Some(transferee) = transferee.map(|peer| peer.id) {
             // If the core refuses, this node tries again after the pause.

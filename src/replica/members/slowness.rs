@@ -153,7 +153,7 @@ impl Members {
         let may_lead = |id: NodeId| {
             let keeps_up = core.peers().any(|peer| peer.id == id && peer.counted >= self.pace.commit_before());
             let is_fit = self.contact_reports.is_fit_to_lead(id) && !self.is_out_of_reach(id, core);
-            core.config().voters.contains(&id) && keeps_up && is_fit && self.is_heard(now, id, core)
+            core.config().voters.contains(&id) && keeps_up && is_fit && self.can_take_over(now, id, core)
         };
         let quickest = || core.peers().filter(|peer| may_lead(peer.id)).max_by_key(|peer| peer.matched);
         let choice = match disk {

@@ -457,7 +457,7 @@ impl Program {
         let needed = copy.oldest_open.map_or(Index(0), |(call, _)| call);
         let others = OtherCopies::of(core, members);
         let may_lead = |(id, report): &(NodeId, &ProgramReport)| {
-            has_passed(report, needed) && others.is_voter(*id) && members.is_heard(now, *id, core)
+            has_passed(report, needed) && others.is_voter(*id) && members.can_take_over(now, *id, core)
         };
         let matched =
             |(id, _): &(NodeId, &ProgramReport)| core.peers().find(|peer| peer.id == *id).map(|peer| peer.matched);

@@ -54,6 +54,7 @@ impl Replica {
         checks.settle(&mut Turn { now, wall_ms, core, log, state, snapshots, out });
         state.limit_applying(checks.apply_limit(state));
         if checks.refuses() {
+            log.hold_clock(now);
             members.hand_over_to(now, |peer| checks.is_good(peer), core);
         }
     }

@@ -30,7 +30,7 @@ impl Leases {
 
     pub(in super::super) fn damage(&mut self, choice: usize) -> bool {
         let Some((id, lease)) = self.with_their_ids().nth(choice % self.len().max(1)) else { return false };
-        self.by_id.by_name.insert(id, GrantedLease { ttl_ms: lease.ttl_ms + (1 << 20), ..lease });
+        self.by_id.by_name.insert(id, GrantedLease { ends_ms: lease.ends_ms + (1 << 20), ..lease });
         true
     }
 }

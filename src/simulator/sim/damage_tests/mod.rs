@@ -200,7 +200,11 @@ fn a_node_whose_log_confirms_it_is_not_overwritten_by_a_wrong_majority() {
     // It cannot know that it is right, so it stops serving.
     world.nodes[0].was_damaged = true;
     world.pass(8);
-    assert!(world.facts(0).refuses_reads && !world.facts(0).needs_replacement);
+    for _ in 0..4 {
+        assert!(world.facts(0).refuses_reads && !world.facts(0).needs_replacement, "{}", world.describe());
+        world.restart(0);
+        world.pass(4);
+    }
     assert!(world.is_right(world.replica(0).unwrap().machine()));
 }
 
@@ -227,6 +231,25 @@ fn after_a_bug_on_all_nodes_the_cluster_runs_on_with_its_last_good_snapshots() {
 }
 
 #[test]
+fn a_single_node_tries_its_own_files_again() {
+    let mut world = calm_world((1, false), |world| world.nodes[0].files = Files::Unreadable);
+    assert!(world.damage(0, Value));
+    world.until("a failed repair", |world| world.reports(0, "E0763"));
+    world.nodes[0].files = Files::Good;
+    assert_repaired(&mut world);
+}
+
+#[test]
+fn the_last_voter_of_a_pair_serves_and_asks_for_no_replacement() {
+    let mut world = calm_world((2, true), |world| world.nodes[0].files = Files::Unreadable);
+    assert!(world.damage(0, Value));
+    world.until("a failed repair", |world| world.facts(0).needs_replacement);
+    world.cluster.kill(1);
+    assert_writes_go_on(&mut world);
+    assert!(!world.facts(0).needs_replacement);
+}
+
+#[test]
 fn the_bound_on_repairs_survives_restarts() {
     let mut world = calm_world((3, false), |_| ());
     for attempt in 1..=4 {
@@ -248,7 +271,8 @@ fn a_node_that_may_not_repair_itself_serves_nothing_even_alone_or_after_a_restar
     alone.pass(4);
     let answers = |world: &World| world.cluster.clients.acknowledged + world.cluster.clients.reads;
     let before = answers(&alone);
-    alone.pass(10);
+    alone.pass(15);
+    assert!(!alone.replica(0).unwrap().map().leases().is_empty(), "nobody could renew the lease");
     assert_eq!((answers(&alone), alone.record(0).repairs.len()), (before, 0));
 
     let mut world = calm_world((3, false), |world| world.nodes[0].forbids_repairs = true);

@@ -279,7 +279,13 @@ impl World {
 
     pub fn describe(&self) -> String {
         let problems = (0..self.nodes.len()).flat_map(|at| self.problems(at)).map(|problem| problem.message);
-        format!("seed {} at {:?}: {:?}", self.cluster.plan.seed, self.cluster.now, problems.collect::<Vec<_>>())
+        let right: Vec<_> = (0..self.nodes.len()).map(|at| Some(self.is_right(self.replica(at)?.machine()))).collect();
+        format!(
+            "seed {} at {:?}, right states {right:?}: {:?}",
+            self.cluster.plan.seed,
+            self.cluster.now,
+            problems.collect::<Vec<_>>()
+        )
     }
 }
 
