@@ -14,6 +14,8 @@ pub mod state_machine;
 pub mod read_cost;
 
 /// Watches for programs that were written for etcd: which changes each watch gets.
+#[cfg(test)]
+mod verification_tests;
 pub mod watchers;
 
 /// Requests and responses of clients.

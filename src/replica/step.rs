@@ -172,10 +172,7 @@ impl Replica {
             Input::DiskOut(is_out) => members.take_disk_out(is_out),
             Input::Memory(left) => members.take_memory_left(left),
             Input::PeerDown(peer) => self.take_peer_down(now, peer),
-            Input::PeerGone(peer) => {
-                members.forget_address(peer);
-                core.peer_ended(now, peer);
-            }
+            Input::PeerGone(peer) => self.take_peer_gone(now, peer),
             Input::MachineSilent(peer) => core.machine_silent(now, peer),
             Input::PeerOverflow(peer) => self.log.report_append_lost(peer, core),
             Input::WitnessAnswered(answer) => core.witness_answered(now, answer),
@@ -204,6 +201,11 @@ impl Replica {
         self.log.forget_peer(peer);
         self.snapshots.forget_chunks(peer);
         self.core.unreachable(now, peer);
+    }
+
+    fn take_peer_gone(&mut self, now: Time, peer: NodeId) {
+        self.members.forget_address(peer);
+        self.core.peer_ended(now, peer);
     }
 
     fn take_disk_low(&mut self, now: Time, is_low: bool) {

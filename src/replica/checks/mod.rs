@@ -68,50 +68,73 @@ pub(crate) struct Turn<'a> {
 
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
-    interval: Duration,
     repairs: bool,
     record: CheckRecord,
-    /// The record that the disk has, or is about to get. None after a failed write.
-    written: Option<CheckRecord>,
     own: CheckReport,
-    sent: CheckReport,
-    /// The connected peers. Earlier versions send no report.
-    peers: BTreeMap<NodeId, Option<CheckReport>>,
-    /// The index up to which each member last reported a good state, even if it is no longer connected.
-    good_to: BTreeMap<NodeId, Index>,
     /// None while nothing is known against the state.
     wrong: Option<Wrong>,
     /// Rises when the state is found wrong or is replaced. Results of earlier jobs then no longer count.
     generation: u64,
+    schedule: Schedule,
+    passes: Passes,
+    peers: Peers,
+    disk: DiskJobs,
+    work: CheckWork,
+}
+
+#[derive(Debug, Default)]
+struct Schedule {
+    interval: Duration,
     /// Log time from which on the next entry makes a checkpoint.
     next_checkpoint_ms: u64,
     next_comparison: Time,
-    /// When the last pass over the memory ended. None if the next one is due at once.
-    last_pass: Option<Time>,
-    is_passing: bool,
-    is_in_doubt: bool,
-    is_removing: bool,
-    is_recording: bool,
+    /// The wall clock at the last comparison.
+    wall_ms: u64,
     has_news: bool,
     /// Whether the problems may have changed since the caller last took the work.
     has_settled: bool,
+}
+
+/// The passes over the memory.
+#[derive(Debug, Default)]
+struct Passes {
+    /// When the last one ended. None if the next one is due at once.
+    last: Option<Time>,
+    is_running: bool,
+    is_in_doubt: bool,
+    passed_ms: Option<u64>,
+}
+
+#[derive(Debug, Default)]
+struct Peers {
+    /// The last report that they were sent.
+    sent: CheckReport,
+    /// Those that are connected. Earlier versions send no report.
+    reports: BTreeMap<NodeId, Option<CheckReport>>,
+    /// The index up to which each member last reported a good state, even if it is no longer connected.
+    good_to: BTreeMap<NodeId, Index>,
     /// Members that serve another state, and since when there are such members.
     differing: Option<(BTreeSet<NodeId>, Time)>,
-    memory_passed_ms: Option<u64>,
     compared_ms: Option<u64>,
-    /// The wall clock at the last comparison.
-    wall_ms: u64,
-    work: CheckWork,
+}
+
+#[derive(Debug, Default)]
+struct DiskJobs {
+    /// The record that the disk has, or is about to get. None after a failed write.
+    written: Option<CheckRecord>,
+    is_recording: bool,
+    is_removing: bool,
 }
 
 impl Checks {
     pub(crate) fn start(setup: CheckSetup, now: Time, state: &State) -> Checks {
         let CheckSetup { record, repairs, version, interval } = setup;
-        let mut checks = Checks { interval, repairs, next_comparison: now, has_news: true, ..Checks::default() };
+        let schedule = Schedule { interval, next_comparison: now, ..Schedule::default() };
+        let mut checks = Checks { repairs, schedule, ..Checks::default() };
         checks.own.version = version;
         checks.own.is_copy = record.copied;
         checks.wrong = record.outvoted.then(|| Wrong::after_restart(state.applied()));
-        checks.written = Some(record.clone());
+        checks.disk.written = Some(record.clone());
         checks.record = record;
         checks.forget_state(state.machine());
         checks
@@ -120,7 +143,7 @@ impl Checks {
     /// Called after each entry. Log time is replicated, so all members make their checkpoints at the same entries.
     #[inline]
     pub(crate) fn note_applied(&mut self, state: &State) {
-        if state.machine().log_time_ms() >= self.next_checkpoint_ms {
+        if state.machine().log_time_ms() >= self.schedule.next_checkpoint_ms {
             self.add_checkpoint(state);
             self.plan_checkpoint(state.machine());
         }
@@ -128,18 +151,18 @@ impl Checks {
 
     /// The state may be the reason why a snapshot could not be written.
     pub(crate) fn note_failed_snapshot(&mut self) {
-        self.last_pass = None;
-        self.has_news = true;
+        self.passes.last = None;
+        self.schedule.has_news = true;
     }
 
     pub(crate) fn take_input(&mut self, input: CheckInput, turn: &mut Turn<'_>) {
-        self.has_news = true;
+        self.schedule.has_news = true;
         match input.outcome {
             Outcome::Reports(reports) => self.take_reports(reports, turn.core),
-            Outcome::Recorded(Ok(())) => self.is_recording = false,
+            Outcome::Recorded(Ok(())) => self.disk.is_recording = false,
             Outcome::Recorded(Err(because)) => {
-                self.is_recording = false;
-                self.written = None;
+                self.disk.is_recording = false;
+                self.disk.written = None;
                 self.work.warnings.push(format!("cannot record the results of the checks: {because}"));
             }
             Outcome::Saved { result, for_clients: true } => turn.snapshots.finish_unverified(result, turn.out),
@@ -157,23 +180,23 @@ impl Checks {
     /// Whether `settle` has anything to do. In most turns it has not.
     #[inline]
     pub(crate) fn is_due(&self, now: Time) -> bool {
-        self.has_news || now >= self.next_comparison || self.wrong.is_some()
+        self.schedule.has_news || now >= self.schedule.next_comparison || self.wrong.is_some()
     }
 
     pub(crate) fn next_deadline(&self) -> Time {
-        self.next_comparison
+        self.schedule.next_comparison
     }
 
     pub(crate) fn settle(&mut self, turn: &mut Turn<'_>) {
-        let is_time = turn.now >= self.next_comparison;
+        let is_time = turn.now >= self.schedule.next_comparison;
         if is_time {
-            self.next_comparison = turn.now + self.interval;
-            self.wall_ms = turn.wall_ms;
+            self.schedule.next_comparison = turn.now + self.schedule.interval;
+            self.schedule.wall_ms = turn.wall_ms;
             // The members of a quiet cluster all stand at this entry.
             self.add_checkpoint(turn.state);
         }
-        let has_news = mem::take(&mut self.has_news) || is_time;
-        self.has_settled |= has_news;
+        let has_news = mem::take(&mut self.schedule.has_news) || is_time;
+        self.schedule.has_settled |= has_news;
         if has_news && self.may_be_right() {
             self.judge(turn);
         }
@@ -184,13 +207,13 @@ impl Checks {
         if is_time {
             self.remove_distrusted_snapshots(turn);
         }
-        if is_time || has_news && self.written.is_some() {
+        if is_time || has_news && self.disk.written.is_some() {
             self.write_record_if_needed(turn.core);
         }
         self.own.is_wrong = self.wrong.is_some();
         let key = |report: &CheckReport| (report.is_wrong, report.is_copy, report.verified_to);
-        if is_time && self.own != self.sent || key(&self.own) != key(&self.sent) {
-            self.sent.clone_from(&self.own);
+        if is_time && self.own != self.peers.sent || key(&self.own) != key(&self.peers.sent) {
+            self.peers.sent.clone_from(&self.own);
             self.work.report = Some(self.own.clone());
         }
     }
@@ -203,7 +226,7 @@ impl Checks {
     }
 
     pub(crate) fn take_work(&mut self) -> Option<CheckWork> {
-        (mem::take(&mut self.has_settled) || !self.work.is_empty()).then(|| mem::take(&mut self.work))
+        (mem::take(&mut self.schedule.has_settled) || !self.work.is_empty()).then(|| mem::take(&mut self.work))
     }
 
     /// Whether this node must give nobody its snapshot that ends at `index`.
@@ -213,7 +236,7 @@ impl Checks {
 
     /// Whether a peer is connected, and knows nothing against its state.
     pub(crate) fn is_good(&self, peer: NodeId) -> bool {
-        self.peers.get(&peer).is_some_and(|report| report.as_ref().is_none_or(|report| !report.is_wrong))
+        self.peers.reports.get(&peer).is_some_and(|report| report.as_ref().is_none_or(|report| !report.is_wrong))
     }
 
     fn may_be_right(&self) -> bool {
@@ -229,17 +252,17 @@ impl Checks {
         self.generation += 1;
         self.own.checkpoints.clear();
         self.own.verified_to = Index(0);
-        self.last_pass = None;
-        self.is_passing = false;
-        self.is_removing = false;
-        self.differing = None;
-        self.has_news = true;
+        self.passes.last = None;
+        self.passes.is_running = false;
+        self.disk.is_removing = false;
+        self.peers.differing = None;
+        self.schedule.has_news = true;
         self.plan_checkpoint(machine);
     }
 
     fn plan_checkpoint(&mut self, machine: &StateMachine) {
-        let step_ms = u64::try_from(self.interval.as_millis() / 2).unwrap_or(u64::MAX).max(1);
-        self.next_checkpoint_ms = (machine.log_time_ms() / step_ms).saturating_add(1).saturating_mul(step_ms);
+        let step_ms = u64::try_from(self.schedule.interval.as_millis() / 2).unwrap_or(u64::MAX).max(1);
+        self.schedule.next_checkpoint_ms = (machine.log_time_ms() / step_ms).saturating_add(1).saturating_mul(step_ms);
     }
 
     fn add_checkpoint(&mut self, state: &State) {
@@ -259,28 +282,28 @@ impl Checks {
     }
 
     fn take_reports(&mut self, reports: BTreeMap<NodeId, Option<CheckReport>>, core: &Core) {
-        self.peers = reports;
-        self.peers.remove(&core.id());
-        for (peer, report) in &self.peers {
+        self.peers.reports = reports;
+        self.peers.reports.remove(&core.id());
+        for (peer, report) in &self.peers.reports {
             match report.as_ref().filter(|report| !report.is_wrong) {
-                Some(report) => self.good_to.insert(*peer, report.verified_to),
-                None => self.good_to.remove(peer),
+                Some(report) => self.peers.good_to.insert(*peer, report.verified_to),
+                None => self.peers.good_to.remove(peer),
             };
         }
-        self.good_to.retain(|peer, _| core.config().is_member(*peer));
+        self.peers.good_to.retain(|peer, _| core.config().is_member(*peer));
     }
 
     /// The reports of the members that run this version.
     fn comparable(&self, core: &Core) -> BTreeMap<NodeId, &CheckReport> {
-        let reports = self.peers.iter().filter_map(|(peer, report)| Some((*peer, report.as_ref()?)));
+        let reports = self.peers.reports.iter().filter_map(|(peer, report)| Some((*peer, report.as_ref()?)));
         reports.filter(|(peer, report)| core.config().is_member(*peer) && report.version == self.own.version).collect()
     }
 
     fn judge(&mut self, turn: &mut Turn<'_>) {
         let found = compare(turn.core.id(), &self.own, self.comparable(turn.core), turn.core.config());
-        self.is_in_doubt |= found.needs_pass;
-        let since = self.differing.take().map_or(turn.now, |(_, since)| since);
-        self.differing = (!found.differing.is_empty()).then_some((found.differing, since));
+        self.passes.is_in_doubt |= found.needs_pass;
+        let since = self.peers.differing.take().map_or(turn.now, |(_, since)| since);
+        self.peers.differing = (!found.differing.is_empty()).then_some((found.differing, since));
         match found.verdict {
             Some(Verdict::Outvoted(right)) => self.find_wrong(Cause::Outvoted(right), turn),
             Some(Verdict::Agreed(index)) => self.note_agreement(index, turn),
@@ -291,7 +314,7 @@ impl Checks {
     fn note_agreement(&mut self, index: Index, turn: &mut Turn<'_>) {
         self.own.is_copy = false;
         if turn.core.config().members.len() > 1 && (index > self.record.agreed_to || index == turn.state.applied()) {
-            self.compared_ms = Some(turn.wall_ms);
+            self.peers.compared_ms = Some(turn.wall_ms);
         }
         if self.wrong.is_some() {
             // After a restart, the entries at which the state went wrong may not be applied yet.
@@ -307,24 +330,25 @@ impl Checks {
         let machine = turn.state.machine();
         let items = (machine.map().len() + machine.map().history().len()) as u64 + machine.bytes() / BYTES_PER_ITEM;
         let size = u32::try_from(items.div_ceil(ITEMS_PER_PAUSE).max(1)).unwrap_or(u32::MAX);
-        let pause = self.interval * PASS_INTERVALS * size / if self.is_in_doubt { DOUBT_FACTOR } else { 1 };
-        if self.is_passing || self.last_pass.is_some_and(|last| turn.now.since(last) < pause) {
+        let pause =
+            self.schedule.interval * PASS_INTERVALS * size / if self.passes.is_in_doubt { DOUBT_FACTOR } else { 1 };
+        if self.passes.is_running || self.passes.last.is_some_and(|last| turn.now.since(last) < pause) {
             return;
         }
-        self.is_passing = true;
+        self.passes.is_running = true;
         self.submit(Task::Verify(Box::new(machine.clone())));
         // Old records are dropped instead of checked. The log files have them, and each read verifies those.
         turn.log.forget_up_to(self.own.verified_to, turn.core);
     }
 
     fn end_pass(&mut self, index: Index, result: Result<(), Damage>, turn: &mut Turn<'_>) {
-        self.is_passing = false;
-        self.is_in_doubt = false;
-        self.last_pass = Some(turn.now);
+        self.passes.is_running = false;
+        self.passes.is_in_doubt = false;
+        self.passes.last = Some(turn.now);
         match result {
             Ok(()) => {
                 self.own.verified_to = index;
-                self.memory_passed_ms = Some(turn.wall_ms);
+                self.passes.passed_ms = Some(turn.wall_ms);
             }
             Err(damage) => self.find_wrong(Cause::Damaged(damage), turn),
         }
@@ -334,15 +358,15 @@ impl Checks {
     fn write_record_if_needed(&mut self, core: &Core) {
         self.record.copied = self.own.is_copy;
         let newest = core.snapshot().map_or(Index(0), |snapshot| snapshot.last.index);
-        let is_current = self.written.as_ref().is_some_and(|written| {
-            let is_confirming = !self.is_recording && written.agreed_to < newest.min(self.record.agreed_to);
+        let is_current = self.disk.written.as_ref().is_some_and(|written| {
+            let is_confirming = !self.disk.is_recording && written.agreed_to < newest.min(self.record.agreed_to);
             let mut others = written.clone();
             others.agreed_to = self.record.agreed_to;
             !is_confirming && others == self.record
         });
         if !is_current {
-            self.is_recording = true;
-            self.written = Some(self.record.clone());
+            self.disk.is_recording = true;
+            self.disk.written = Some(self.record.clone());
             self.submit(Task::Record(self.record.clone()));
         }
     }

@@ -15,10 +15,10 @@ impl Checks {
     pub(crate) fn facts(&self, core: &Core) -> CheckFacts {
         let repairs = || self.record.repairs.iter().filter(|repair| repair.succeeded);
         let comparable = self.comparable(core);
-        let members = self.peers.keys().copied().filter(|peer| core.config().is_member(*peer));
+        let members = self.peers.reports.keys().copied().filter(|peer| core.config().is_member(*peer));
         let mut facts = CheckFacts::default();
-        facts.memory_passed_ms = self.memory_passed_ms;
-        facts.compared_ms = self.compared_ms;
+        facts.memory_passed_ms = self.passes.passed_ms;
+        facts.compared_ms = self.peers.compared_ms;
         facts.not_compared = members.filter(|peer| !comparable.contains_key(peer)).collect();
         facts.refuses_reads = self.refuses();
         facts.needs_replacement = self.needs_replacement(core);
@@ -77,7 +77,8 @@ impl Checks {
     }
 
     fn repaired_problem(&self, name: &str) -> Option<Problem> {
-        let repair = self.record.repairs.last().filter(|repair| repair.wall_ms.abs_diff(self.wall_ms) < DAY_MS)?;
+        let repair =
+            self.record.repairs.last().filter(|repair| repair.wall_ms.abs_diff(self.schedule.wall_ms) < DAY_MS)?;
         let how = if repair.succeeded { "repaired its state" } else { "restarted after a failed check" };
         let message = format!("{name} has {how}: {}", repair.cause);
         let fix = "test the memory of its machine, and save a new backup; this warning ends after a day";
@@ -85,8 +86,8 @@ impl Checks {
     }
 
     fn difference_problem(&self, now: Time, name: &str, core: &Core) -> Option<Problem> {
-        let is_overdue = |since: Time| now.since(since) >= self.interval * DECISION_INTERVALS;
-        let (others, _) = self.differing.as_ref().filter(|(_, since)| is_overdue(*since))?;
+        let is_overdue = |since: Time| now.since(since) >= self.schedule.interval * DECISION_INTERVALS;
+        let (others, _) = self.peers.differing.as_ref().filter(|(_, since)| is_overdue(*since))?;
         let others: Vec<String> = others.iter().map(|id| core.config().name_of(*id)).collect();
         let message = format!("{name} has another state than {}, and no majority has decided", others.join(" and "));
         let fix = "start all voters; if they all run: raftctl explain E0708";

@@ -157,7 +157,7 @@ impl Checks {
     /// The voters that have passed a check since the entry at which this node has failed, so that no bug affects all nodes.
     pub(super) fn proven_voters(&self, core: &Core) -> impl Iterator<Item = NodeId> {
         let is_proven = |voter: &NodeId| {
-            self.good_to.get(voter).zip(self.wrong.as_ref()).is_some_and(|(good_to, wrong)| *good_to >= wrong.at)
+            self.peers.good_to.get(voter).zip(self.wrong.as_ref()).is_some_and(|(good_to, wrong)| *good_to >= wrong.at)
         };
         core.config().voters.iter().copied().filter(is_proven)
     }
@@ -209,14 +209,14 @@ impl Checks {
     fn begin_fetch(&mut self, since: Time, turn: &Turn<'_>) -> Stage {
         let config = turn.core.config();
         let can_have_source = reached(config, None, |id| id != turn.core.id());
-        if !can_have_source && turn.now.since(since) >= self.interval * RETRY_INTERVALS {
+        if !can_have_source && turn.now.since(since) >= self.schedule.interval * RETRY_INTERVALS {
             // What has kept the node's own files from serving may have passed.
             return Stage::Due;
         }
         let sources = sources(&self.comparable(turn.core), config);
         // Each attempt asks another node, in case one of them cannot write a snapshot.
         let from: Option<&NodeId> = sources.iter().cycle().nth(self.record.repairs.len());
-        let Some(&from) = from else { return Stage::NeedsPeer { since, next: turn.now + self.interval / 2 } };
+        let Some(&from) = from else { return Stage::NeedsPeer { since, next: turn.now + self.schedule.interval / 2 } };
         self.work.fetch = Some(StateFetch { from, at_least: turn.state.applied(), generation: self.generation });
         Stage::Running
     }
@@ -224,7 +224,7 @@ impl Checks {
     pub(super) fn take_fetched(&mut self, result: Result<Box<Loaded>, String>, turn: &Turn<'_>) {
         match result {
             Ok(loaded) => self.set_stage(Stage::CatchingUp(loaded)),
-            Err(because) => self.fail(Stage::Resting(turn.now + self.interval * RETRY_INTERVALS), because),
+            Err(because) => self.fail(Stage::Resting(turn.now + self.schedule.interval * RETRY_INTERVALS), because),
         }
     }
 
@@ -243,7 +243,7 @@ impl Checks {
     fn replace_state(&mut self, machine: StateMachine, turn: &mut Turn<'_>) {
         turn.state.repair(machine, turn.out);
         self.forget_state(turn.state.machine());
-        self.next_comparison = turn.now;
+        self.schedule.next_comparison = turn.now;
     }
 
     pub(super) fn end_repair(&mut self, turn: &mut Turn<'_>) {
@@ -270,16 +270,16 @@ impl Checks {
     pub(super) fn remove_distrusted_snapshots(&mut self, turn: &Turn<'_>) {
         if self.record.outvoted
             && self.wrong.is_none()
-            && !self.is_removing
+            && !self.disk.is_removing
             && let Some(good) = turn.snapshots.readable(turn.core)
         {
-            self.is_removing = true;
+            self.disk.is_removing = true;
             self.submit(Task::Remove { after: self.record.agreed_to, before: good.last.index });
         }
     }
 
     pub(super) fn end_removal(&mut self, result: Result<(), String>) {
-        self.is_removing = false;
+        self.disk.is_removing = false;
         match result {
             Ok(()) => self.record.outvoted = false,
             Err(because) => self.work.warnings.push(format!("cannot remove snapshots of the wrong state: {because}")),

@@ -117,9 +117,17 @@ fn a_state_that_agrees_with_itself_is_outvoted_or_reported_among_other_faults() 
         world.damage(at, ValueAndHash);
         take_snapshot(&mut world, at);
         world.until("the end of the faults", |world| world.cluster.phase.is_done());
+        // No comparison helps if every other node has needed a snapshot of the wrong state before it was found.
+        let has_spread = |world: &World| {
+            world.cluster.counts.snapshots_installed + 1 >= world.cluster.plan.nodes
+                && (0..world.nodes.len()).all(|at| world.replica(at).is_some_and(|one| !world.is_right(one.machine())))
+        };
         // Copies of a leader's state decide nothing, and crashes can use up the attempts.
         world.until("a repair or a report", |world| {
-            world.are_all_healthy() || world.reports(at, "E0708") || world.facts(at).needs_replacement
+            world.are_all_healthy()
+                || has_spread(world)
+                || world.reports(at, "E0708")
+                || world.facts(at).needs_replacement
         });
         if world.are_all_healthy() {
             assert_repaired(&mut world);
