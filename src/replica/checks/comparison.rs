@@ -19,7 +19,8 @@ pub(super) enum Verdict {
 pub(super) struct Comparison {
     /// At the newest checkpoint that decides anything.
     pub(super) verdict: Option<Verdict>,
-    /// Members that serve clients, and differ at the newest checkpoint that both have.
+    /// Members that serve clients, and differ at the newest checkpoint that both have. Those that a majority
+    /// contradicts there report that themselves.
     pub(super) differing: BTreeSet<NodeId>,
     /// Whether a decision may be waiting for a pass over this node's memory.
     pub(super) needs_pass: bool,
@@ -27,16 +28,16 @@ pub(super) struct Comparison {
 
 pub(super) fn compare<'a>(id: NodeId, own: &'a CheckReport, mut reports: Reports<'a>, config: &Config) -> Comparison {
     let mut found = Comparison::default();
-    for (peer, report) in &reports {
+    reports.insert(id, own);
+    for (peer, report) in reports.iter().filter(|(peer, _)| **peer != id) {
         // A wrong member may need this node as a source, which takes a recent pass.
         found.needs_pass |= report.is_wrong;
         let newest = own.checkpoints.iter().rev().find_map(|own| Some((own, counterpart(report, own)?)));
         if let Some((checkpoint, _)) = newest.filter(|(own, other)| own != other) {
             found.needs_pass |= checkpoint.index > own.verified_to;
-            found.differing.extend((!report.is_wrong).then_some(*peer));
+            found.differing.extend((!report.is_wrong && !is_agreed(checkpoint, &reports, config)).then_some(*peer));
         }
     }
-    reports.insert(id, own);
     let mut is_contradicted = false;
     for checkpoint in own.checkpoints.iter().rev() {
         if is_agreed(checkpoint, &reports, config) {
@@ -130,6 +131,9 @@ mod tests {
         let config = Config { voters: (1..=3).map(NodeId).collect(), ..Config::default() };
         let found = compare(NodeId(1), &report(1), [(NodeId(2), &report(2)), (NodeId(3), &report(2))].into(), &config);
         assert_eq!((found.verdict, found.needs_pass), (None, true));
+        let of_majority =
+            compare(NodeId(2), &report(2), [(NodeId(1), &report(1)), (NodeId(3), &report(2))].into(), &config);
+        assert_eq!((found.differing.len(), of_majority.differing.len()), (2, 0));
     }
 
     #[test]

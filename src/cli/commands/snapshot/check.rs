@@ -54,7 +54,7 @@ pub(super) fn run(context: &Context, arguments: &CheckArgs) -> Result<Exit, Fail
             .fix(("see what the leader reports: ", raftctl("status").with(format_args!("--cluster {cluster}")))));
     }
     let (found, bytes) = verify(context, &archive)?;
-    archive.check_chosen()?;
+    wait_until_chosen(&archive)?;
     let loaded = &found.state.loaded;
     let (restored, keys) = (loaded.meta.last.index, loaded.image.map().len());
     if context.printer.is_table() {
@@ -78,6 +78,19 @@ fn last_entry(context: &Context) -> Result<(ClusterId, Index), Failure> {
         let read = client.get(b"backup", Consistency::Linearizable, Index(0), timeout).await;
         Ok((client.serving_cluster(), read.map_err(|error| remote::failure(WHAT, &error))?.at))
     })
+}
+
+/// The head of a new archive names its first snapshot a moment after the upload, and only then can a restore choose it.
+fn wait_until_chosen(archive: &Archive) -> Result<(), Failure> {
+    const HEAD_DELAY_MAX: Duration = Duration::from_secs(3);
+    let deadline = Instant::now() + HEAD_DELAY_MAX;
+    loop {
+        let chosen = archive.check_chosen();
+        if chosen.is_ok() || Instant::now() >= deadline {
+            return chosen;
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
 }
 
 /// Returns the last entry that the archive can restore.
