@@ -635,7 +635,10 @@ fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Probl
         // One node may have several problems with the same code, such as one for each retired node.
         let of_others = problems.len();
         for problem in &facts.problems {
-            let is_same = |one: &Problem| one.code == problem.code && one.node == problem.node;
+            // A note of one node must not hide a warning of another.
+            let is_same = |one: &Problem| {
+                one.code == problem.code && one.node == problem.node && one.severity >= problem.severity
+            };
             if !problems[..of_others].iter().any(is_same) {
                 let fix = evidence.wording.of(Advice::of_node(&problem.fix));
                 problems.push(Problem { fix, ..problem.clone() });

@@ -35,8 +35,13 @@ impl EventLoop {
         self.services.principals.list.for_each(is_wanted, |client, known| {
             let Some(admitted) = rules.known(client) else { return };
             if let Some(path) = anchors.needed_by(&client.chain) {
-                let used_s = known.last_use_s(client, now_s);
-                list.extend(path.into_iter().map(|authority| used_at(authority, used_s)));
+                for authority in path {
+                    let mut expiry = known.use_of_ca(client, authority, now_s).with_advice(access.is_key_external());
+                    if expiry.used_s.is_some() {
+                        expiry.fix = format!("{}; client {} has used it last", expiry.fix, client.name);
+                    }
+                    of_clients.push(expiry);
+                }
                 list.push(known.expiry_of(client, now_s));
             } else if let Some(issuer) = authorities.iter().find(|authority| authority.name == client.issuer) {
                 let expiry = self.client_expiry(client, &admitted, known);

@@ -121,6 +121,13 @@ impl ClientList {
             .for_each(|client| visit(client, &state.known));
     }
 
+    /// The note about an etcd connection that has outlived its certificate, if there is one.
+    pub(crate) fn outlived_note(&self) -> Option<Problem> {
+        let state = self.0.borrow();
+        let mut of_etcd = state.open.iter().filter(|((_, port), _)| *port != Port::Native);
+        of_etcd.find_map(|(_, client)| state.known.note_if_outlived(&*client.upgrade()?, now_s()))
+    }
+
     fn add(&self, client: KnownClient) {
         self.0.send_if_modified(|state| state.known.add(client, &state.signing, now_s()));
     }
@@ -218,9 +225,11 @@ impl EventLoop {
     /// Certificates that expire soon, and an open rotation, which the leader reports for the whole cluster.
     pub(crate) fn client_problems(&self) -> Vec<Problem> {
         let mut problems = self.expiry_problems();
+        problems.extend(self.services.principals.list.outlived_note());
         if self.replica.is_leader() && self.replica.core().config().trust.authorities.len() > 1 {
             let message = "a CA rotation is open, so the old CA is still trusted";
-            let fix = "when `cert show` lists no client of the old CA, run `cert rotate --ca --finish`";
+            let option = if self.membership.access.is_key_external() { "--ca=DIR" } else { "--ca" };
+            let fix = format!("when `cert show` lists no client of the old CA, run `cert rotate {option} --finish`");
             problems.push(Problem::new(ROTATION_OPEN, Severity::Info, None, message, fix));
         }
         problems

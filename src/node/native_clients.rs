@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::{Bytes, BytesMut};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{WriteKind, has_author, prefixes_of};
@@ -119,8 +120,18 @@ impl NativeClients {
 
     /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members, the
     /// CAs and its own declaration, and not for the invitations, other clients, or the history of the settings.
-    pub fn redact(&self, client: ClientId, answer: &mut WireAnswer) {
+    pub fn redact(&self, client: ClientId, response: &mut WireResponse) {
         let limited = || self.connections.get(&client).filter(|connection| connection.principal.is_limited());
+        if let Some(facts) = &mut response.facts
+            && limited().is_some()
+        {
+            // These steps have the names and prefixes of other clients.
+            let codes = [Code::KnownClientExpiring.as_str(), Code::ClientCaExpiring.as_str()];
+            for problem in facts.problems.iter_mut().filter(|problem| codes.contains(&problem.code)) {
+                problem.fix = "ask an admin, whose status shows the steps".to_owned();
+            }
+        }
+        let answer = &mut response.answer;
         match answer {
             WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) => {
                 let Some(connection) = limited() else { return };
@@ -389,10 +400,27 @@ mod tests {
         clients.replace(ClientId(1), principal(Prefixes::new(["shop/"]).ok()));
         let is_delivered = |key: &str| {
             let change = KeyChange { revision: Index(1), key: key.into(), current: None, previous: None };
-            let mut answer = WireAnswer::Plain(Answer::Changes { changes: vec![change], up_to: Index(1) });
-            clients.redact(ClientId(1), &mut answer);
-            matches!(answer, WireAnswer::Plain(Answer::Changes { .. }))
+            let answer = WireAnswer::Plain(Answer::Changes { changes: vec![change], up_to: Index(1) });
+            let mut response = WireResponse { id: 1, answer, facts: None };
+            clients.redact(ClientId(1), &mut response);
+            matches!(response.answer, WireAnswer::Plain(Answer::Changes { .. }))
         };
         assert_eq!(["shop/open", "billing/rate"].map(is_delivered), [true, false]);
+    }
+
+    #[test]
+    fn a_limited_identity_does_not_see_the_prefixes_of_an_expiring_client() {
+        use raftctl_kv::api::NodeFacts;
+        use raftctl_kv::api::problems::{CLIENT_EXPIRES, Problem, Severity};
+        for (prefixes, is_shown) in [(None, true), (Prefixes::new(["shop/"]).ok(), false)] {
+            let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
+            clients.add(ClientId(1), Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
+            let mut facts = NodeFacts::default();
+            facts.problems.push(Problem::new(CLIENT_EXPIRES, Severity::Warning, None, "", "--prefix=billing/"));
+            let answer = WireAnswer::Plain(Answer::Refused(Refused::Busy));
+            let mut response = WireResponse { id: 1, answer, facts: Some(Box::new(facts)) };
+            clients.redact(ClientId(1), &mut response);
+            assert_eq!(response.facts.unwrap().problems[0].fix.contains("billing"), is_shown);
+        }
     }
 }

@@ -20,7 +20,7 @@ use crate::connections::{Connections, Failure, Settings};
 use crate::http::{ANSWER_BYTES_MAX, Answer};
 use crate::listing::{self, Page, Start};
 use crate::login::printed::Printed;
-use crate::login::{Environment, Login, Method, aws, logins};
+use crate::login::{Environment, Login, Method, aws, command, logins};
 use crate::place::{Cloud, Place, S3Options, parse_endpoint};
 use crate::refusal::{Refusal, no_credentials};
 use crate::tls::TlsFiles;
@@ -179,6 +179,11 @@ impl Client {
                 Err(Failure::Refused(_, answer)) => answer,
             };
             let refusal = Refusal::new(answer, sources.join(" and "));
+            if refusal.is_denial()
+                && let Method::Command(words) = &login.method
+            {
+                command::note_denial(words, Instant::now());
+            }
             if refusal.is_denial() && sources.len() < stores.len() {
                 at = (at + 1) % stores.len();
                 sources.push(&stores[at].0.source);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::StatusCode;
@@ -23,6 +24,11 @@ pub struct CloudObject {
 impl CloudObject {
     pub fn open(place: &Place) -> Result<CloudObject, StoreError> {
         Ok(CloudObject { client: Arc::new(Client::open(place, Purpose::Witness)?), wants_bare_tags: Arc::default() })
+    }
+
+    /// The time that the store wants between two changes of one object, if it has such a limit.
+    pub fn change_interval(&self) -> Option<Duration> {
+        matches!(self.client.place.cloud, Cloud::Google).then_some(Duration::from_secs(1))
     }
 
     /// Waits for the command that prints the credentials, if there is one.

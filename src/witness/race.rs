@@ -101,6 +101,7 @@ async fn race(store: &Store, suffix: &str, number: usize) -> Result<Race, Cause>
             return Err(untrustworthy("it did not create a new object"));
         }
         old = Some(read_back(store, suffix, FIRST).await?);
+        pause_after_change(store).await;
     }
     let expected = old.as_deref();
     let texts: Vec<String> = (1..=WRITERS).map(|writer| format!("race {number}, writer {writer}\n")).collect();
@@ -118,10 +119,20 @@ async fn race(store: &Store, suffix: &str, number: usize) -> Result<Race, Cause>
     let began = Instant::now();
     read_back(store, suffix, winner).await?;
     let read_time = began.elapsed();
+    pause_after_change(store).await;
     if within(ANSWER_TIME_MAX, store.swap(suffix, expected, "outdated\n")).await? {
         return Err(untrustworthy("it replaced an outdated version"));
     }
     Ok(Race { answer_time, read_time, write_time })
+}
+
+/// Without it, the store would throttle the next change, and the retries would count as the time of a write.
+async fn pause_after_change(store: &Store) {
+    if let Store::Cloud(object) = store
+        && let Some(interval) = object.change_interval()
+    {
+        tokio::time::sleep(interval).await;
+    }
 }
 
 /// The mark of the text that was just written.

@@ -67,7 +67,10 @@ pub enum CertificateEvent<'a> {
     IdentityNotUpdated(&'a Failure),
     OldAuthorityRefused,
     /// If this node runs 0.4.0, clients with only the old authority can verify it until its certificate is renewed.
-    OldAuthorityShown(&'a str),
+    OldAuthorityShown {
+        name: &'a str,
+        needs_signature: bool,
+    },
 }
 
 /// A client that knows every member.

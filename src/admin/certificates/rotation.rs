@@ -2,10 +2,12 @@
 //! renewed. Then only the new authority is trusted.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_client::Aim;
 use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::quoting::quoted;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, MemberChange};
 use raftctl_raft::{AUTHORITIES_MAX, ENTRY_VERSION_OF_SUCCESSION, NodeId, TrustChange};
@@ -40,7 +42,7 @@ pub async fn begin(access: &impl Access, external: Option<ExternalAuthority<'_>>
     if before.is_rotating() {
         return Err(Failure::new(Code::OldCaNeeded, "a CA rotation is already in progress")
             .cause("the previous one is still trusted")
-            .fix(raftctl("cert rotate").with("--ca --finish")));
+            .fix(finish_command(external.as_ref().map(|external| external.directory))));
     }
     let successor = match external {
         None => {
@@ -118,8 +120,26 @@ async fn wait_for_nodes(
     }
 }
 
+/// The command for the second step. Only with the directory of an external authority does it remove the old one there.
+pub fn finish_command(directory: Option<&Path>) -> Advice {
+    let option = match directory {
+        Some(directory) => format!("--ca={}", quoted(&directory.to_string_lossy())),
+        None => "--ca".to_owned(),
+    };
+    raftctl("cert rotate").with(option).with("--finish").into()
+}
+
 /// Removes the old authority, once no node needs it.
 pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>>) -> Result<Rotated, Failure> {
+    finish_with(access, external, async { Ok(()) }).await
+}
+
+/// `finish`, which runs `urgent` as soon as the leader refuses the old authority, and before it waits for any member.
+pub async fn finish_with(
+    access: &impl Access,
+    external: Option<ExternalAuthority<'_>>,
+    urgent: impl Future<Output = Result<(), Failure>>,
+) -> Result<Rotated, Failure> {
     let mut session = Session::open(access).await?;
     let authorities = session.authorities();
     let external = external.map(|external| external.or_successor(&authorities)).transpose()?;
@@ -137,11 +157,15 @@ pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>
         let only_new = TrustChange::Authorities(authorities.certificates[..1].to_vec());
         session.admin().change(FINISH, MemberChange::Trust(only_new)).await?;
     }
-    // Also without an open rotation, so that the same command completes an interrupted one.
-    if let Some(external) = &external {
-        external.forget_former()?;
+    let urgent = urgent.await;
+    // The rest also runs without an open rotation, so that the same command completes an interrupted one.
+    if let Err(failure) = forget_old_authority(access, &authorities) {
+        access.report(CertificateEvent::IdentityNotUpdated(&failure));
     }
-    if authorities.is_rotating() {
+    let forgotten = external.as_ref().map_or(Ok(()), ExternalAuthority::forget_former);
+    urgent.and(forgotten)?;
+    let has_ever_rotated = !session.view.config.trust.authorities.is_empty();
+    if has_ever_rotated {
         wait_until_applied(&mut session, TIMEOUT).await?;
         renewed.extend(renew_older_nodes(&mut session).await);
     }
@@ -152,9 +176,6 @@ pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>
     } else {
         CertificateEvent::NoRotationOpen(signing)
     });
-    if let Err(failure) = forget_old_authority(access, &authorities.certificates) {
-        access.report(CertificateEvent::IdentityNotUpdated(&failure));
-    }
     if authorities.is_rotating() {
         access.report(CertificateEvent::OldAuthorityRefused);
     }
@@ -171,7 +192,8 @@ pub async fn wait_until_applied(session: &mut Session<'_, impl Access>, timeout:
         let Some((node, _)) = late else { return Ok(()) };
         if Instant::now() >= deadline {
             let what = format!("{} may still trust the old CA", session.view.name(node.id));
-            return Err(Failure::new(Code::OldCaNeeded, what).fix((raftctl("status"), " shows why it is behind")));
+            let fix = (raftctl("status"), " shows why it is behind; restart or remove it, then repeat this command");
+            return Err(Failure::new(Code::OldCaNeeded, what).fix(fix));
         }
         session.admin().pause(POLL_INTERVAL).await;
     }
@@ -185,11 +207,16 @@ async fn renew_older_nodes(session: &mut Session<'_, impl Access>) -> Vec<String
         return renewed;
     }
     for member in session.view.config.members.clone() {
-        if session.admin().administer(FINISH, Administration::Renew, Aim::Node(member.id)).await.is_ok() {
-            session.access.report(CertificateEvent::NodeRenewed(&member.name));
-            renewed.push(member.name);
-        } else {
-            session.access.report(CertificateEvent::OldAuthorityShown(&member.name));
+        match session.admin().administer(FINISH, Administration::Renew, Aim::Node(member.id)).await {
+            Ok(_) => {
+                session.access.report(CertificateEvent::NodeRenewed(&member.name));
+                renewed.push(member.name);
+            }
+            Err(failure) => {
+                // With an external authority, the node refuses this request, and asks for a signature.
+                let needs_signature = failure.code == Code::InvalidRequest;
+                session.access.report(CertificateEvent::OldAuthorityShown { name: &member.name, needs_signature });
+            }
         }
     }
     renewed
@@ -215,12 +242,14 @@ fn refuse_while_needed(view: &View, authorities: &Authorities, statuses: &[Statu
 }
 
 /// Makes the identity of this client trust only the first of these authorities.
-fn forget_old_authority(access: &impl Access, certificates: &[Vec<u8>]) -> Result<(), Failure> {
-    if certificates.len() < 2 {
-        return Ok(());
-    }
+fn forget_old_authority(access: &impl Access, authorities: &Authorities) -> Result<(), Failure> {
     let directory = access.identity_directory()?;
-    let saved = Identity::load(&directory).and_then(|own| own.trusting(&certificates[..1])?.save(&directory));
+    let saved = Identity::load(&directory).and_then(|own| {
+        if own.authorities().len() < 2 || !authorities.signs(Some(&authority_text(&own.facts().issuer))) {
+            return Ok(());
+        }
+        own.trusting(&authorities.certificates[..1])?.save(&directory)
+    });
     saved.map_err(|error| Failure::new(Code::InvalidIdentity, "this identity still trusts the old CA").because(&error))
 }
 
@@ -245,5 +274,10 @@ mod tests {
         assert_eq!(cause(issued_by("old")).unwrap(), "n1 still uses a certificate of the old CA");
         assert!(cause(Ok(NodeStatus::default())).is_some(), "an unknown issuer may be the old one");
         assert!(cause(Err(ClientError::Unavailable(Cause::NoLeader))).unwrap().starts_with("n1 does not answer"));
+    }
+
+    #[test]
+    fn the_second_step_names_an_external_authority() {
+        assert_eq!(finish_command(Some(Path::new("my ca"))).to_string(), "raftctl cert rotate --ca='my ca' --finish");
     }
 }

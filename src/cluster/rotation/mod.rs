@@ -52,8 +52,15 @@ pub async fn lock_out(
         rotation::finish(access, ExternalAuthority::load(external)?).await?;
     }
     let renewed = rotation::begin(access, ExternalAuthority::load(external)?).await?.renewed;
-    let finished = rotation::finish(access, ExternalAuthority::load(external)?).await?;
-    // Until now, an admin of the old CA could create tokens.
+    // An admin of the old CA can create tokens until the leader refuses it. A stalled member must not keep them valid.
+    let revocation = Box::pin(async {
+        let mut session = Session::open(access).await?;
+        let revoked = revoke_grants(&mut session, confirmed).await;
+        session.close().await;
+        revoked
+    });
+    let finished = rotation::finish_with(access, ExternalAuthority::load(external)?, revocation).await?;
+    // A member that still trusted the old CA may have become the leader in the meantime.
     let mut session = Session::open(access).await?;
     revoke_grants(&mut session, confirmed).await?;
     rotation::wait_until_applied(&mut session, TIMEOUT).await?;

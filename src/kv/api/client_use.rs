@@ -2,6 +2,7 @@
 
 use super::clients::{KnownClient, KnownClients, REPLACED_KEPT_S};
 use super::expiries::{CLIENT_NOTICE_S, Expiry, ExpiryKind, Renewal};
+use super::problems::{CLIENT_EXPIRES, Problem, Severity};
 
 /// Time that Kubernetes may take to bring a renewed Secret into a pod.
 const SECRET_DELAY_S: i64 = 120;
@@ -96,8 +97,44 @@ impl KnownClient {
 impl KnownClients {
     /// The last use of a certificate; none if there was none, or if its client has moved to a later one.
     pub fn last_use_s(&self, client: &KnownClient, now_s: i64) -> Option<i64> {
+        let client = &self.with_inherited_use(client);
         let has_moved = self.all().any(|new| new.is_later_than(client) && new.takes_over_from(client, now_s));
         i64::try_from(client.used_ms()? / 1_000).ok().filter(|_| !has_moved && !client.is_forgotten(now_s))
+    }
+
+    /// A program that is connected with an earlier certificate from the same files needs this one for its next connection.
+    fn with_inherited_use(&self, client: &KnownClient) -> KnownClient {
+        let mut heir = client.clone();
+        if client.renewal() == Renewal::Automatic {
+            let earlier = self.all().filter(|old| client.is_later_than(old) && client.shares_files(old));
+            heir.connected_ms = earlier.filter_map(|old| old.connected_ms).chain(client.connected_ms).max();
+            // That program has not loaded this one, so the next renewal still replaces it.
+            heir.needed_ms = client.needed_ms.or(client.connected_ms).or(Some(0));
+        }
+        heir
+    }
+
+    /// A CA in the chain of this client, with its last use. A short-lived certificate comes with the intermediate CA of its
+    /// day, so an old connection says nothing about the next one.
+    pub fn use_of_ca(&self, client: &KnownClient, authority: Expiry, now_s: i64) -> Expiry {
+        let mut used_s = self.last_use_s(client, now_s);
+        if authority.kind == ExpiryKind::Intermediate && client.renewal() == Renewal::OnUse {
+            let counted_s = authority.expires_s.saturating_sub(authority.issued_s) / 10;
+            used_s = used_s.filter(|_| now_s <= client.expires_s.saturating_add(counted_s));
+        }
+        Expiry { used_s, ..authority }
+    }
+
+    /// For the certificate of an open etcd connection. It is only a note, because most such programs read their files again.
+    pub fn note_if_outlived(&self, client: &KnownClient, now_s: i64) -> Option<Problem> {
+        let has_outlived = client.is_short_lived() && client.expires_s < now_s;
+        if !has_outlived || self.all().any(|new| new.is_later_than(client)) {
+            return None;
+        }
+        let message =
+            format!("client {} is connected with an expired certificate, and has shown no later one", client.name);
+        let fix = "check that its files are renewed, and that the program reads them for each new connection";
+        Some(Problem::new(CLIENT_EXPIRES, Severity::Info, None, message, fix))
     }
 
     /// Whether the files of this client have a later certificate.

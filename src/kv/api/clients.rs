@@ -181,7 +181,7 @@ impl KnownClient {
         self.expires_s.max(self.connected_s().unwrap_or(0)) < now_s - kept_s
     }
 
-    fn is_short_lived(&self) -> bool {
+    pub(super) fn is_short_lived(&self) -> bool {
         self.is_external() && self.renewal() == Renewal::OnUse
     }
 

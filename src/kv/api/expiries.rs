@@ -20,6 +20,9 @@ pub const AUTHORITY_NOTICE_S: i64 = 30 * DAY_S;
 /// Notice for the certificate of a client.
 pub(super) const CLIENT_NOTICE_S: i64 = 14 * DAY_S;
 
+/// Notice that a person needs to replace a certificate.
+const MANUAL_NOTICE_S: i64 = 7 * DAY_S;
+
 /// A node asks for a new certificate when this time is left.
 const NODE_RENEWAL_S: i64 = 30 * DAY_S;
 
@@ -125,14 +128,18 @@ impl Expiry {
     /// Time before the expiry at which the problem begins. By then, any regular renewal has happened.
     fn notice_s(&self) -> i64 {
         let lifetime_s = self.expires_s.saturating_sub(self.issued_s);
+        // The tools of a company may renew much later than raftctl does.
+        let mut of_company_s = lifetime_s / 10;
+        if self.renewal == Renewal::Manual {
+            of_company_s = of_company_s.max(MANUAL_NOTICE_S.min(lifetime_s / 4));
+        }
         match self.kind {
             ExpiryKind::Node if self.renewal == Renewal::Automatic => NODE_RENEWAL_S - DAY_S,
             ExpiryKind::Node => NODE_RENEWAL_S,
             ExpiryKind::Client => CLIENT_NOTICE_S.min(lifetime_s / 3),
             ExpiryKind::ClientCa => AUTHORITY_NOTICE_S.min(lifetime_s / 3),
-            // The tools of a company may renew much later than raftctl does.
-            ExpiryKind::External => CLIENT_NOTICE_S.min(lifetime_s / 10),
-            ExpiryKind::Intermediate => AUTHORITY_NOTICE_S.min(lifetime_s / 10),
+            ExpiryKind::External => CLIENT_NOTICE_S.min(of_company_s),
+            ExpiryKind::Intermediate => AUTHORITY_NOTICE_S.min(of_company_s),
             _ => AUTHORITY_NOTICE_S,
         }
     }
@@ -158,7 +165,7 @@ impl Expiry {
                 "add its replacement to `client_ca`, give its clients new certificates, and then remove it".into()
             }
             ExpiryKind::Intermediate => {
-                "renew it at your company's CA, give its clients new certificates, and restart them".into()
+                "renew it at your company's CA, and let each of its clients connect with a new certificate".into()
             }
             ExpiryKind::External => "get a new one from your company's CA, and restart the program that uses it".into(),
             ExpiryKind::Client | ExpiryKind::Unknown => raftctl("explain").with(self.kind.code()).into(),

@@ -16,6 +16,9 @@ const TIME_MAX: Duration = Duration::from_mins(1);
 /// Time for which even a failure is used again, so that requests that have waited for it do not each repeat the command.
 const KEPT_MIN: Duration = Duration::from_secs(1);
 
+/// Time for which an output is used although the store denies it. A missing permission must not cause a login per request.
+const DENIED_KEPT: Duration = Duration::from_mins(1);
+
 /// Longest part of the command's complaint that is reported, in characters.
 const COMPLAINT_MAX: usize = 400;
 
@@ -24,8 +27,14 @@ type WithTerminal = fn(&mut dyn FnMut());
 
 static WITH_TERMINAL: OnceLock<WithTerminal> = OnceLock::new();
 
-/// The result of a command, and until when it is used. It is locked while the command runs.
-type LastRun = Arc<tokio::sync::Mutex<Option<(Result<String, String>, Instant)>>>;
+struct Run {
+    result: Result<String, String>,
+    ended: Instant,
+    kept: Duration,
+}
+
+/// It is locked while the command runs.
+type LastRun = Arc<tokio::sync::Mutex<Option<Run>>>;
 
 /// The last run of each command.
 static RUNS: Mutex<BTreeMap<Vec<String>, LastRun>> = Mutex::new(BTreeMap::new());
@@ -40,8 +49,8 @@ pub(super) async fn output(words: &[String], kept_for: fn(&str) -> Duration) -> 
     let words = words.to_vec();
     let last = Arc::clone(RUNS.lock().unwrap_or_else(PoisonError::into_inner).entry(words.clone()).or_default());
     let mut last = last.lock_owned().await;
-    if let Some((result, _)) = last.as_ref().filter(|(_, until)| Instant::now() < *until) {
-        return result.clone();
+    if let Some(run) = last.as_ref().filter(|run| run.ended.elapsed() < run.kept) {
+        return run.result.clone();
     }
     // The thread outlasts a request that gives up, so the next one finds the output.
     let running = on_own_thread(move || {
@@ -51,10 +60,18 @@ pub(super) async fn output(words: &[String], kept_for: fn(&str) -> Duration) -> 
             None => result = run(&words, false, TIME_MAX),
         }
         let kept = result.as_deref().map_or(KEPT_MIN, kept_for).max(KEPT_MIN);
-        *last = Some((result.clone(), Instant::now() + kept));
+        *last = Some(Run { result: result.clone(), ended: Instant::now(), kept });
         result
     });
     running.await.map_err(|error| format!("the command {error}"))?
+}
+
+/// The store has denied a request with the output of this command, which may have been revoked.
+pub(crate) fn note_denial(words: &[String], now: Instant) {
+    let runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(mut last) = runs.get(words).and_then(|last| last.try_lock().ok()) {
+        last.take_if(|run| now >= run.ended + DENIED_KEPT);
+    }
 }
 
 fn run(words: &[String], has_terminal: bool, time_max: Duration) -> Result<String, String> {
@@ -107,5 +124,16 @@ mod tests {
         assert!(hanging.starts_with("the command has not ended"), "{hanging}");
         let failed = run(&shell("echo SESAME; echo expired >&2; exit 3"), false, TIME_MAX).unwrap_err();
         assert_eq!(failed, "the command has failed (exit status: 3): expired");
+    }
+
+    #[tokio::test]
+    async fn a_denial_drops_an_output_unless_it_is_new() {
+        let words = shell("echo $$");
+        let ask = || output(&words, |_| Duration::from_hours(1));
+        let first = ask().await;
+        note_denial(&words, Instant::now());
+        assert_eq!(ask().await, first);
+        note_denial(&words, Instant::now() + DENIED_KEPT);
+        assert_ne!(ask().await, first);
     }
 }

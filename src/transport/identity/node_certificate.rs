@@ -13,7 +13,7 @@ use super::files::{PUBLIC_FILE_MODE, malformed, pem_of, read_certificates, write
 use super::{Authority, CERTIFICATE_FILE, CertificateError, CertificateFacts, IdentityError, LEAF_VALID_DAYS, Subject};
 use crate::client_verifier::verifier_of;
 
-/// The certificate of a node, which a trusted CA has signed.
+/// The certificate of a node, which the current CA has signed.
 pub struct NodeCertificate {
     pub path: PathBuf,
     pub facts: CertificateFacts,
@@ -24,16 +24,17 @@ impl NodeCertificate {
     /// Reads a certificate file, or the one in the directory of an identity.
     ///
     /// # Errors
-    /// It is not the certificate of a node, or `authority` does not trust its issuer.
+    /// It is not the certificate of a node, or `authority` has not signed it.
     pub fn read(path: &Path, authority: &Authority) -> Result<NodeCertificate, IdentityError> {
         let path = if path.is_dir() { path.join(CERTIFICATE_FILE) } else { path.to_owned() };
         let leaf = read_certificates(&path)?.swap_remove(0);
         let facts = CertificateFacts::of(&leaf).ok().filter(|facts| matches!(facts.name.subject, Subject::Node(_)));
         let facts = facts.ok_or_else(|| malformed(&path, "it is not the certificate of a node"))?;
         let issued = UnixTime::since_unix_epoch(Duration::from_secs(facts.issued_s().unsigned_abs()));
-        verifier_of(authority.certificates().into_iter().map(CertificateDer::from))
+        // The other certificates may be of retired CAs, with whose stolen keys anybody can forge a node.
+        verifier_of(authority.certificates().into_iter().take(1).map(CertificateDer::from))
             .and_then(|verifier| verifier.verify_client_cert(&leaf, &[], issued))
-            .map_err(|_| malformed(&path, "this CA has not signed it"))?;
+            .map_err(|_| malformed(&path, "the current CA has not signed it"))?;
         let (_, parsed) = X509Certificate::from_der(&leaf).map_err(|_| CertificateError::Unreadable)?;
         let key = SubjectPublicKeyInfo::from_der(parsed.public_key().raw)?;
         Ok(NodeCertificate { path, facts, key })
@@ -74,10 +75,12 @@ mod tests {
         old.save(&directory).unwrap();
         assert!(NodeCertificate::read(&directory, &other).is_err());
         let rotating = Authority::succeed(&authority).unwrap();
+        assert!(NodeCertificate::read(&directory, &rotating).is_err(), "the former CA may be stolen");
+        let old = rotating.issue_node(NodeId(2), &["127.0.0.1".to_owned()]).unwrap();
+        old.save(&directory).unwrap();
         NodeCertificate::read(&directory, &rotating).unwrap().renew(&rotating).unwrap();
         let new = Identity::load(&directory).unwrap();
         assert_ne!(new.facts().serial, old.facts().serial);
-        assert_ne!(new.facts().issuer, old.facts().issuer);
         assert_eq!((new.subject(), &new.facts().hosts), (old.subject(), &old.facts().hosts));
     }
 }

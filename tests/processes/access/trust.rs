@@ -295,6 +295,15 @@ fn the_admin_signs_for_nodes_that_cannot_and_secrets_stay_where_they_belong() {
     assert!(unsigned.exit == 1 && unsigned.stderr.contains("raftctl cert sign --ca DIR"), "{unsigned:?}");
     home.ok(&["cert", "sign", "--ca", &authority, "--wait", "--yes"]);
     wait_until("the signed certificate is in use", || serial() != before);
+    let trusted = cluster.join("client/ca.pem");
+    let both = fs::read(&trusted).unwrap();
+    home.ok(&["cert", "rotate", "--ca", "--finish", "--yes"]);
+    // An interrupted command leaves this file.
+    fs::write(&trusted, both).unwrap();
+    home.ok(&["cert", "rotate", &format!("--ca={authority}"), "--finish", "--yes"]);
+    for file in [trusted, cluster.join("ca/ca.pem")] {
+        assert_eq!(fs::read_to_string(file).unwrap().matches("BEGIN").count(), 1);
+    }
 
     let bundle = home.0.path().join("bundle.tar");
     home.ok(&["bundle", bundle.to_str().expect("temporary paths are UTF-8"), "--with-log"]);

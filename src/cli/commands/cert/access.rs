@@ -45,18 +45,21 @@ impl Access for CommandAccess<'_> {
             CertificateEvent::RenewalPostponed(name) => {
                 printer.warning(format_args!("{name} does not answer; it gets a new certificate when it is back"));
             }
-            CertificateEvent::NewAuthoritySigns(name) => printer.note(format_args!("{name} now signs all certificates")),
+            CertificateEvent::NewAuthoritySigns(name) => {
+                printer.note(format_args!("{name} now signs all certificates"))
+            }
             CertificateEvent::NoRotationOpen(name) => printer.alert(format_args!(
-                "no rotation is open, so nothing has changed: the CA is still {name}; to replace it, leave out --finish \
-                 first"
+                "no rotation is open, so the CA is still {name}; to replace it, leave out --finish first"
             )),
             CertificateEvent::OnlyTrusted(name) => printer.note(format_args!("only {name} is trusted now")),
             CertificateEvent::IdentityNotUpdated(failure) => {
                 printer.alert(format_args!("{}: {}", failure.what, failure.cause.as_deref().unwrap_or_default()));
             }
-            CertificateEvent::OldAuthorityShown(name) => printer.alert(printer.worded((
-                format!("if {name} runs 0.4.0, a client with the old ca.pem fails only at its next renewal; renew it now: "),
-                raftctl("cert rotate").with(name),
+            CertificateEvent::OldAuthorityShown { name, needs_signature } => printer.alert(printer.worded((
+                format!(
+                    "if {name} runs 0.4.0, a client with the old ca.pem fails only at its next renewal; renew it now: "
+                ),
+                if needs_signature { raftctl("cert sign").with("--ca DIR") } else { raftctl("cert rotate").with(name) },
             ))),
             CertificateEvent::OldAuthorityRefused => printer.note(
                 "the nodes refuse the old CA now; a client whose ca.pem still lists it trusts it until its identity is \

@@ -111,7 +111,7 @@ fn begin(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Outco
     let old = rotated.also_trusted.join(" ");
     context.printer.next_step((
         format!("{old} stays trusted; when all clients have new identities, run: "),
-        raftctl("cert rotate").with("--ca --finish"),
+        rotation::finish_command(directory),
     ));
     Ok(Outcome { rotated, warnings })
 }

@@ -11,7 +11,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::CertifyRequest;
 use raftctl_raft::Config;
 use raftctl_storage::layout::{self, NodeFile};
-use raftctl_transport::identity::{Authority, NodeCertificate, Subject};
+use raftctl_transport::identity::{Authority, Identity, NodeCertificate, Subject};
 use serde::Serialize;
 
 use super::access::CommandAccess;
@@ -60,6 +60,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let authority = load_authority(&arguments.ca)?;
     let mut paths = arguments.paths.clone();
+    let mut refusal = None;
     if paths.is_empty()
         && let Some(cluster) = selection::target(context)?.cluster
     {
@@ -71,11 +72,20 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
             .fix(format!("name the directory with the CA of {}", cluster.name)));
         }
         renew_admin(context, &cluster, &authority)?;
-        paths = expired_nodes(&cluster, &authority)?;
+        for directory in expired_nodes(&cluster)? {
+            match read_file(&directory, &authority) {
+                Ok(_) => paths.push(directory),
+                Err(failure) => refusal = refusal.or(Some(failure)),
+            }
+        }
     }
     let mut signed = sign_files(context, &paths, &authority, arguments.yes)?;
-    if signed.is_empty() || arguments.wait {
-        signed.extend(sign_requests(context, arguments, authority)?);
+    if arguments.paths.is_empty() {
+        let may_be_down = !arguments.wait && (!signed.is_empty() || refusal.is_some());
+        signed.extend(sign_requests(context, arguments, authority, may_be_down)?);
+    }
+    if let Some(failure) = refusal {
+        return Err(failure);
     }
     if !context.printer.is_table() {
         context.printer.document("raftctl.signing/v1", &object! { signed })?;
@@ -99,11 +109,10 @@ fn renew_admin(context: &Context, cluster: &LocalCluster, authority: &Authority)
     Ok(())
 }
 
-/// The directories of the expired nodes that this CA can renew.
-fn expired_nodes(cluster: &LocalCluster, authority: &Authority) -> Result<Vec<PathBuf>, Failure> {
+/// The directories of the expired nodes.
+fn expired_nodes(cluster: &LocalCluster) -> Result<Vec<PathBuf>, Failure> {
     let has_expired = |directory: &PathBuf| {
-        let certificate = NodeCertificate::read(&layout::identity_dir(directory), authority);
-        certificate.is_ok_and(|certificate| certificate.facts.not_after < jiff::Timestamp::now())
+        Identity::load(&layout::identity_dir(directory)).is_ok_and(|node| node.expires() < jiff::Timestamp::now())
     };
     Ok(selection::nodes(cluster)?.into_iter().map(|node| node.directory).filter(has_expired).collect())
 }
@@ -133,18 +142,34 @@ fn read_file(path: &Path, authority: &Authority) -> Result<(Signed, NodeCertific
     let place = if node.is_some() { layout::identity_dir(path) } else { path.to_owned() };
     let certificate = NodeCertificate::read(&place, authority).map_err(|error| {
         unusable(&path.display().to_string(), &error).fix(
-            "name identity/cert.pem of a node, and the CA of its cluster; replace a node that has missed a rotation",
+            "name identity/cert.pem of a node, and the CA of its cluster; if the node has missed a CA rotation, replace \
+             it, or see \"If nodes have expired\" in docs/operate/certificates.md",
         )
     })?;
     let name = node.map_or_else(|| certificate.facts.name.subject.to_string(), |node| node.name);
     Ok((Signed { name, hosts: certificate.facts.hosts.clone() }, certificate))
 }
 
-fn sign_requests(context: &Context, arguments: &Args, authority: Authority) -> Result<Vec<Signed>, Failure> {
+/// `may_be_down`: nodes had expired, so it is no failure if the cluster does not answer yet.
+fn sign_requests(
+    context: &Context,
+    arguments: &Args,
+    authority: Authority,
+    may_be_down: bool,
+) -> Result<Vec<Signed>, Failure> {
     let deadline = Instant::now() + context.timeout_or(TIMEOUT);
     let signed = remote::block_on_request("signing", async {
         let access = CommandAccess(context);
-        let mut session = Session::open(&access).await?;
+        let mut session = match Session::open(&access).await {
+            Err(failure) if may_be_down => {
+                context.printer.alert(format_args!(
+                    "other nodes may wait for a signature, so run this again when the cluster is back: {}",
+                    failure.what
+                ));
+                return Ok(Vec::new());
+            }
+            opened => opened?,
+        };
         let authority = session.authorities().signing(authority, &arguments.ca)?;
         let requests = session.admin().signing_requests(arguments.wait.then_some(deadline)).await?;
         if requests.is_empty() {
@@ -159,7 +184,7 @@ fn sign_requests(context: &Context, arguments: &Args, authority: Authority) -> R
         names.iter().for_each(|name| context.printer.note(format_args!("{name}: signed")));
         Ok(nodes)
     })?;
-    if signed.is_empty() {
+    if signed.is_empty() && !may_be_down {
         if arguments.wait {
             return Err(Failure::new(Code::NoEffect, "no node requested a signature in time"));
         }

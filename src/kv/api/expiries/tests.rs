@@ -118,3 +118,45 @@ fn the_advice_keeps_the_limits_of_a_client() {
     let advice = client_advice(&limited, false, false).to_string();
     assert!(advice.contains("--role client --name shop --prefix='a b/' --renewable --out "), "{advice}");
 }
+
+#[test]
+fn the_newest_certificate_in_a_secret_is_used_by_a_connection_with_an_earlier_one() {
+    let in_secret = |day| KnownClient { managed: true, ..issued(day) };
+    let now_s = 128 * DAY_S;
+    let open = connected(in_secret(0), 0).still_open(true, now_s.unsigned_abs() * 1_000);
+    assert!(has_problem(&[in_secret(45), open.clone()], now_s));
+    assert!(!has_problem(&[in_secret(45), in_secret(90), open], now_s));
+}
+
+fn of_company(issued_s: i64, lifetime_s: i64) -> KnownClient {
+    let chain = vec![ChainLink::default()];
+    let serial = issued_s.to_string();
+    connected(KnownClient { serial, issued_s, expires_s: issued_s + lifetime_s, chain, ..issued(0) }, issued_s)
+}
+
+#[test]
+fn a_certificate_for_a_month_is_announced_a_week_ahead() {
+    let clients = [connected(of_company(0, 30 * DAY_S), 20 * DAY_S)];
+    assert_eq!([22, 23].map(|day| has_problem(&clients, day * DAY_S + 1)), [false, true]);
+}
+
+#[test]
+fn a_connection_that_outlives_its_certificate_is_noted_until_a_later_one_appears() {
+    let clients = [of_company(0, HOUR_S), of_company(HOUR_S, HOUR_S)];
+    let note = |count: usize, now_s| list_of(&clients[..count], now_s).note_if_outlived(&clients[0], now_s);
+    assert_eq!(note(1, HOUR_S - 1), None);
+    assert_eq!(note(1, HOUR_S + 1).unwrap().severity, Severity::Info);
+    assert_eq!(note(2, HOUR_S + 1), None);
+}
+
+#[test]
+fn a_past_job_depends_on_its_root_but_not_on_the_intermediate_of_its_day() {
+    let job = of_company(22 * DAY_S, HOUR_S);
+    let is_problem = |kind, day: i64| {
+        let authority = Expiry::new(kind, "ca", 0, 30 * DAY_S);
+        KnownClients::default().use_of_ca(&job, authority, day * DAY_S).is_problem(day * DAY_S)
+    };
+    assert!(is_problem(ExpiryKind::Intermediate, 24));
+    assert!(!is_problem(ExpiryKind::Intermediate, 28));
+    assert!(is_problem(ExpiryKind::ClientCa, 28));
+}
