@@ -19,8 +19,8 @@ pub fn files_read(directory: &Path) -> [PathBuf; 3] {
 /// The damage that keeps a stopped node from starting. Reading its log would delay every start, so damage there counts
 /// only once the node has noted it. A file that cannot be read may be intact.
 pub fn in_directory(directory: &Path) -> Option<String> {
-    // It may have writes that no other node has.
-    if layout::outdated_file(directory).exists() {
+    // An outdated copy may have writes that no other node has.
+    if layout::outdated_file(directory).exists() || unmounted_data(directory).is_some() {
         return None;
     }
     let data = layout::data_dir(directory);
@@ -37,6 +37,12 @@ pub fn in_directory(directory: &Path) -> Option<String> {
         LastFailure::Damage(cause) => Some(format!("its last start failed: {cause}")),
         _ => None,
     }
+}
+
+/// Where `data` leads, if it is a symbolic link to a place without a log.
+pub fn unmounted_data(directory: &Path) -> Option<PathBuf> {
+    let data = layout::data_dir(directory);
+    std::fs::read_link(&data).ok().filter(|_| matches!(layout::log_dir(&data).try_exists(), Ok(false)))
 }
 
 /// The error for a node that an entry has crashed. That is no damage: a new node may crash there too.

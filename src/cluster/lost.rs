@@ -37,6 +37,13 @@ pub enum Loss {
     MissingDirectory,
     /// The directory is a symbolic link to this path, which does not exist.
     MissingTarget(PathBuf),
+    /// `data` is a symbolic link to this path, which has no log.
+    UnmountedData(PathBuf),
+    /// People edit `node.yaml`, so this is usually a typo.
+    InvalidSettings {
+        path: PathBuf,
+        because: String,
+    },
     MissingFile(PathBuf),
     EmptyFile(PathBuf),
     DamagedFile {
@@ -45,6 +52,16 @@ pub enum Loss {
     },
     /// The data may be intact, but something else has to change first.
     Hindered(Box<Obstacle>),
+}
+
+impl Loss {
+    /// Such a node is replaced only after a user has moved its directory aside.
+    pub fn may_leave_data_intact(&self) -> bool {
+        matches!(
+            self,
+            Loss::Hindered(_) | Loss::Unreadable { .. } | Loss::UnmountedData(_) | Loss::InvalidSettings { .. }
+        )
+    }
 }
 
 impl LostNode {
@@ -67,6 +84,10 @@ impl LostNode {
             Loss::MissingTarget(target) => {
                 format!("{directory} is a symbolic link to {}, which is missing", target.display())
             }
+            Loss::UnmountedData(target) => {
+                format!("{directory}/data is a symbolic link to {}, which has no log", target.display())
+            }
+            Loss::InvalidSettings { path, because } => format!("{} is not valid: {because}", path.display()),
             Loss::MissingFile(path) => format!("{} is missing", path.display()),
             Loss::EmptyFile(path) => format!("{} is empty", path.display()),
             Loss::DamagedFile { path, because } => format!("{} is damaged: {because}", path.display()),
@@ -95,7 +116,8 @@ fn loss(name: &str, directory: &Path) -> Option<Loss> {
         }
         Err(_) => return Some(std::fs::read_link(directory).map_or(Loss::MissingDirectory, Loss::MissingTarget)),
     }
-    check::check(name, directory).err().map(loss_of)
+    let unmounted = damage::unmounted_data(directory).map(Loss::UnmountedData);
+    unmounted.or_else(|| check::check(name, directory).err().map(loss_of))
 }
 
 /// What this obstacle says about the node's data.
@@ -104,12 +126,16 @@ fn loss_of(obstacle: Obstacle) -> Loss {
         Ok(file) if file.len() == 0 => Loss::EmptyFile(path),
         _ => Loss::DamagedFile { path, because },
     };
+    let invalid = |path: PathBuf, because: String| match damaged(path, because) {
+        Loss::DamagedFile { path, because } => Loss::InvalidSettings { path, because },
+        empty => empty,
+    };
     match obstacle {
         Obstacle::File(FileError::Missing { path }) => Loss::MissingFile(path),
-        Obstacle::File(FileError::Yaml { path, source }) => damaged(path, source.to_string()),
+        Obstacle::File(FileError::Yaml { path, source }) => invalid(path, source.to_string()),
         // The file is not text.
         Obstacle::File(FileError::Io { path, source }) if source.kind() == ErrorKind::InvalidData => {
-            damaged(path, source.to_string())
+            invalid(path, source.to_string())
         }
         Obstacle::File(FileError::Io { path, source }) => Loss::Unreadable { path, source },
         Obstacle::Identity(IdentityError::Read { path, source }) if source.kind() == ErrorKind::NotFound => {
@@ -176,7 +202,7 @@ pub fn damaged(cluster: &LocalCluster, name: &str) -> Option<DamagedNode> {
     let id = replaceable_id(cluster, name).filter(|_| !process::is_held(&node.directory))?;
     let cause = match LostNode::here(&node) {
         None => damage::in_directory(&node.directory)?,
-        Some(LostNode { loss: Loss::Hindered(_) | Loss::Unreadable { .. }, .. }) => return None,
+        Some(lost) if lost.loss.may_leave_data_intact() => return None,
         Some(lost) => lost.cause(),
     };
     Some(DamagedNode { id, name: name.to_owned(), cause, is_running: false })
@@ -228,6 +254,7 @@ mod tests {
     use raftctl_raft::{Member, StorageId};
 
     use super::*;
+    use crate::make::{NewCluster, make};
 
     #[test]
     fn a_member_on_another_machine_is_not_lost_although_an_earlier_one_had_its_name_here() {
@@ -246,5 +273,22 @@ mod tests {
         assert_eq!((lost(3), lost(4)), (1, 0));
         note("");
         assert_eq!(lost(4), 1, "an older version has written the note");
+    }
+
+    #[test]
+    fn a_typo_and_an_unmounted_disk_are_no_reasons_to_replace_a_node() {
+        let home = tempfile::tempdir().unwrap();
+        let cluster = LocalCluster { name: "prod".to_owned(), directory: home.path().join("prod") };
+        let spec = crate::spec::parse("file", "cluster: prod\nnodes: 3\n", None, &[]).unwrap();
+        make(&NewCluster::new(&cluster.directory, &spec, 0)).unwrap();
+        let nodes = ["n1", "n2", "n3"].map(|name| cluster.node(name));
+        note_here(&cluster.directory, &nodes);
+        std::fs::write(nodes[0].directory.join("node.yaml"), "lisen: [").unwrap();
+        for node in &nodes[1..] {
+            std::fs::remove_dir_all(node.directory.join("data")).unwrap();
+        }
+        std::os::unix::fs::symlink(home.path().join("disk"), nodes[1].directory.join("data")).unwrap();
+        assert_eq!(damage::in_directory(&nodes[1].directory), None);
+        assert_eq!(nodes.map(|node| damaged(&cluster, &node.name).is_some()), [false, false, true]);
     }
 }

@@ -110,12 +110,14 @@ pub struct Backup {
     pub loaded: Loaded,
     /// Whether the cluster that begins with it is a successor or a copy.
     pub takeover: Takeover,
+    /// Whether it was built from an archive whose leader had other keys.
+    pub is_unverified: bool,
 }
 
 impl Backup {
     /// The backup for a copy.
     pub fn new(cluster_id: ClusterId, loaded: Loaded) -> Backup {
-        Backup { cluster_id, loaded, takeover: Takeover::default() }
+        Backup { cluster_id, loaded, takeover: Takeover::default(), is_unverified: false }
     }
 
     /// What its configuration says about clients.

@@ -105,8 +105,8 @@ pub enum Doubt {
     #[error("cannot read {}: {}", .0.file.display(), .0.explanation)]
     Unreadable(Damage),
     #[error(
-        "the leader had other keys at entry {last} than the archived snapshot and log give; its memory may have been \
-         damaged, so check the restored data"
+        "this state is unverified (E0767): the leader had other keys at entry {last} than the archived snapshot and \
+         log give; its memory may have been damaged, so check the restored data"
     )]
     OtherState { last: Index },
 }

@@ -145,6 +145,11 @@ impl ArchiverReport {
         }
     }
 
+    /// An archiver that cannot open its store does not know what is left to upload.
+    pub(crate) fn was_current_after(&self, time: Instant) -> bool {
+        self.current_at > time && self.error.is_none()
+    }
+
     /// The times are unknown once the leader has not seen the archive for a minute.
     pub(crate) fn recent_facts(&self) -> ArchiveFacts {
         let is_recent = self.seen_at.is_some_and(|seen_at| seen_at.elapsed() <= SEEN_AGE_MAX);

@@ -11,7 +11,7 @@ use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::Level;
 use raftctl_raft::{Index, Lineage, NodeId, Registration, StorageId, Time};
 use raftctl_storage::disk::RealDisk;
-use raftctl_storage::{layout, starts};
+use raftctl_storage::starts;
 
 use crate::event_loop::EventLoop;
 
@@ -87,8 +87,8 @@ impl EventLoop {
         if !self.copies.lineage.follow(registered, at) {
             return false;
         }
-        let data_dir = layout::data_dir(Path::new(&self.facts.data_dir));
-        if was_long && let Err(error) = starts::note(&RealDisk, &data_dir, &self.copies.lineage) {
+        let data_dir = Path::new(&self.facts.data_dir);
+        if was_long && let Err(error) = starts::note(&RealDisk, data_dir, &self.copies.lineage) {
             self.log.line(Level::Warn, &format!("cannot update data/starts: {error}"));
         }
         self.transport.set_lineage(self.copies.lineage.clone());

@@ -177,9 +177,12 @@ impl Checker {
             if let Err(error) = self.files.keep_evidence(&found) {
                 self.log.line(Level::Warn, &format!("cannot keep a copy of the damaged file: {error}"));
             }
-            if let Err(error) = self.node.repair(repair, &self.files) {
-                return Ok(problem(&format_args!("the repair has failed: {error}")));
-            }
+            let repaired = self.node.repair(repair, &self.files, &|state| self.set_problem(problem(&state)));
+            let damage = match repaired {
+                Ok(None) => damage,
+                Ok(Some(cost)) => format!("{damage}; {cost}"),
+                Err(error) => return Ok(problem(&format_args!("the repair has failed: {error}"))),
+            };
             self.log.problem(Level::Warn, Code::StateRepaired.as_str(), &format!("repaired a damaged file: {damage}"));
             schedule.repaired = Some((wall_ms(), damage));
             self.store(schedule);
@@ -199,9 +202,10 @@ impl Checker {
         let others =
             |disk: &dyn Disk| self.check_identity(disk).into_iter().chain(self.compare_with_node(disk)).collect();
         let found = self.files.run(start, &mut advance, &others)?;
-        schedule.cursor = Cursor::default();
         if found.is_empty() {
             schedule.note_passed(wall_ms());
+        } else {
+            schedule.note_failed(found.iter().map(|finding| finding.part), wall_ms());
         }
         self.store(schedule);
         Ok(found)

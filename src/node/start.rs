@@ -288,7 +288,9 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
         last_failure::name_entry_on_panic(&options.dir, &log, options.echo);
     }
     let ended = open_and_run(options, &file, &log, hooks);
-    if let Some(error) = ended.as_ref().err().filter(|error| error.needs_replacement()) {
+    // Missing data is plain to see, and a note about it would still be there once its disk is mounted.
+    let has_data = layout::hard_state_file(&layout::data_dir(&options.dir)).exists();
+    if let Some(error) = ended.as_ref().err().filter(|error| has_data && error.needs_replacement()) {
         last_failure::note(&options.dir, &LastFailure::Damage(describe(error)), &log);
     }
     // Log and events belong to the node that runs already, so this process writes nothing there if a user has started

@@ -33,6 +33,9 @@ use crate::replacer::read_handover;
 /// Value of `--program` for a cluster without its program, as in cluster files.
 pub const PROGRAM_OFF: &str = "off";
 
+/// Maximum number of older snapshots that a restore from an archive tries. Each costs a download and a replay.
+const OLDER_BASES_MAX: usize = 8;
+
 /// How to read the places that a user has named, unless they are an archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
@@ -156,8 +159,14 @@ impl ChosenState {
         time.map_or_else(|| format!("entry {last}"), |time| format!("entry {last}, written at {time}"))
     }
 
+    /// Whether the leader is known to have had other keys.
+    pub fn is_unverified(&self) -> bool {
+        self.doubts.iter().any(|doubt| matches!(doubt, Doubt::OtherState { .. }))
+    }
+
     pub fn into_backup(self) -> Backup {
-        Backup::new(self.state.cluster_id, self.state.loaded)
+        let is_unverified = self.is_unverified();
+        Backup { is_unverified, ..Backup::new(self.state.cluster_id, self.state.loaded) }
     }
 }
 
@@ -275,15 +284,24 @@ pub fn replay_archive(
     };
     let mut log = archive.download(frontend, reader, target)?;
     let mut found = replay(&log);
-    // Either the snapshot or the leader was wrong. It was the snapshot if the one before it leads to the leader's keys.
-    if (found.as_ref().is_ok_and(differs) || !log.source.take_warnings().is_empty())
-        && let Ok(mut other) = reader.skipping(log.base)
-        && let Ok(older) = archive.download(frontend, &mut other, target)
-        && let Some(state) = replay(&older).ok().filter(|state| found.is_err() || !differs(state))
-    {
-        *reader = other;
-        log = older;
-        found = Ok(state);
+    // Either the snapshot or the leader was wrong. It was the snapshot if an older one leads to the leader's keys.
+    if found.as_ref().is_ok_and(differs) || !log.source.take_warnings().is_empty() {
+        let mut next = reader.skipping(log.base);
+        for _ in 0..OLDER_BASES_MAX {
+            let Ok(mut other) = next else { break };
+            let Ok(older) = archive.download(frontend, &mut other, target) else { break };
+            next = other.skipping(older.base);
+            let Ok(state) = replay(&older) else { continue };
+            let agrees = !differs(&state);
+            if agrees || found.is_err() {
+                *reader = other;
+                log = older;
+                found = Ok(state);
+            }
+            if agrees {
+                break;
+            }
+        }
     }
     log.report(frontend, reader);
     let mut state = found.map_err(|error| moment_failure(&log.source, target, &error))?;
@@ -405,7 +423,13 @@ fn advice_for_earlier_time(log: &str, first: Index) -> Advice {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_archive::folder::FolderName;
+    use raftctl_archive::rules::Objects;
+    use raftctl_archive::rules::names::{Name, Snapshot};
+    use raftctl_storage::snapshot_file::write_backup;
+
     use super::*;
+    use crate::archives::{ArchiveKey, StoreAccess};
     use crate::testing::{TestFrontend, stopped_cluster};
 
     #[test]
@@ -435,5 +459,47 @@ mod tests {
         assert_eq!(may_lack_writes(&nodes[..2]), Ok(false));
         assert_eq!(may_lack_writes(&nodes[..1]), Ok(true));
         assert_eq!(may_lack_writes(&[nodes[0].clone(), stranger]), Err(Code::ForkedHistory));
+    }
+
+    #[test]
+    fn a_restore_passes_several_wrong_snapshots_and_is_unverified_if_none_agrees_with_the_leader() {
+        let place = tempfile::tempdir().unwrap();
+        let store = place.path().join("store").display().to_string();
+        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/formats/wrong-state/archive");
+        assert!(std::process::Command::new("cp").args(["-r", sample, store.as_str()]).status().unwrap().success());
+        let name = FolderName::parse("prod-2c44dfdd9c559c9b42f5db98f019df5d").unwrap();
+        let access = StoreAccess::open(&store, ArchiveKey::default(), None).unwrap().access;
+        let folder = access.open(name.clone()).unwrap();
+        let archive = Archive::at(access, store, name).unwrap();
+        let restore = |target: Target, digest_change: u64| {
+            let mut reader = archive.reader().unwrap();
+            reader.head.state = reader.head.state.map(|(index, digest)| (index, digest ^ digest_change));
+            let found = replay_archive(&TestFrontend::default(), &archive, &mut reader, target, ProgramUse::Ignored);
+            found.unwrap().into_backup()
+        };
+        let mut backup = restore(Target::End, 1);
+        assert!(backup.is_unverified);
+        let right = backup.loaded.image.map().sum();
+
+        // These snapshots agree with themselves, but lack the last write.
+        let before = restore(Target::Revision { number: 104, numbering: Numbering::Index, is_before: false }, 0);
+        backup.loaded.image = before.loaded.image.moved_to(105);
+        assert_ne!(backup.loaded.image.map().sum(), right);
+        for since_ms in 1..=3 {
+            backup.loaded.settings.max_value_size -= 1;
+            let file = place.path().join(since_ms.to_string());
+            let meta = write_backup(&file, backup.cluster_id, &backup.loaded).unwrap();
+            let snapshot = Snapshot {
+                last: 105,
+                since_ms,
+                check: meta.link,
+                digest: meta.digest,
+                bytes: meta.size_bytes,
+                parts: 1,
+            };
+            folder.put(Name::Part(snapshot, 0), &std::fs::read(file).unwrap()).unwrap();
+        }
+        let restored = restore(Target::End, 0);
+        assert_eq!((restored.is_unverified, restored.loaded.image.map().sum()), (false, right));
     }
 }

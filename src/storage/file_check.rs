@@ -97,6 +97,14 @@ impl FileCheck {
         scan.overview(&|_| {}).map(drop)
     }
 
+    /// Checks `data/checks`.
+    ///
+    /// # Errors
+    /// It cannot be read, or is damaged.
+    pub fn record(&self) -> io::Result<()> {
+        check_record::read(self.disk.as_ref(), &self.data_dir).map(drop)
+    }
+
     fn snapshot_path(&self, last: LogId) -> PathBuf {
         self.disk.locate(&layout::snapshot_dir(&self.data_dir).join(layout::snapshot_name(last)))
     }
@@ -109,7 +117,7 @@ impl FileCheck {
             self.hard_state().err().map(|cause| Finding::new(Part::HardState, layout::hard_state_file(data), cause)),
             starts::read(disk, data).err().map(|error| Finding::new(Part::Starts, layout::starts_file(data), error)),
             witness_seen::read(disk, data).err().map(|error| other(layout::witness_file(data), &error)),
-            check_record::read(disk, data).err().map(|error| other(check_record::path(data), &error)),
+            self.record().err().map(|error| Finding::new(Part::Record, check_record::path(data), error)),
             NodeFile::read_on(disk, &self.dir).err().map(|error| other(files::SETTINGS.path_in(&self.dir), &error)),
         ];
         found.into_iter().flatten().collect()

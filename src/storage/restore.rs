@@ -220,6 +220,7 @@ mod tests {
         bootstrap_joining(place.path(), ClusterId(9), (NodeId(4), StorageId(80)), &from).unwrap();
         let (_, found) = Journal::open_on(Arc::new(RealDisk), &layout::data_dir(place.path()), OPTIONS).unwrap();
         assert_eq!((found.meta.node, found.meta.storage), (NodeId(4), StorageId(80)));
+        assert!(check_record::read(&RealDisk, &layout::data_dir(place.path())).unwrap().copied);
         assert_eq!((found.before_first, found.settings), (from.meta.last, from.settings));
         let snapshot = found.snapshot.expect("the log begins after one");
         assert_eq!(snapshot.meta.config, from.meta.config);

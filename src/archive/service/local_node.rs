@@ -10,7 +10,7 @@ use std::{io, thread};
 use raftctl_kv::api::{Answer, Consistency};
 use raftctl_node::{ArchiverSetup, wall_ms};
 use raftctl_observe::Level;
-use raftctl_raft::{Config, ENTRY_VERSION_OF_DECLARATIONS, Index, SnapshotMeta};
+use raftctl_raft::{Config, ENTRY_VERSION_OF_DECLARATIONS, Index, LogId, SnapshotMeta};
 use raftctl_storage::disk::RealDisk;
 use raftctl_storage::log_tail::LogTail;
 use raftctl_storage::snapshot_file::comparison::Comparison;
@@ -57,8 +57,8 @@ pub(super) struct LocalNode<'a> {
     tail: LogTail,
     /// An entry that is known to be committed.
     pub committed: u64,
-    /// The request for a snapshot, which ends with whether one was taken.
-    request: Option<JoinHandle<bool>>,
+    /// The entry that a requested snapshot must cover, and the request, which ends with whether one was taken.
+    request: Option<(u64, JoinHandle<bool>)>,
     /// When the answer was an unverified backup.
     unverified_at: Option<Instant>,
     opening: Option<Opening>,
@@ -114,12 +114,16 @@ impl<'a> LocalNode<'a> {
     }
 
     /// None unless the newest snapshot covers `at_least`.
-    fn begin_opening(&self, at_least: u64) -> Result<Option<Opening>> {
+    fn newest_snapshot(&self, at_least: u64) -> Result<Option<LogId>> {
         let folder = layout::snapshot_dir(&self.data_dir);
         let files = fs::read_dir(&folder).map_err(unusable(&folder))?.flatten();
         let newest = files.filter_map(|file| layout::parse_snapshot_name(file.file_name().to_str()?)).max();
-        let Some(last) = newest.filter(|last| last.index.0 >= at_least) else { return Ok(None) };
-        let path = folder.join(layout::snapshot_name(last));
+        Ok(newest.filter(|last| last.index.0 >= at_least))
+    }
+
+    fn begin_opening(&self, at_least: u64) -> Result<Option<Opening>> {
+        let Some(last) = self.newest_snapshot(at_least)? else { return Ok(None) };
+        let path = layout::snapshot_dir(&self.data_dir).join(layout::snapshot_name(last));
         if check_record::distrust(&RealDisk, &path).is_some() {
             return Err(unverified());
         }
@@ -129,19 +133,20 @@ impl<'a> LocalNode<'a> {
         Ok(Some((last.index.0, Task::start(check)?)))
     }
 
-    /// Waits only briefly, because entries must be uploaded while a large snapshot is taken. Returns whether it exists.
-    fn request_snapshot(&mut self, at_least: u64) -> Result<bool> {
+    /// Waits only briefly, because entries must be uploaded while a large snapshot is taken.
+    fn request_snapshot(&mut self, at_least: u64) -> Result<()> {
         let turn = self.setup.turn.clone();
         let ask = async move {
             turn.snapshot(Index(at_least)).await.is_ok_and(|view| matches!(view.content, Answer::Snapshot(_)))
         };
-        let mut request = self.request.take().unwrap_or_else(|| self.runtime.spawn(ask));
+        let (asked, mut request) = self.request.take().unwrap_or_else(|| (at_least, self.runtime.spawn(ask)));
         match self.runtime.block_on(async { tokio::time::timeout(SNAPSHOT_WAIT_MAX, &mut request).await }) {
-            Err(_) => self.request = Some(request),
-            Ok(Ok(true)) => {}
+            Err(_) => self.request = Some((asked, request)),
+            // An unverified backup is not among the node's snapshots.
+            Ok(Ok(true)) => self.unverified_at = self.newest_snapshot(asked)?.is_none().then(Instant::now),
             Ok(_) => return Err(ArchiveError::unavailable("the leader cannot take a snapshot", "its log shows why")),
         }
-        Ok(self.request.is_none())
+        Ok(())
     }
 }
 
@@ -194,13 +199,13 @@ impl Node for LocalNode<'_> {
         self.opening.take_if(|(last, _)| *last < at_least);
         if self.opening.is_none() {
             self.unverified_at.take_if(|at| at.elapsed() >= UNVERIFIED_PAUSE);
-            let is_taken = take && self.unverified_at.is_none() && self.request_snapshot(at_least)?;
+            if take && self.unverified_at.is_none() && self.newest_snapshot(at_least)?.is_none() {
+                self.request_snapshot(at_least)?;
+            }
             self.opening = self.begin_opening(at_least)?;
             if self.opening.is_some() {
                 self.unverified_at = None;
-            } else if is_taken || self.unverified_at.is_some() {
-                // An unverified backup is not among the node's snapshots.
-                self.unverified_at.get_or_insert_with(Instant::now);
+            } else if self.unverified_at.is_some() {
                 return Err(unverified());
             }
         }

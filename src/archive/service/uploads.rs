@@ -6,6 +6,7 @@
 use std::io;
 use std::path::Path;
 
+use raftctl_raft::Index;
 use raftctl_storage::check_record;
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::layout::files::UPLOADS;
@@ -29,8 +30,7 @@ pub(super) fn withdraw_untrusted<O: Objects>(data_dir: &Path, open: impl FnOnce(
     if ranges.is_empty() {
         return Ok(());
     }
-    let is_untrusted =
-        |upload: &Snapshot| ranges.iter().any(|range| range.after.0 < upload.last && upload.last <= range.upto.0);
+    let is_untrusted = |upload: &Snapshot| ranges.iter().any(|range| range.covers(Index(upload.last), upload.digest));
     let uploads = read(data_dir).map_err(unusable(data_dir))?;
     let (untrusted, others): (Vec<_>, Vec<_>) = uploads.into_iter().partition(is_untrusted);
     if untrusted.is_empty() {
@@ -53,4 +53,27 @@ fn read(data_dir: &Path) -> io::Result<Vec<Snapshot>> {
 fn write(data_dir: &Path, uploads: &[Snapshot]) -> io::Result<()> {
     let text: String = uploads.iter().map(|snapshot| format!("{}\n", Name::Part(*snapshot, 0))).collect();
     disk::replace(&RealDisk, &UPLOADS.path_in(data_dir), text.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_kv::codec::checks::{CheckRecord, DistrustedRange};
+
+    use super::*;
+    use crate::folder::Folder;
+    use crate::rules::ArchiveError;
+
+    #[test]
+    fn of_two_snapshots_at_the_end_of_a_range_only_the_repaired_one_stays() {
+        let data = tempfile::tempdir().unwrap();
+        let mut record = CheckRecord::default();
+        record.distrusted.push(DistrustedRange::new(Index(5), Index(9)));
+        record.distrusted[0].repaired = Some(1);
+        check_record::write(&RealDisk, data.path(), &record).unwrap();
+        let opens_store = |digest: u64| {
+            add(data.path(), &Snapshot { last: 9, since_ms: 1, check: 1, digest, bytes: 1, parts: 1 }).unwrap();
+            withdraw_untrusted(data.path(), || Err::<Folder, _>(ArchiveError::Pending)).is_err()
+        };
+        assert_eq!([1, 2].map(opens_store), [false, true]);
+    }
 }

@@ -188,7 +188,14 @@ pub fn access_advice(place: &Path, file: &Path) -> Advice {
 
 /// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
 pub fn replacement_advice(node: &LostNode) -> Advice {
-    replacing_command(node).map_or_else(|| replacement_by_hand(node), Advice::from)
+    match replacing_command(node) {
+        Some(command) if node.loss.may_leave_data_intact() => {
+            let aside = node.directory.with_added_extension("lost");
+            (format!("mv {} {}; ", quoted_path(&node.directory), quoted_path(&aside)), command).into()
+        }
+        Some(command) => command.into(),
+        None => replacement_by_hand(node),
+    }
 }
 
 /// None unless the description of the cluster has this node.

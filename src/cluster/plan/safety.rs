@@ -2,7 +2,8 @@
 
 use raftctl_admin::permit::can_spare;
 use raftctl_client::view::{ClusterReport, MemberView};
-use raftctl_kv::api::problems::Gate;
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Gate, Problem};
 use raftctl_kv::api::{NodeState, ProblemKind};
 use raftctl_raft::{Config, Member};
 
@@ -55,10 +56,11 @@ pub fn is_settled(report: &ClusterReport) -> bool {
         && report.blocker(Gate::Plan).is_none()
 }
 
-/// Whether a new node would get every acknowledged write, and a state that is not known to be wrong.
+/// Whether a new node would get every acknowledged write, and a state that is not in doubt.
 pub fn has_good_state(report: &ClusterReport) -> bool {
     let is_wrong = |member: &MemberView| {
         report.checks.get(&member.id).is_some_and(|checks| checks.refuses_reads || checks.needs_replacement)
+            || report.problems.iter().any(|problem| doubts_state(problem, &member.name))
     };
     report.writable && report.members.iter().any(|one| one.reachable && keeps_up(report, &one.name) && !is_wrong(one))
 }
@@ -74,6 +76,12 @@ pub fn beyond_repair(report: &ClusterReport, config: &Config) -> Vec<DamagedNode
         is_running: true,
     };
     config.members.iter().filter(has_given_up).map(damaged).collect()
+}
+
+/// A difference that names no node is undecided, and concerns all.
+fn doubts_state(problem: &Problem, member: &str) -> bool {
+    [Code::StateUnverified, Code::ReplicasDiffer].map(Code::as_str).contains(&problem.code)
+        && problem.node.as_deref().is_none_or(|node| node == member)
 }
 
 /// Whether a node reports that nodes of a replaced cluster run.
@@ -103,4 +111,21 @@ pub fn sickness(report: &ClusterReport, except: &[String]) -> Option<Sickness> {
 
 pub fn member<'a>(report: &'a ClusterReport, node: &str) -> Option<&'a MemberView> {
     report.members.iter().find(|member| member.name == node)
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_kv::api::problems::Severity;
+
+    use super::*;
+
+    #[test]
+    fn an_unverified_or_disputed_state_is_no_source_for_a_new_node() {
+        let doubts = |code: Code, node: Option<&str>| {
+            doubts_state(&Problem::new(code.as_str(), Severity::Warning, node, String::new(), ""), "n1")
+        };
+        assert!(doubts(Code::StateUnverified, Some("n1")));
+        assert!(doubts(Code::ReplicasDiffer, Some("n1")) && doubts(Code::ReplicasDiffer, None));
+        assert!(!doubts(Code::ReplicasDiffer, Some("n2")) && !doubts(Code::StateRepaired, Some("n1")));
+    }
 }

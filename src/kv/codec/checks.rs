@@ -83,6 +83,8 @@ pub struct DistrustedRange {
     pub after: Index,
     /// The highest possible index until the state is repaired.
     pub upto: Index,
+    /// The digest of the snapshot of the repaired state, if it ends in this range, as it does in an idle cluster.
+    pub repaired: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +105,12 @@ impl CheckRecord {
 
 impl DistrustedRange {
     pub fn new(after: Index, upto: Index) -> DistrustedRange {
-        DistrustedRange { after, upto }
+        DistrustedRange { after, upto, repaired: None }
+    }
+
+    /// Whether this node's snapshot with this last entry and digest may be wrong.
+    pub fn covers(&self, last: Index, digest: u64) -> bool {
+        self.after < last && last <= self.upto && self.repaired != Some(digest)
     }
 }
 

@@ -9,7 +9,7 @@ use std::{io, thread};
 
 use raftctl_diagnostic::Code;
 use raftctl_raft::{Index, LogId};
-use raftctl_replica::Input;
+use raftctl_replica::{CheckInput, Input};
 use raftctl_storage::disk::RealDisk;
 use raftctl_storage::file_check::FileCheck;
 use raftctl_storage::file_check::rules::{Obstacle, Repair};
@@ -24,8 +24,11 @@ const STEP_TIME_MAX: Duration = Duration::from_mins(30);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Time in which peers and the archiver get the last entries of a segment before it is discarded.
+/// Time in which peers get the last entries of a segment before it is discarded.
 const LAST_READS_TIME: Duration = Duration::from_secs(2);
+
+/// Longest wait for the archive to get those entries. Until then, the damage may keep the node from starting.
+const ARCHIVE_TIME_MAX: Duration = Duration::from_hours(1);
 
 pub(crate) type Job = Box<dyn FnOnce(&mut EventLoop) + Send>;
 
@@ -64,7 +67,17 @@ impl NodeLink {
         self.ask(|node| node.obstacle_to_repair())
     }
 
-    pub(super) fn repair(&self, repair: Repair, files: &FileCheck) -> io::Result<()> {
+    /// Returns what the repair has cost, if anything. `report` gets the reason for a long wait.
+    pub(super) fn repair(
+        &self,
+        repair: Repair,
+        files: &FileCheck,
+        report: &dyn Fn(&str),
+    ) -> io::Result<Option<String>> {
+        if repair.rewrites_record {
+            self.ask(|node| node.step_now(CheckInput::record_damaged()))?;
+            wait_for("a new record", || self.ensure_running().map(|()| files.record().ok()))?;
+        }
         if repair.rewrites_hard_state {
             self.ask_journal(Journal::rewrite_hard_state)?;
         }
@@ -73,11 +86,14 @@ impl NodeLink {
         }
         let close = |sequence| self.ask_journal(move |journal| journal.close_segments(sequence));
         let log_end = repair.segment.map(close).transpose()?;
-        let Some(needed) = repair.snapshots.iter().map(|last| last.index).chain(log_end).max() else { return Ok(()) };
-        let verified = self.new_snapshot(needed)?;
+        let Some(needed) = repair.snapshots.iter().map(|last| last.index).chain(log_end).max() else { return Ok(None) };
+        let mut verified = self.new_snapshot(needed)?;
         files.snapshot(verified).map_err(io::Error::other)?;
-        if log_end.is_some() {
-            thread::sleep(LAST_READS_TIME);
+        let is_archived = log_end.is_none() || self.wait_for_readers(report)?;
+        // Newer snapshots may have displaced that one meanwhile.
+        if let Some(newest) = self.ask(|node| node.newest_snapshot())?.filter(|newest| *newest != verified) {
+            files.snapshot(newest).map_err(io::Error::other)?;
+            verified = newest;
         }
         // The state may have failed a check meanwhile. Its repair then needs the older files.
         let dropped = self.ask(move |node| match node.obstacle_to_repair() {
@@ -94,7 +110,24 @@ impl NodeLink {
         })?;
         wait_for("the removal of the files", || {
             self.ask_journal(|journal| Ok((!journal.has_old_files()).then_some(())))
-        })
+        })?;
+        let gap = if is_archived { "" } else { ", which the archive may lack too" };
+        Ok(log_end.map(|_| format!("it has dropped its earlier states{gap}")))
+    }
+
+    /// Waits until this node has nothing left to upload. Returns false if that takes too long.
+    fn wait_for_readers(&self, report: &dyn Fn(&str)) -> io::Result<bool> {
+        let began = Instant::now();
+        let reports = self.ask(|node| node.facts.backup.as_ref().map(|link| link.reports.clone()))?;
+        while began.elapsed() < ARCHIVE_TIME_MAX {
+            thread::sleep(LAST_READS_TIME);
+            self.ensure_running()?;
+            if reports.as_ref().is_none_or(|reports| reports.borrow().was_current_after(began)) {
+                return Ok(true);
+            }
+            report("the repair waits up to an hour for the archive to get the log");
+        }
+        Ok(false)
     }
 
     /// Has the state in memory written, once it includes the entry `needed`. The write verifies that state.

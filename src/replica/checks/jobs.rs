@@ -71,6 +71,7 @@ pub(super) enum Outcome {
     Reports(BTreeMap<NodeId, Option<CheckReport>>),
     Verified(Index, Result<(), Damage>),
     Recorded(Result<(), String>),
+    RecordDamaged,
     Rebuilt(Result<Box<StateMachine>, RebuildError>),
     Fetched(Result<Box<Loaded>, String>),
     Saved { result: Result<SnapshotId, String>, for_clients: bool },
@@ -108,6 +109,11 @@ impl CheckInput {
     /// The newest report of each connected peer; none for a peer that is too old to send one.
     pub fn reports(reports: BTreeMap<NodeId, Option<CheckReport>>) -> Input {
         input(0, Outcome::Reports(reports))
+    }
+
+    /// The record on the disk is damaged, and must be written again.
+    pub fn record_damaged() -> Input {
+        input(0, Outcome::RecordDamaged)
     }
 }
 

@@ -165,6 +165,10 @@ impl Checks {
                 self.disk.written = None;
                 self.work.warnings.push(format!("cannot record the results of the checks: {because}"));
             }
+            Outcome::RecordDamaged => {
+                self.disk.written = None;
+                self.write_record_if_needed(turn.core);
+            }
             Outcome::Saved { result, for_clients: true } => turn.snapshots.finish_unverified(result, turn.out),
             Outcome::Saved { result, for_clients: false } => {
                 self.work.warnings.extend(result.err().map(|because| format!("cannot keep the evidence: {because}")));

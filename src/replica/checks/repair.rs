@@ -273,6 +273,9 @@ impl Checks {
             && !self.disk.is_removing
             && let Some(good) = turn.snapshots.readable(turn.core)
         {
+            for range in self.record.distrusted.iter_mut().filter(|range| good.last.index <= range.upto) {
+                range.repaired = Some(good.digest);
+            }
             self.disk.is_removing = true;
             self.submit(Task::Remove { after: self.record.agreed_to, before: good.last.index });
         }

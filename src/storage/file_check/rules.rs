@@ -22,6 +22,8 @@ pub struct Schedule {
     pub due_ms: u64,
     pub cursor: Cursor,
     pub passed_ms: Option<u64>,
+    /// Since when checks have kept the cursor, because only small files are damaged.
+    cursor_kept_ms: Option<u64>,
     /// When the recent repairs began.
     attempts_ms: Vec<u64>,
     /// When the last repair ended, and the damage that it has removed.
@@ -47,6 +49,8 @@ pub enum Part {
     Segment(u64),
     HardState,
     Starts,
+    /// `data/checks`.
+    Record,
     /// A file that the node cannot write again.
     Other,
 }
@@ -72,6 +76,7 @@ pub enum Obstacle {
 pub struct Repair {
     pub rewrites_hard_state: bool,
     pub rewrites_starts: bool,
+    pub rewrites_record: bool,
     /// What is discarded once a new snapshot has been read back: these snapshots, and the segments up to this one.
     pub snapshots: Vec<LogId>,
     pub segment: Option<u64>,
@@ -90,7 +95,18 @@ impl Schedule {
     pub fn note_passed(&mut self, now_ms: u64) {
         self.due_ms = now_ms + DAY_MS;
         self.cursor = Cursor::default();
+        self.cursor_kept_ms = None;
         self.passed_ms = Some(now_ms);
+    }
+
+    /// Damage in a small file is no reason to read the large ones more often than daily.
+    pub fn note_failed(&mut self, damaged: impl IntoIterator<Item = Part>, now_ms: u64) {
+        let has_large = damaged.into_iter().any(|part| matches!(part, Part::Snapshot(_) | Part::Segment(_)));
+        let kept_ms = *self.cursor_kept_ms.get_or_insert(now_ms);
+        if has_large || kept_ms.abs_diff(now_ms) >= DAY_MS {
+            self.cursor = Cursor::default();
+            self.cursor_kept_ms = None;
+        }
     }
 
     /// The damage that was repaired within the last day.
@@ -116,6 +132,7 @@ impl Schedule {
                 Part::Segment(sequence) => repair.segment = repair.segment.max(Some(sequence)),
                 Part::HardState => repair.rewrites_hard_state = true,
                 Part::Starts => repair.rewrites_starts = true,
+                Part::Record => repair.rewrites_record = true,
                 Part::Other => {}
             }
         }
@@ -169,5 +186,18 @@ mod tests {
         }
         assert_eq!(begin(&parts, OnCorruption::Recover, None, NOW_MS + 1), Err(Obstacle::TooMany));
         assert_eq!(begin(&parts, OnCorruption::Recover, None, NOW_MS + DAY_MS), Ok(Some(7)));
+    }
+
+    #[test]
+    fn large_files_are_read_only_daily_while_a_small_one_is_damaged() {
+        let mut schedule = Schedule::default();
+        let mut reads_all = |part: Part, now_ms: u64| {
+            schedule.cursor.entry = Index(9);
+            schedule.note_failed([part], now_ms);
+            schedule.cursor == Cursor::default()
+        };
+        let times = [NOW_MS, NOW_MS + DAY_MS - 1, NOW_MS + DAY_MS, NOW_MS + DAY_MS + 1];
+        assert_eq!(times.map(|now_ms| reads_all(Part::Other, now_ms)), [false, false, true, false]);
+        assert!(reads_all(Part::Segment(1), NOW_MS + DAY_MS + 2));
     }
 }

@@ -2,9 +2,13 @@
 //! real node carries them out. Each asks for a snapshot, which finds the damage before the next regular check.
 
 use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
+use std::time::Duration;
 
+use crate::applications::etcd::served_at;
 use crate::common::{Home, wait_until};
 
 const RIGHT: &str = "balance=1000";
@@ -68,6 +72,18 @@ fn check_until(home: &Home, node: &str, words: &str) {
     wait_until(words, || home.run(&["status", "-o", "json"]).stdout.contains(words));
 }
 
+/// An etcd watch that the node has confirmed.
+fn open_watch(home: &Home, node: &str) -> BufReader<TcpStream> {
+    let mut stream = TcpStream::connect(served_at(&node_dir(home, node))).unwrap();
+    stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+    let body = r#"{"create_request":{"key":"YQ=="}}"#;
+    let head = "POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nConnection: close";
+    write!(stream, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
+    let mut watch = BufReader::new(stream);
+    assert!(watch.by_ref().lines().any(|line| line.unwrap().contains("created")));
+    watch
+}
+
 #[test]
 #[ignore = "needs root"]
 fn a_leader_hands_over_and_rebuilds_its_state() {
@@ -109,10 +125,15 @@ fn the_only_node_runs_on_without_a_good_state_and_offers_an_unverified_backup() 
 #[ignore = "needs root"]
 fn a_node_that_may_not_repair_itself_is_replaced() {
     let home = cluster("2");
-    home.ok(&["cluster", "up", "-d", "--name", "bank", "--set", "storage.on_corruption=refuse", "--yes"]);
+    let settings = ["--set", "storage.on_corruption=refuse", "--set", "etcd=127.0.0.1:0"];
+    home.ok(&[&["cluster", "up", "-d", "--name", "bank", "--yes"][..], &settings[..]].concat());
     home.ok(&["put", "filler", &"y".repeat(8_192)]);
+    let mut watch = open_watch(&home, "n2");
     damage_memory(&home, "n2");
     check_until(&home, "n2", "replace the node");
+    let mut end = String::new();
+    watch.read_to_string(&mut end).expect("the watch ends");
+    assert!(end.contains("stopped"), "{end}");
     home.ok(&["cluster", "up", "-d", "--yes"]);
     assert!(node_dir(&home, "n2.id2").exists());
     assert_eq!(home.ok(&["get", "account", "--node", "n2"]).stdout.trim(), RIGHT);

@@ -153,7 +153,7 @@ impl<'a> ThisMachine<'a> {
             Halt::Hindered(failure) => *failure,
             Halt::RolledBack { cause, .. } => self.failure(*cause, work),
             Halt::Failed { error, .. } => match *error {
-                WorkError::NotWritable(report) => Failure::new(
+                WorkError::NotWritable(report) if !report.writable => Failure::new(
                     Code::NoEffect,
                     format!("{} is not writable, so nothing was changed", self.cluster.name),
                 )

@@ -51,7 +51,10 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let temporary = Temporary::beside(place);
     let write = || write_backup(temporary.path(), backup.cluster_id, &backup.loaded);
     with_spinner(context, "writing the backup", write).map_err(|error| unwritable(place, &error))?;
-    let unverified = inherit_mark(arguments, temporary.path())?;
+    let unverified = backup.is_unverified || has_unverified_source(arguments)?;
+    if unverified {
+        mark_unverified(temporary.path()).map_err(|error| refused(&error))?;
+    }
     let meta = add_label(temporary.path(), &label)?;
     let keys = backup.loaded.image.map().len();
     if to_stdout {
@@ -87,11 +90,10 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     Ok(Exit::Done)
 }
 
-/// Marks the new backup as unverified if one of its sources is. Returns whether it has.
-fn inherit_mark(arguments: &SaveArgs, backup: &std::path::Path) -> Result<bool, Failure> {
+fn has_unverified_source(arguments: &SaveArgs) -> Result<bool, Failure> {
     for file in &arguments.from {
         if is_unverified_file(file)? {
-            return mark_unverified(backup).map(|_| true).map_err(|error| refused(&error));
+            return Ok(true);
         }
     }
     Ok(false)

@@ -323,7 +323,7 @@ impl LabelView {
         LabelView {
             cluster: found.cluster_name.clone(),
             saved: None,
-            unverified: false,
+            unverified: found.is_unverified(),
             complete_until: found.complete_until_ms.and_then(time_text),
         }
     }

@@ -105,7 +105,7 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     let piped = (arguments.file.as_os_str() == "-").then(piped_file).transpose()?;
     let place = piped.as_ref().map_or(arguments.file.as_path(), Temporary::path);
     let backup = read_backup(context, arguments, place, waiting.as_ref())?;
-    let unverified = is_unverified_file(place)?;
+    let unverified = backup.is_unverified || is_unverified_file(place)?;
     let (listen, advertise) = (Some(arguments.listen.to_string()), arguments.advertise.clone());
     let given = NodeFlags { listen, advertise, ..NodeFlags::default() };
     let settings = node_settings::of_node(context, &given, None, None, None)?;

@@ -59,7 +59,9 @@ impl Words<'_> {
             _ => "the change",
         };
         match error {
-            WorkError::NotWritable(report) => self.start_failure.clone().unwrap_or_else(|| self.no_leader(&report)),
+            WorkError::NotWritable(report) if !report.writable => {
+                self.start_failure.clone().unwrap_or_else(|| self.no_leader(&report))
+            }
             WorkError::Unhealthy(report) => {
                 let cause =
                     report.blocker(Gate::Plan).map(|problem| problem.message.clone()).or_else(|| report.unfinished());

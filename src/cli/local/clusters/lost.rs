@@ -37,10 +37,14 @@ pub fn lost_failure(cluster: &LocalCluster, lost: &[LostNode], others_have_quoru
 
 /// Only the directory itself may come back: a node that starts from an older copy can make the cluster lose writes.
 fn put_back(lost: &[LostNode]) -> &'static str {
-    match lost.iter().any(|node| matches!(node.loss, Loss::MissingDirectory | Loss::MissingTarget(_))) {
-        true => "if the directory was moved or is not mounted, put it back (never an older copy); otherwise ",
-        false => "",
-    }
+    let step = |node: &LostNode| match node.loss {
+        Loss::MissingDirectory | Loss::MissingTarget(_) | Loss::UnmountedData(_) => {
+            Some("if the directory was moved or is not mounted, put it back (never an older copy); otherwise ")
+        }
+        Loss::InvalidSettings { .. } => Some("correct the file if you can; otherwise "),
+        _ => None,
+    };
+    lost.iter().find_map(step).unwrap_or_default()
 }
 
 /// Advice if no majority of the other nodes is running. One of two voters with a witness may work alone, and then has

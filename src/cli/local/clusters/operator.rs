@@ -167,6 +167,10 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure 
         WorkError::Stop(error) => error.into(),
         WorkError::Lock(error) => error.into(),
         WorkError::Interrupted => Failure::interrupted(work),
+        WorkError::NotWritable(report) if report.writable => {
+            Failure::new(Code::NoEffect, "no voter has a good state that a new node could copy")
+                .fix(("keep all data directories, and see ", raftctl("status")))
+        }
         WorkError::NodeNeeded { node, report } => node_needed(&node, &report),
         WorkError::Behind { node, report } => {
             let what = format!("{node} was started but has not caught up; the other nodes were not restarted");

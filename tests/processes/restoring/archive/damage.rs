@@ -91,6 +91,7 @@ fn a_single_node_repairs_its_damaged_files_and_starts_again() {
     for (pattern, offset) in [("snapshots/*", 200), ("log/0*", 6_000), ("hard_state", 70), ("starts", 5)] {
         site.damage(pattern, offset);
     }
+    site.ok(&format!("echo damage > {DATA}/checks"));
     site.check_files_until("E0762");
     wait_until("the next check passes", || site.run("raftctl status --check").exit == 0);
     site.ok(&format!("grep -q damage {DATA}/evidence/*.damaged && raftctl log verify"));
@@ -109,4 +110,20 @@ fn a_node_that_must_not_repair_reports_the_damage_until_it_is_gone() {
     site.prints("! raftctl status --check", &["data/snapshots/", "on_corruption: refuse"]);
     fs::write(snapshot, intact).unwrap();
     wait_until("the next check passes", || site.run("raftctl status --check").exit == 0);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_damaged_segment_stays_until_the_archive_has_its_other_entries() {
+    let site = Site::up(1, "");
+    site.write("large $(printf %019000d 7)");
+    site.ok("mv store away");
+    let revision = site.home.json(&["submit", "put", "a", "unarchived"])["revision"].take();
+    site.ok("raftctl put a later");
+    site.damage("log/0*", 12_000);
+    site.check_files_until("for the archive to get the log");
+    site.ok("mv away store");
+    wait_until("the repair ends", || site.run("raftctl status 2>&1").stdout.contains("dropped its earlier states"));
+    site.ok(&format!("raftctl snapshot save a.snap --from store --key-file key --at index:{revision}"));
+    site.prints("raftctl snapshot show a.snap --items", &["unarchived"]);
 }
