@@ -13,7 +13,7 @@ use raftctl_inspect::survivor::{Survivor, TERM_RUNS_MAX, recoverable};
 use raftctl_kv::codec::Kind;
 use raftctl_raft::{ClusterId, Config, Index, LogId, WitnessId};
 use raftctl_storage::disk::RealDisk;
-use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::layout::{self, FatalEntry, NodeFile};
 use raftctl_storage::reader::{Damage, WalkError};
 use raftctl_storage::witness_seen;
 
@@ -23,6 +23,9 @@ use crate::plan::witness::{NamedWitness, voter_sets};
 
 /// Reads a node, which may be running. Its log ends where that of `snapshot save --from` would.
 pub fn read(directory: &Path) -> Result<Log, Failure> {
+    if FatalEntry::read(directory).is_some() {
+        return read_without_applying(directory);
+    }
     let unreadable = format!("cannot read {}", directory.display());
     let file = NodeFile::read(directory).map_err(failed(&unreadable))?;
     let present = Source::at(directory);
@@ -35,7 +38,6 @@ pub fn read(directory: &Path) -> Result<Log, Failure> {
     let damage = summary.damage.iter().find(|damage| !damage.file.starts_with(&kept)).map(Damage::to_string);
     let lost_votes = present.hard_state().is_none().then(|| "its term and its vote cannot be read".to_owned());
     let damage = damage.or(obstacle).or(lost_votes);
-    let may_start = !(present.is_outdated() || present.is_superseded() || layout::is_removed(directory));
     let is_intact = damage.is_none() && !present.is_recovering();
     let mut outline = summary.outline.shortened(TERM_RUNS_MAX);
     outline.commit = present.newest_commit().0;
@@ -44,11 +46,26 @@ pub fn read(directory: &Path) -> Result<Log, Failure> {
     Ok(Log {
         last_write: summary.last_write,
         time: summary.wall_ms.and_then(time_text),
-        can_vote: is_intact && may_start && !present.is_behind_archive(),
+        can_vote: is_intact && may_vote(&present, directory),
         successor: layout::superseded(directory).map_err(failed(&unreadable))?,
         damage,
         ..describe(directory, &file, &meta.config, outline, is_intact)
     })
+}
+
+/// `read` for a log with an entry that has crashed a node, and would crash this process too.
+pub fn read_without_applying(directory: &Path) -> Result<Log, Failure> {
+    let log = of_pod(directory)?;
+    Ok(Log {
+        can_vote: log.can_vote && may_vote(&Source::at(directory), directory),
+        successor: layout::superseded(directory).map_err(failed(&format!("cannot read {}", directory.display())))?,
+        ..log
+    })
+}
+
+/// Whether no note in the directory keeps its node from voting.
+fn may_vote(source: &Source, directory: &Path) -> bool {
+    !(source.is_outdated() || source.is_superseded() || source.is_behind_archive() || layout::is_removed(directory))
 }
 
 /// The log of a node that was scanned for a recovery plan. It ends where the plan says.

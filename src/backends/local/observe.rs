@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use raftctl_client::{ClientOptions, Endpoint};
-use raftctl_cluster::local;
 use raftctl_cluster::plan::comparison::needs_stored_config;
 use raftctl_cluster::plan::observed::Leader;
 use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::{Observed, Patience};
+use raftctl_cluster::{local, node_log};
 use raftctl_diagnostic::Failure;
 use raftctl_raft::{Config, Member};
+use raftctl_storage::layout::FatalEntry;
 use raftctl_transport::identity::Identity;
 
 use super::LocalBackend;
@@ -24,13 +25,13 @@ impl LocalBackend<'_> {
     pub(super) fn add_remains(&self, observed: &mut Observed) {
         let Some(directory) = &mut observed.directory else { return };
         let remains = &mut observed.remains;
-        for node in &local::readable_nodes(self.cluster) {
+        let nodes = local::readable_nodes(self.cluster);
+        // A node may have such an entry although it has never got as far as applying it.
+        let has_fatal_entry = nodes.iter().any(|node| FatalEntry::read(&node.directory).is_some());
+        let read = if has_fatal_entry { node_log::read_without_applying } else { node_log::read };
+        for node in &nodes {
             let route = Route::here(&node.name);
-            match self
-                .terminal
-                .frontend()
-                .during("reading the logs", || raftctl_cluster::node_log::read(&node.directory))
-            {
+            match self.terminal.frontend().during("reading the logs", || read(&node.directory)) {
                 Ok(log) => remains.logs.push(Log { route, is_running: local::is_node_running(node), ..log }),
                 Err(error) => remains.unreadable.push((route, error.to_string())),
             }

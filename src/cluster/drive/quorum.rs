@@ -58,11 +58,14 @@ pub fn keeping_up(backend: &dyn Backend, hosts: &Observed) -> Result<Vec<String>
 
 /// Adds the running nodes that cannot repair themselves.
 pub(super) fn add_damaged(backend: &dyn Backend, observed: &mut Observed) -> Result<(), Failure> {
-    let Some(config) = observed.config() else { return Ok(()) };
     let runs = |name: &str| observed.site(name).is_ok_and(|site| site.is_running());
     let have_answered = |report: &ClusterReport| report.members.iter().all(|one| one.reachable || !runs(&one.name));
-    let found = safety::beyond_repair(&backend.operator()?.watch(CONTACT_TIMEOUT, &have_answered)?, config);
-    observed.damaged.extend(found);
+    match backend.operator().and_then(|operator| operator.watch(CONTACT_TIMEOUT, &have_answered)) {
+        Ok(report) => observed.damaged.extend(safety::beyond_repair(&report)),
+        Err(failure) if observed.leader.is_ok() => return Err(failure),
+        // A start needs no identity, and without a leader nothing is replaced anyway.
+        Err(_) => {}
+    }
     Ok(())
 }
 

@@ -77,6 +77,7 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
         plan.actions.splice(..0, [Change::Remove(name).into(), Action::Observe]);
         return Ok(plan);
     }
+    let has_wrong_state = observed.damaged.iter().any(|node| node.is_running);
     let observed = &*damaged::replaceable(observed, spec, done);
     let policy = observed.policy();
     let files = observed.files();
@@ -106,7 +107,7 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
     // The voters in the file may have left through other commands, and only an edit brings a node back.
     plan.refuse((observed.config().is_some() && steps.leave_no_voter()).then_some(Refusal::NoVoterStays));
     match &observed.leader {
-        _ if !policy.has_services && !has_waited(done) => changes.start_processes(&mut plan, spec)?,
+        _ if !policy.has_services && !has_waited(done) => changes.start_processes(&mut plan, spec, has_wrong_state)?,
         Ok(leader) => {
             if policy.has_services {
                 changes.begun = changes.begun.with_witness(&leader.settings);
@@ -178,11 +179,13 @@ impl Changes<'_> {
     }
 
     /// Starts the stopped nodes of a cluster without services. The result of each start is known at once.
-    fn start_processes(&self, plan: &mut Plan, spec: &Spec) -> Result<(), Refusal> {
+    /// `has_wrong_state`: a running node asks for its replacement, which needs a leader.
+    fn start_processes(&self, plan: &mut Plan, spec: &Spec, has_wrong_state: bool) -> Result<(), Refusal> {
         let observed = self.observed;
         let writes_settings = !self.steps.settings_before_start.is_empty();
         let needs_leader = !observed.policy().starts_without_leader
             || self.steps.after_start().next().is_some()
+            || has_wrong_state
             || may_hide_differences(spec, observed);
         if writes_settings {
             plan.push(observed.save_files(self.begun.clone(), |_| true));

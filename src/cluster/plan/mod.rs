@@ -224,7 +224,9 @@ pub fn witnesses_to_read(goal: &Goal, observed: &Observed, done: &[Action]) -> V
 
 /// Whether the next plan replaces running nodes that have given up their repair, so that they must be asked.
 pub fn replaces_damaged(goal: &Goal, observed: &Observed, done: &[Action]) -> bool {
-    goal.description().is_some_and(|description| !description.is_fresh) && observed.leader.is_ok() && !has_created(done)
+    // Elsewhere another plan follows once there is a leader.
+    let may_be_last = observed.leader.is_ok() || observed.policy().starts_without_leader && observed.is_any_running();
+    goal.description().is_some_and(|description| !description.is_fresh) && may_be_last && !has_created(done)
 }
 
 /// Whether these actions create a cluster.

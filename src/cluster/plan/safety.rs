@@ -5,7 +5,7 @@ use raftctl_client::view::{ClusterReport, MemberView};
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Gate, Problem};
 use raftctl_kv::api::{NodeState, ProblemKind};
-use raftctl_raft::{Config, Member};
+use raftctl_raft::{Config, NodeId};
 
 use super::damaged::DamagedNode;
 use super::finding::Sickness;
@@ -66,16 +66,18 @@ pub fn has_good_state(report: &ClusterReport) -> bool {
 }
 
 /// The members that have given up the repair of their state.
-pub fn beyond_repair(report: &ClusterReport, config: &Config) -> Vec<DamagedNode> {
+pub fn beyond_repair(report: &ClusterReport) -> Vec<DamagedNode> {
     let has_given_up =
-        |member: &&Member| report.checks.get(&member.id.0.to_string()).is_some_and(|checks| checks.needs_replacement);
-    let damaged = |member: &Member| DamagedNode {
-        id: member.id,
-        name: member.name.clone(),
-        cause: "its state is wrong, and it has given up the repair".to_owned(),
-        is_running: true,
+        |member: &&MemberView| report.checks.get(&member.id).is_some_and(|checks| checks.needs_replacement);
+    let damaged = |member: &MemberView| {
+        Some(DamagedNode {
+            id: NodeId(member.id.parse().ok()?),
+            name: member.name.clone(),
+            cause: "its state is wrong, and it has given up the repair".to_owned(),
+            is_running: true,
+        })
     };
-    config.members.iter().filter(has_given_up).map(damaged).collect()
+    report.members.iter().filter(has_given_up).filter_map(damaged).collect()
 }
 
 /// A difference that names no node is undecided, and concerns all.

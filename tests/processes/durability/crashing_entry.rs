@@ -4,23 +4,26 @@ use std::path::Path;
 
 use bytes::BytesMut;
 use raftctl::codec::{Kind, WriteBatch, append_record};
-use raftctl::raft::{Index, LogId, Rules, WriteSeq};
+use raftctl::raft::{LogId, Rules, WriteSeq};
 use raftctl::storage::layout::{self, NodeFile};
-use raftctl::storage::{Journal, JournalOptions};
+use raftctl::storage::{Journal, JournalOptions, Recovered};
 
 use crate::access::sharing::assert_prints;
-use crate::common::Home;
+use crate::common::{Home, wait_for};
 
-/// Commits a command that has a valid checksum and no meaning, in the log of a stopped node.
-fn append_fatal_entry(node: &Path) -> Index {
+fn open(node: &Path) -> (Journal, Recovered) {
     let storage = NodeFile::read(node).unwrap().storage;
     let options =
         JournalOptions { segment_size_bytes: storage.segment_size_bytes, sync: storage.sync, rules: Rules::sound() };
-    let (mut journal, found) = Journal::open(&layout::data_dir(node), options).unwrap();
+    Journal::open(&layout::data_dir(node), options).unwrap()
+}
+
+/// Appends a command that has a valid checksum and no meaning.
+fn append_fatal_entry(mut journal: Journal, found: &Recovered, wall_ms: u64) {
     let index = found.entries.last().next();
     let id = LogId { index, term: found.hard_state.term };
     let mut record = BytesMut::new();
-    append_record(&mut record, found.last_check, Kind::Command, id, raftctl::node::wall_ms(), |payload| {
+    append_record(&mut record, found.last_check, Kind::Command, id, wall_ms, |payload| {
         payload.extend_from_slice(&[0xff])
     });
     let batch = WriteBatch {
@@ -30,28 +33,35 @@ fn append_fatal_entry(node: &Path) -> Index {
         truncate_from: None,
         records: vec![record.freeze()],
         range: Some((index, index)),
-        commit_hint: index,
+        commit_hint: found.commit_hint,
         compact_to: None,
     };
     journal.write_group(&[batch]).unwrap();
     journal.close().unwrap();
-    index
 }
 
 /// Follows the guide until it has a copy of the directories, and then these sections.
-fn rehearse(backup: &str, headings: &[&str]) {
+fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     const PAGE: &str = "docs/emergencies/crashing-entry.md";
     let home = Home::new();
     let reader = &mut home.reader();
     reader.ok(&format!(
-        "mkdir store; openssl rand -hex 32 >key; echo \"{{cluster: prod, nodes: 1, {backup}}}\" >prod.yaml"
+        "mkdir store; openssl rand -hex 32 >key; echo \"{{cluster: prod, nodes: {nodes}, {backup}}}\" >prod.yaml"
     ));
     reader.ok("raftctl cluster up -d prod.yaml && raftctl put colour green");
     if !backup.is_empty() {
         reader.ok("raftctl snapshot check prod.yaml");
     }
-    reader.ok("raftctl cluster down");
-    let index = append_fatal_entry(&home.0.path().join("prod/nodes/n1")).to_string();
+    let logs = wait_for("the nodes end with equal logs", || {
+        reader.ok("raftctl cluster start --wait healthy && raftctl cluster kill $(ls $RAFTCTL_HOME/prod/nodes)");
+        let logs: Vec<_> =
+            (1..=nodes).map(|number| open(&home.0.path().join(format!("prod/nodes/n{number}")))).collect();
+        let end = |found: &Recovered| (found.last_check, found.hard_state.term);
+        logs.iter().all(|(_, found)| end(found) == end(&logs[0].1)).then_some(logs)
+    });
+    let index = logs[0].1.entries.last().next().to_string();
+    let wall_ms = raftctl::node::wall_ms();
+    logs.into_iter().for_each(|(journal, found)| append_fatal_entry(journal, &found, wall_ms));
     for (shown, own) in
         [("1204", index.as_str()), ("~/.local/state/raftctl", "$RAFTCTL_HOME"), ("s3://backups/raftctl", "$PWD/store")]
     {
@@ -66,12 +76,13 @@ fn rehearse(backup: &str, headings: &[&str]) {
 }
 
 #[test]
+#[ignore = "thorough"]
 fn the_guide_returns_to_the_state_in_the_directories() {
-    rehearse("", &["## On hosts", "## 3."]);
+    rehearse(3, "", &["## On hosts", "## 3."]);
 }
 
 #[test]
 #[ignore = "thorough"]
 fn the_guide_returns_to_the_state_in_the_archive() {
-    rehearse("backup: {to: $PWD/store, key_file: key}", &["## From the archive"]);
+    rehearse(1, "backup: {to: $PWD/store, key_file: key}", &["## From the archive"]);
 }

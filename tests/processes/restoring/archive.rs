@@ -306,6 +306,20 @@ fn a_restore_names_the_history_of_a_clone_and_returns_the_chosen_one() {
     assert!(site.run(show).stderr.contains("two copies of this cluster"));
 }
 
+/// The sample is old, so the restore need not watch it for signs of life.
+#[test]
+fn an_automatic_restore_takes_the_key_on_the_command_line() {
+    let site = Site::new(1, "");
+    site.ok(concat!(
+        "cp -R '",
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/formats/archive-1' old; openssl rand -hex 32 >new.key"
+    ));
+    site.ok(r#"echo "{cluster: demo, nodes: 1, backup: {to: $PWD/old, key_file: new.key, restore: auto}}" >new.yaml"#);
+    assert_ne!(site.run("raftctl cluster up -d new.yaml").exit, 0);
+    assert!(site.ok("raftctl cluster up -d new.yaml --key-file key && raftctl get colour").contains("green"));
+}
+
 #[test]
 fn the_stored_sample_of_the_format_opens() {
     let (site, sample) = (Site::new(1, ""), Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/formats/archive-1"));

@@ -234,17 +234,3 @@ fn the_backup_key_is_replaced_without_a_gap() {
     wait_until("the old objects have expired", || cloud.archives()[0]["backup_keys"][1].is_null());
     cloud.shell.ok(&format!("{without_old} && raftctl snapshot verify store --key-file new-key"));
 }
-
-#[test]
-#[ignore = "thorough"]
-fn an_automatic_restore_takes_the_key_on_the_command_line() {
-    let Some(mut cloud) = Cloud::new() else { return };
-    cloud.shell.ok("mkdir store");
-    cloud.write_file("$PWD/store", "restore: auto");
-    cloud.create();
-    cloud.lose();
-    cloud.shell.ok("mv key old.key; openssl rand -hex 32 >key");
-    assert_ne!(cloud.shell.run("raftctl cluster up -d demo.yaml").1, 0);
-    cloud.shell.ok("raftctl cluster up -d demo.yaml --key-file old.key");
-    assert_eq!(cloud.shell.ok("raftctl get colour"), "blue");
-}

@@ -6,6 +6,7 @@ use std::cell::{Cell, RefCell};
 use raftctl_inspect::effects::{Effect, Effects, STATE_BYTES_MAX};
 use raftctl_inspect::log::{Source, StoredEntry};
 use raftctl_kv::codec::Kind;
+use raftctl_storage::layout::FatalEntry;
 use serde::Serialize;
 
 use crate::Context;
@@ -15,6 +16,8 @@ pub(super) struct Outcomes<'a> {
     source: &'a Source,
     effects: RefCell<Effects>,
     has_explained_unknown: Cell<bool>,
+    /// The entry that has crashed the node. Applying it would crash this command too.
+    fatal_index: Option<u64>,
 }
 
 pub(super) enum Outcome {
@@ -38,12 +41,21 @@ pub(super) struct WithOutcome<T> {
 
 impl<'a> Outcomes<'a> {
     pub(super) fn new(source: &'a Source) -> Outcomes<'a> {
-        Outcomes { source, effects: RefCell::new(Effects::of(source)), has_explained_unknown: Cell::new(false) }
+        let fatal_index = source.data_dir().and_then(|data| Some(FatalEntry::read(data.parent()?)?.index));
+        Outcomes {
+            source,
+            fatal_index,
+            effects: RefCell::new(Effects::of(source)),
+            has_explained_unknown: Cell::new(false),
+        }
     }
 
     pub(super) fn of(&self, context: &Context, entry: &StoredEntry) -> Outcome {
         if entry.header.kind != Kind::Command {
             return Outcome::NoWrite;
+        }
+        if self.fatal_index.is_some_and(|fatal| entry.header.id.index.0 >= fatal) {
+            return Outcome::Unknown;
         }
         let effect = self.effects.borrow_mut().at(entry.header.id.index);
         if effect.is_none() && !self.has_explained_unknown.replace(true) {

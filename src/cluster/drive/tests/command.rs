@@ -315,7 +315,7 @@ impl<'a> Command<'a> {
     pub fn expect_dispensable(&self, world: &World, cluster: usize, id: NodeId) {
         let name = world.clusters[cluster].config.name_of(id);
         let is_it = |disk: &Disk| {
-            (disk.cluster, disk.id) == (cluster, id) && !disk.is_copy && !disk.is_removed && disk.damage.is_none()
+            (disk.cluster, disk.id) == (cluster, id) && !disk.is_copy && !disk.is_removed && !disk.was_damaged
         };
         let has_it =
             |route: &Route| route.node == name && world.machines[host_of(route)].disk.as_ref().is_some_and(is_it);
@@ -452,6 +452,7 @@ pub(super) fn write_node(world: &mut World, new: &NewNode, cluster: usize, id: N
         successor: None,
         is_copy: false,
         damage: None,
+        was_damaged: false,
     });
 }
 

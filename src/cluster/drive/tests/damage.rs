@@ -38,6 +38,7 @@ impl Run {
         let Some(disk) = machine.disk.as_mut().filter(|disk| disk.damage.is_none() && !disk.is_removed) else { return };
         self.note(|| format!("{} on {host} is damaged: {damage:?}", disk.name));
         disk.damage = Some(damage);
+        disk.was_damaged = true;
         machine.process.take_if(|_| damage == Damage::Files);
         world.settle();
     }
@@ -52,7 +53,7 @@ impl Command<'_> {
         disk.is_removed = true;
         let is_named =
             |asked: &Question| matches!(asked, Question::ReplaceDamaged { route, .. } if route.node == disk.name);
-        self.run.expect(disk.damage.is_some() && self.has_agreed(is_named), Rule::Damage);
+        self.run.expect(disk.was_damaged && self.has_agreed(is_named), Rule::Damage);
         let at = disk.cluster;
         self.run.expect(world.works(at) && world.has_good_state(at), Rule::Damage);
     }

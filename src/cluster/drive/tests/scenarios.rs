@@ -290,3 +290,13 @@ fn a_damaged_node_stays_if_the_majority_or_the_last_good_state_would_go() {
         }
     }
 }
+
+#[test]
+fn a_node_with_a_wrong_state_is_replaced_by_the_command_that_brings_the_majority_back() {
+    let file = voters(&[1, 2]);
+    let run = Run::with_cluster(Placement::Local, &file);
+    run.damage(1, Damage::State);
+    run.crash(0);
+    run.finishes(&run.up(&file));
+    run.assert(!run.world.borrow().clusters[0].config.is_member(NodeId(2)));
+}

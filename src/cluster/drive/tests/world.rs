@@ -52,6 +52,8 @@ pub(super) struct Disk {
     /// The cluster refuses a copy.
     pub is_copy: bool,
     pub damage: Option<Damage>,
+    /// It stays true if a restart cures the node while a command replaces it.
+    pub was_damaged: bool,
 }
 
 /// What a node cannot repair.

@@ -19,10 +19,10 @@ pub fn a_wiped_host_gets_a_new_voter_after_a_confirmation(machines: &Machines) {
 
 /// Only the node reads its key, so this needs the note that its start leaves.
 pub fn a_node_with_a_damaged_key_is_replaced_and_its_data_is_kept(machines: &Machines) {
-    machines.on(3, "systemctl stop raftctl-prod-n3; truncate -s 0 /var/lib/raftctl/prod/identity/key.pem");
-    machines.fails("cluster start n3 --cluster prod", &["E0243", "replace it: raftctl cluster up"]);
+    machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/identity/key.pem");
+    machines.fails("cluster start n2 --cluster prod", &["E0243", "replace it: raftctl cluster up"]);
     machines.ok("cluster up prod.yaml --yes");
-    machines.on(3, "test -s /var/lib/raftctl/prod.*.id3/data/hard_state");
+    machines.on(2, "test -s /var/lib/raftctl/prod.*.id*/data/hard_state");
 }
 
 pub fn an_address_that_the_others_cannot_reach_is_refused(machines: &Machines) {

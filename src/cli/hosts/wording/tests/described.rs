@@ -178,8 +178,12 @@ impl Described {
         fleet.seeks_survivors = matches!(goal, Goal::Recovered(_));
         let warnings = RefCell::new(Vec::new());
         let notify = |notice: Notice<'_>| {
-            let Notice::LeftAlone(route) = notice else { panic!("an unexpected notice") };
-            warnings.borrow_mut().push(format!("warning: {}", left_alone(route)));
+            let text = match notice {
+                Notice::LeftAlone(route) => left_alone(route),
+                Notice::Crashed(crash) => crash.what.clone(),
+                _ => panic!("an unexpected notice"),
+            };
+            warnings.borrow_mut().push(format!("warning: {text}"));
         };
         survey(context, &mut fleet, spec, Some(self.saved_context()), &notify).unwrap();
 

@@ -191,7 +191,7 @@ fn a_damaged_node_is_replaced_on_its_host_but_not_one_that_an_entry_has_crashed(
     cluster.node("h2").process = None;
     let entry = raftctl_storage::layout::FatalEntry::new(7, "a bug", None, None);
     cluster.hosts.get_mut("h2").unwrap().fatal_entry = Some(entry);
-    assert_eq!(cluster.says(&up(THREE), None), "step: start n2");
+    assert_eq!(cluster.says(&up(THREE), None), "warning: n2 (h2) has crashed while applying entry 7\nstep: start n2");
 
     cluster.hosts.get_mut("h2").unwrap().damaged_data = Some("hard_state is empty".to_owned());
     let steps = "step: set the damaged data of n2 (h2) aside\nstep: replace n2 with a new node";
