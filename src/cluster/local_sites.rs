@@ -1,5 +1,7 @@
 //! Describes the directories of a cluster on this machine as the sites of the planner.
 
+use std::collections::BTreeSet;
+
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
 
@@ -36,8 +38,11 @@ pub fn observe(cluster: &LocalCluster, goal: &Goal, needs: Needs) -> Result<(Obs
     };
     let lost = NodesHere::of(cluster, nodes.iter().filter(is_started).cloned().collect()).lost;
     observed.sites = nodes.iter().map(|node| site(node, &lost)).collect();
-    let described = goal.description().into_iter().flat_map(|description| &description.spec.nodes);
-    observed.damaged = described.filter_map(|node| lost::damaged(cluster, &node.name)).collect();
+    if let Some(description) = goal.description() {
+        let described = description.spec.nodes.iter().map(|node| &node.name);
+        let names: BTreeSet<&String> = described.chain(nodes.iter().map(|node| &node.name)).collect();
+        observed.damaged = names.into_iter().filter_map(|name| lost::damaged(cluster, name)).collect();
+    }
     let linked = nodes.iter().filter(|node| node.directory.is_symlink());
     observed.run_by_hand = linked.map(|node| node.name.clone()).collect();
     observed.directory = Some(read_directory(cluster, goal.description().is_some())?);

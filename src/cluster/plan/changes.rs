@@ -41,12 +41,14 @@ pub(super) fn reorder(steps: &mut Steps, observed: &Observed, is_creating: bool)
     let Some(config) = observed.known_config() else { return };
     let is_up = |id: NodeId| match observed.nodes().find(|(_, node)| node.id == id) {
         _ if observed.keeping_up.contains(&config.name_of(id)) => true,
+        Some((site, _)) if observed.is_damaged(id) => site.is_running(),
         Some((site, _)) => site.is_running() || site.route.is_listed && steps.start.contains(&site.route.node),
         // Nothing is known about the process of a member that has joined from another machine.
         None => !observed.policy().file_places_members && !observed.is_damaged(id),
     };
     let is_down = |name: &str| config.member_named(name).is_some_and(|member| !is_up(member.id));
-    let leaves_first = |name: &str| observed.damaged_named(name).is_some_and(|node| node.is_running);
+    let leaves_first =
+        |name: &str| config.member_named(name).is_some_and(|member| observed.is_damaged(member.id) && is_up(member.id));
     order::for_majority(&mut steps.changes, is_down, leaves_first);
     if is_creating && config.voters.iter().all(|id| is_up(*id)) {
         // A corrected file may repair the program of the first node, without which no other one can join.

@@ -6,8 +6,8 @@
 use core::net::SocketAddr;
 use std::borrow::Cow;
 
-use raftctl_raft::NodeId;
 use raftctl_raft::quorum::{Tally, tally};
+use raftctl_raft::{Config, NodeId};
 
 use super::Plan;
 use super::action::{Action, Change, Condition, SiteAction};
@@ -56,7 +56,11 @@ fn is_sound(observed: &Observed, id: NodeId) -> bool {
 }
 
 fn may_have_leader(observed: &Observed) -> bool {
-    let is_won = |config| tally(config, None, |id| Some(is_sound(observed, id))) == Tally::Won;
+    let votes = |id| is_sound(observed, id) || observed.damaged.iter().any(|node| node.id == id && node.is_running);
+    let is_won = |config: &Config| {
+        tally(config, None, |id| Some(votes(id))) == Tally::Won
+            || config.is_pair_with_witness() && config.voters.iter().any(|id| votes(*id))
+    };
     observed.leader.is_ok() || observed.known_config().is_some_and(is_won)
 }
 

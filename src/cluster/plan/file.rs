@@ -78,6 +78,8 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
         return Ok(plan);
     }
     let has_wrong_state = observed.damaged.iter().any(|node| node.is_running);
+    // The order also depends on the damaged nodes that leave without a successor.
+    let with_all_damaged = observed;
     let observed = &*damaged::replaceable(observed, spec, done);
     let policy = observed.policy();
     let files = observed.files();
@@ -88,7 +90,7 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
         steps.settings_before_start.clear();
     }
     damaged::keep_choices(&mut steps, observed);
-    reorder(&mut steps, observed, files.is_creating);
+    reorder(&mut steps, with_all_damaged, files.is_creating);
     if files.is_creating {
         // The differences of a cluster that is being created are all that its file says.
         steps.differences.retain(|difference| !difference.edited || !has_created(done));

@@ -226,7 +226,8 @@ pub fn witnesses_to_read(goal: &Goal, observed: &Observed, done: &[Action]) -> V
 pub fn replaces_damaged(goal: &Goal, observed: &Observed, done: &[Action]) -> bool {
     // Elsewhere another plan follows once there is a leader.
     let may_be_last = observed.leader.is_ok() || observed.policy().starts_without_leader && observed.is_any_running();
-    goal.description().is_some_and(|description| !description.is_fresh) && may_be_last && !has_created(done)
+    let continues = |description: &Description| !description.is_fresh || observed.files().is_creating;
+    goal.description().is_some_and(continues) && may_be_last && !has_created(done)
 }
 
 /// Whether these actions create a cluster.

@@ -71,7 +71,7 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     for command in ["cluster start", "status", "cluster logs"] {
         assert_prints(reader, &format!("raftctl {command}"), &format!("has crashed while applying entry {index}"));
     }
-    reader.ok(&format!("raftctl log show n1 --index {index}"));
+    reader.ok(&format!("raftctl cluster down && raftctl log show n1 --index {index}"));
     reader.follow(PAGE, headings);
 }
 

@@ -55,6 +55,12 @@ fn a_member_on_an_unreachable_host_leaves_in_the_order_of_the_preview() {
     assert_eq!(failure_of(242_908_783), None);
 }
 
+/// A resumed `--fresh`, a stopped pair with a witness, and a second damaged node that leaves.
+#[test]
+fn one_command_replaces_a_damaged_node_in_the_order_of_its_preview() {
+    assert_eq!([14_309, 16_500, 18_308].map(failure_of), [None, None, None]);
+}
+
 /// Its seeds are fixed, because others may miss a rare goal by chance.
 #[test]
 fn the_seeds_reach_every_goal() {
