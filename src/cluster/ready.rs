@@ -48,7 +48,9 @@ pub enum NotReady {
 pub fn wait(operator: &dyn Operator, without: &[String]) -> Result<ClusterReport, NotReady> {
     let cluster = operator.cluster();
     let is_in_touch = |view: &ClusterReport| {
-        view.writable && view.members.iter().all(|one| one.reachable || without.contains(&one.name))
+        view.writable
+            && view.members.iter().all(|one| one.reachable || without.contains(&one.name))
+            && !settle::may_crash_again(view)
     };
     let (nodes, _) = lost::separate(cluster, local::nodes(cluster).map_err(NotReady::Unreadable)?);
     let needed = || nodes.iter().filter(|node| !without.contains(&node.name));

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_client::view::{ClusterReport, MemberView};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{MemberKind, NodeState};
 use raftctl_storage::layout::{self, RunFile};
 
@@ -46,7 +47,7 @@ pub fn wait(operator: &dyn Operator, nodes: &[LocalNode]) -> Result<(), StartErr
     let is_settled = |report: &ClusterReport| {
         let heard =
             |node: &LocalNode| report.members.iter().any(|one| one.name == node.name && is_heard(report, one, &target));
-        ended().is_some() || !can_elect(report) || nodes.iter().all(heard)
+        ended().is_some() || !can_elect(report) || nodes.iter().all(heard) && !may_crash_again(report)
     };
     if !nodes.is_empty() {
         // If the requests fail, the start still counts as a success.
@@ -60,6 +61,11 @@ pub fn wait(operator: &dyn Operator, nodes: &[LocalNode]) -> Result<(), StartErr
         std::thread::sleep(process::POLL_INTERVAL);
     }
     Err(StartError::NotStarted(node.clone()))
+}
+
+/// Whether a node has yet to apply the entry that has crashed it before. It looks healthy until it gets there.
+pub(crate) fn may_crash_again(report: &ClusterReport) -> bool {
+    report.problems.iter().any(|problem| problem.code == Code::FatalEntry.as_str())
 }
 
 /// Whether enough voters run to elect a leader.

@@ -9,7 +9,7 @@ use raftctl::storage::layout::{self, NodeFile};
 use raftctl::storage::{Journal, JournalOptions, Recovered};
 
 use crate::access::sharing::assert_prints;
-use crate::common::{Home, wait_for};
+use crate::common::{Home, wait_for, wait_until};
 
 fn open(node: &Path) -> (Journal, Recovered) {
     let storage = NodeFile::read(node).unwrap().storage;
@@ -62,6 +62,10 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     let index = logs[0].1.entries.last().next().to_string();
     let wall_ms = raftctl::node::wall_ms();
     logs.into_iter().for_each(|(journal, found)| append_fatal_entry(journal, &found, wall_ms));
+    // Nothing announces the first crash, so this start may still succeed.
+    reader.run("raftctl cluster start");
+    wait_until("a node crashes", || home.run(&["status"]).stdout.contains("E0766"));
+    reader.ok("raftctl cluster down");
     for (shown, own) in
         [("1204", index.as_str()), ("~/.local/state/raftctl", "$RAFTCTL_HOME"), ("s3://backups/raftctl", "$PWD/store")]
     {
