@@ -207,7 +207,8 @@ async fn renew_older_nodes(session: &mut Session<'_, impl Access>) -> Vec<String
         return renewed;
     }
     for member in session.view.config.members.clone() {
-        match session.admin().administer(FINISH, Administration::Renew, Aim::Node(member.id)).await {
+        let answer = session.admin().administer(FINISH, Administration::Renew, Aim::Node(member.id)).await;
+        match answer {
             Ok(_) => {
                 session.access.report(CertificateEvent::NodeRenewed(&member.name));
                 renewed.push(member.name);
