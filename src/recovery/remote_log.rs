@@ -148,6 +148,10 @@ impl Disk for RemoteLog {
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
         let name = name_of(path)?;
+        // The node would refuse any other file, and the client would repeat the request until its timeout.
+        if !CONTENT.iter().any(|known| Path::new(&name).starts_with(known)) {
+            return Err(io::ErrorKind::NotFound.into());
+        }
         Ok(Arc::new(RemoteFile { log: self.clone(), name, part: Mutex::default() }))
     }
 

@@ -217,7 +217,9 @@ fn the_date_of_a_snapshot_file_selects_a_state_only_as_a_last_resort_and_with_a_
     home.ok(&["cluster", "start"]);
     home.ok(&["leader", "transfer", "--to", "n1"]);
     assert_eq!(home.ok(&["get", "colour", "--at", &time]).stdout, "green\n");
+    let began = std::time::Instant::now();
     assert!(home.ok(&["get", "colour", "--at", &time, "--node", "n2"]).stderr.contains("the date of a snapshot file"));
+    assert!(began.elapsed() < Duration::from_secs(60), "no request for a file waits for its timeout");
 }
 
 #[test]
