@@ -295,15 +295,6 @@ fn the_admin_signs_for_nodes_that_cannot_and_secrets_stay_where_they_belong() {
     assert!(unsigned.exit == 1 && unsigned.stderr.contains("raftctl cert sign --ca DIR"), "{unsigned:?}");
     home.ok(&["cert", "sign", "--ca", &authority, "--wait", "--yes"]);
     wait_until("the signed certificate is in use", || serial() != before);
-    let trusted = cluster.join("client/ca.pem");
-    let both = fs::read(&trusted).unwrap();
-    home.ok(&["cert", "rotate", "--ca", "--finish", "--yes"]);
-    // An interrupted command leaves this file.
-    fs::write(&trusted, both).unwrap();
-    home.ok(&["cert", "rotate", &format!("--ca={authority}"), "--finish", "--yes"]);
-    for file in [trusted, cluster.join("ca/ca.pem")] {
-        assert_eq!(fs::read_to_string(file).unwrap().matches("BEGIN").count(), 1);
-    }
 
     let bundle = home.0.path().join("bundle.tar");
     home.ok(&["bundle", bundle.to_str().expect("temporary paths are UTF-8"), "--with-log"]);
@@ -320,6 +311,25 @@ fn the_admin_signs_for_nodes_that_cannot_and_secrets_stay_where_they_belong() {
         }
     }
     others_may_not_read_keys(&home, &cluster);
+}
+
+#[test]
+fn a_repeated_finish_removes_the_old_ca_from_the_files_of_the_admin() {
+    let home = Home::new();
+    home.ok(&["cluster", "up", "-d", "--nodes", "1", "--external-ca"]);
+    let cluster = home.0.path().join("demo");
+    let authority = cluster.join("ca").display().to_string();
+    let begun = home.ok(&["cert", "rotate", &format!("--ca={authority}"), "--yes"]);
+    assert!(begun.stderr.contains(&format!("--ca={authority} --finish")), "{begun:?}");
+    let trusted = cluster.join("client/ca.pem");
+    let both = fs::read(&trusted).unwrap();
+    home.ok(&["cert", "rotate", "--ca", "--finish", "--yes"]);
+    // An interrupted command leaves this file.
+    fs::write(&trusted, both).unwrap();
+    home.ok(&["cert", "rotate", &format!("--ca={authority}"), "--finish", "--yes"]);
+    for file in [trusted, cluster.join("ca/ca.pem")] {
+        assert_eq!(fs::read_to_string(file).unwrap().matches("BEGIN").count(), 1);
+    }
 }
 
 /// The private keys of a cluster whose only node is n1, as text and as bytes.
