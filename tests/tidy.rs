@@ -745,9 +745,9 @@ fn inside(path: &Path) -> &Path {
     below.or_else(|| path.strip_prefix("src").ok()).expect("sources lie in src")
 }
 
-/// Whole files of tests are named `…_tests.rs`.
+/// Whole files of tests are named `…_tests.rs`, and may have modules in a folder of that name.
 fn is_test_file(path: &Path) -> bool {
-    path.file_stem().is_some_and(|stem| stem.to_string_lossy().ends_with("_tests"))
+    inside(path).with_extension("").iter().any(|part| part.to_string_lossy().ends_with("_tests"))
 }
 
 /// Whether a file has only tests, or only what tests share.

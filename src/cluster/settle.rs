@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_client::view::{ClusterReport, MemberView};
-use raftctl_diagnostic::Code;
+use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::{MemberKind, NodeState};
 use raftctl_storage::layout::{self, RunFile};
 
@@ -65,7 +65,7 @@ pub fn wait(operator: &dyn Operator, nodes: &[LocalNode]) -> Result<(), StartErr
 
 /// Whether a node has yet to apply the entry that has crashed it before. It looks healthy until it gets there.
 pub(crate) fn may_crash_again(report: &ClusterReport) -> bool {
-    report.problems.iter().any(|problem| problem.code == Code::FatalEntry.as_str())
+    report.problems.iter().any(|problem| problem.kind() == ProblemKind::FatalEntry)
 }
 
 /// Whether enough voters run to elect a leader.

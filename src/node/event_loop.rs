@@ -197,10 +197,7 @@ impl EventLoop {
             self.take_page_requests(page_request);
             self.take_state_queries(state_query);
             self.answer_queries(answered);
-            self.note_disk_space();
-            self.note_memory();
-            self.note_history();
-            self.note_round_trips();
+            self.note_resources();
 
             // Before anything is sent, because this turn must acknowledge no more writes.
             if let Some(because) = self.retirement.own.take() {
@@ -227,6 +224,13 @@ impl EventLoop {
                 self.transport.read_waiting_packets(self.facts.election_timeout / READING_TIME_DIVISOR).await;
             }
         }
+    }
+
+    fn note_resources(&mut self) {
+        self.note_disk_space();
+        self.note_memory();
+        self.note_history();
+        self.note_round_trips();
     }
 
     fn may_stop(&self) -> bool {

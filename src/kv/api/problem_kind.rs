@@ -38,6 +38,7 @@ pub enum ProblemKind {
     OtherArchive,
     BehindArchive,
     ArchivesUncompared,
+    FatalEntry,
 }
 
 impl Problem {
@@ -74,6 +75,7 @@ impl Problem {
             Code::OtherArchive => ProblemKind::OtherArchive,
             Code::BehindArchive => ProblemKind::BehindArchive,
             Code::ArchivesUncompared => ProblemKind::ArchivesUncompared,
+            Code::FatalEntry => ProblemKind::FatalEntry,
             _ => ProblemKind::Other,
         }
     }
