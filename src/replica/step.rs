@@ -558,7 +558,12 @@ impl Replica {
             crate::applying::begin(header.id.index);
             match self.state.apply(&header, &record[RECORD_HEADER_BYTES..], &self.core, &mut self.out) {
                 Ok(Outcome::Pending) => break,
-                Ok(outcome) => self.follow_entry(&header, outcome),
+                Ok(outcome) => {
+                    if self.map().has_used_damage() {
+                        self.dismiss_clients_of_wrong_state();
+                    }
+                    self.follow_entry(&header, outcome);
+                }
                 Err(problem) => {
                     self.out.fatal_entry = Some(header.id.index);
                     self.out

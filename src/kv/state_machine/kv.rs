@@ -55,6 +55,7 @@ pub struct KeyValueMap {
     history: History,
     etcd_revisions: EtcdRevisions,
     leases: Leases,
+    has_used_damage: bool,
     /// Buffer in which entries and values are built before they are copied into an allocation of their size.
     scratch: Vec<u8>,
 }
@@ -128,6 +129,7 @@ impl KeyValueMap {
             history: History::new(HistoryLimits::default(), 0),
             etcd_revisions: EtcdRevisions::default(),
             leases: Leases::default(),
+            has_used_damage: false,
             scratch: Vec::new(),
         }
     }

@@ -183,8 +183,11 @@ impl Checks {
 
     /// Whether `settle` has anything to do. In most turns it has not.
     #[inline]
-    pub(crate) fn is_due(&self, now: Time) -> bool {
-        self.schedule.has_news || now >= self.schedule.next_comparison || self.wrong.is_some()
+    pub(crate) fn is_due(&self, now: Time, machine: &StateMachine) -> bool {
+        machine.map().has_used_damage()
+            || self.schedule.has_news
+            || now >= self.schedule.next_comparison
+            || self.wrong.is_some()
     }
 
     pub(crate) fn next_deadline(&self) -> Time {
@@ -192,6 +195,9 @@ impl Checks {
     }
 
     pub(crate) fn settle(&mut self, turn: &mut Turn<'_>) {
+        if self.may_be_right() && turn.state.machine().map().has_used_damage() {
+            self.find_wrong(Cause::Damaged(Damage::Keys), turn);
+        }
         let is_time = turn.now >= self.schedule.next_comparison;
         if is_time {
             self.schedule.next_comparison = turn.now + self.schedule.interval;

@@ -20,7 +20,7 @@ impl Checks {
         facts.memory_passed_ms = self.passes.passed_ms;
         facts.compared_ms = self.peers.compared_ms;
         facts.not_compared = members.filter(|peer| !comparable.contains_key(peer)).collect();
-        facts.refuses_reads = self.refuses();
+        facts.refuses_reads = self.wrong.as_ref().is_some_and(|wrong| !wrong.is_last_resort);
         facts.needs_replacement = self.needs_replacement(core);
         facts.repairs = u32::try_from(repairs().count()).unwrap_or(u32::MAX);
         facts.last_repair_ms = repairs().next_back().map(|repair| repair.wall_ms);
@@ -80,7 +80,7 @@ impl Checks {
         let repair =
             self.record.repairs.last().filter(|repair| repair.wall_ms.abs_diff(self.schedule.wall_ms) < DAY_MS)?;
         let how = if repair.succeeded { "repaired its state" } else { "restarted after a failed check" };
-        let message = format!("{name} has {how}: {}", repair.cause);
+        let message = format!("{name} has {how}, and may have answered wrongly before: {}", repair.cause);
         let fix = "test the memory of its machine, and save a new backup; this warning ends after a day";
         Some(Problem::new(Code::StateRepaired.as_str(), Severity::Warning, Some(name), message, fix))
     }

@@ -91,8 +91,8 @@ impl Checks {
     }
 
     /// Whether the node answers nothing from its state.
-    pub(crate) fn refuses(&self) -> bool {
-        self.wrong.as_ref().is_some_and(|wrong| !wrong.is_last_resort)
+    pub(crate) fn refuses(&self, machine: &StateMachine) -> bool {
+        self.wrong.as_ref().map_or(machine.map().has_used_damage(), |wrong| !wrong.is_last_resort)
     }
 
     /// The last entry that may be applied to the present state; none if there is no limit.

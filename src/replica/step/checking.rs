@@ -23,7 +23,7 @@ impl Replica {
 
     /// Whether the state has failed a check, so that the caller must answer nothing from `machine`.
     pub fn refuses_reads(&self) -> bool {
-        self.checks.as_ref().is_some_and(|checks| checks.refuses())
+        self.checks.as_ref().is_some_and(|checks| checks.refuses(self.machine()))
     }
 
     /// Whether the state has failed a check, even if the node serves it for lack of a better one.
@@ -48,12 +48,12 @@ impl Replica {
 
     pub(super) fn settle_checks(&mut self, now: Time, wall_ms: u64) {
         let Replica { checks: Some(checks), core, log, state, members, snapshots, out, .. } = self else { return };
-        if !checks.is_due(now) {
+        if !checks.is_due(now, state.machine()) {
             return;
         }
         checks.settle(&mut Turn { now, wall_ms, core, log, state, snapshots, out });
         state.limit_applying(checks.apply_limit(state));
-        if checks.refuses() {
+        if checks.refuses(state.machine()) {
             log.hold_clock(now);
             members.hand_over_to(now, |peer| checks.is_good(peer), core);
         }
@@ -74,9 +74,9 @@ impl Replica {
         let checks = self.checks.as_ref()?;
         let is_refused = match ask {
             // A follower names the leader instead.
-            RequestBody::Write(_) | RequestBody::Traced(_) => checks.refuses() && self.core.is_leader(),
-            RequestBody::Read { .. } | RequestBody::Watch { .. } => checks.refuses(),
-            RequestBody::Snapshot { .. } => checks.refuses() || checks.distrusts(self.state.applied()),
+            RequestBody::Write(_) | RequestBody::Traced(_) => checks.refuses(self.machine()) && self.core.is_leader(),
+            RequestBody::Read { .. } | RequestBody::Watch { .. } => checks.refuses(self.machine()),
+            RequestBody::Snapshot { .. } => checks.refuses(self.machine()) || checks.distrusts(self.state.applied()),
             RequestBody::SnapshotPart { snapshot, .. } => checks.distrusts(snapshot.last.index),
             _ => false,
         };

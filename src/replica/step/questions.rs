@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftctl_kv::api::problems::Problem;
-use raftctl_kv::api::{Answer, Hint, NodeFacts, NodeStatus, Refused};
+use raftctl_kv::api::{Answer, Hint, NodeFacts, NodeStatus, ProblemKind, Refused};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::{KeyValueMap, StateMachine};
 use raftctl_raft::{Core, Index, LogId, NodeId, Time};
@@ -77,6 +77,10 @@ impl Replica {
     pub fn facts(&self, now: Time) -> NodeFacts {
         let mut facts = status::facts(now, &self.core, self.machine(), &self.members, &self.program, &self.snapshots);
         facts.checks = self.checks.as_ref().map(|checks| checks.facts(&self.core));
+        if self.has_wrong_state() {
+            // The wrong state is the cause, and has advice of its own.
+            facts.problems.retain(|problem| problem.kind() != ProblemKind::SnapshotUnwritten);
+        }
         facts.problems.extend(self.check_problems(now));
         facts
     }

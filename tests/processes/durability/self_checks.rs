@@ -11,8 +11,8 @@ use std::time::Duration;
 use crate::applications::etcd::served_at;
 use crate::common::{Home, wait_until};
 
-const RIGHT: &str = "balance=1000";
-const WRONG: &str = "balance=9000";
+const RIGHT: &str = "7310000001";
+const WRONG: &str = "7390000001";
 
 fn cluster(nodes: &str) -> Home {
     let home = Home::new();
@@ -35,7 +35,7 @@ fn change_value(file: &File, start: u64, end: u64) -> usize {
     let pages = (0..length)
         .step_by(4_096)
         .map(|page| page..length.min(page + 4_096))
-        .filter(|page| bytes[page.clone()].contains(&b'b'));
+        .filter(|page| bytes[page.clone()].contains(&b'7'));
     let places = pages.flatten().filter(|at| bytes[*at..].starts_with(RIGHT.as_bytes()));
     places.filter(|at| file.write_all_at(WRONG.as_bytes(), start + *at as u64).is_ok()).count()
 }
@@ -94,6 +94,15 @@ fn a_leader_hands_over_and_rebuilds_its_state() {
     assert_eq!(home.ok(&["get", "account", "--node", &leader]).stdout.trim(), RIGHT);
     assert_ne!(home.ok(&["leader"]).stdout.trim(), leader);
     wait_until("the check passes", || home.run(&["status", "--check"]).exit == 0);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_incr_of_a_damaged_value_is_answered_by_the_repaired_state() {
+    let home = cluster("1");
+    damage_memory(&home, "n1");
+    let answer = home.ok(&["submit", "incr", "account"]).stdout;
+    assert!(answer.contains("7310000002"), "{answer}");
 }
 
 #[test]

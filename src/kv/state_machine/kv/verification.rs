@@ -54,11 +54,20 @@ impl KeyValueMap {
     /// Called before a new entry is computed from this one. The new entry gets a matching hash in any case, so the
     /// digest of the map takes over the error.
     pub(super) fn carry_hash_error(&mut self, entry: &Entry) {
-        self.sum = self.sum.wrapping_add(entry.hash_error(&mut self.scratch));
+        let error = entry.hash_error(&mut self.scratch);
+        self.sum = self.sum.wrapping_add(error);
+        self.has_used_damage |= error != 0;
+    }
+
+    /// Whether an entry has computed a value from a damaged one, so that its result must not be acknowledged.
+    #[inline]
+    pub fn has_used_damage(&self) -> bool {
+        self.has_used_damage
     }
 
     pub(in super::super) fn salvaged(&self) -> KeyValueMap {
-        let mut map = KeyValueMap { entries: Tree::default(), sum: 0, bytes: 0, ..self.clone() };
+        let mut map =
+            KeyValueMap { entries: Tree::default(), sum: 0, bytes: 0, has_used_damage: false, ..self.clone() };
         map.leases = self.leases.salvaged();
         map.history.begin_at(self.applied.max(1), 0);
         if !self.has_possible_etcd_revisions() {
