@@ -100,6 +100,7 @@ pub async fn join(
     };
     let mut addresses = token.addresses.clone();
     let (mut last, mut unanswered, mut has_found_member) = (None, None, false);
+    let mut waits_for: Option<String> = None;
     for attempt in 0.. {
         let address = addresses[attempt % addresses.len()].clone();
         let left = deadline.saturating_duration_since(Instant::now());
@@ -134,17 +135,18 @@ pub async fn join(
                 last = Some(Ok("the leader was not found".to_owned()));
             }
             Ok(JoinAnswer::Later { because }) => {
-                if !matches!(&last, Some(Ok(before)) if *before == because) {
+                if waits_for.as_ref() != Some(&because) {
                     report(&because);
                 }
-                last = Some(Ok(because));
+                waits_for = Some(because);
                 tokio::time::sleep(RETRY_AFTER).await;
             }
             Ok(JoinAnswer::Refused { because }) => return Err(RefusedToJoin::Refused { because }),
             Err(error) => return Err(RefusedToJoin::Refused { because: error.to_string() }),
         }
     }
-    Err(out_of_time(last, unanswered))
+    // The last attempt says little: it may have reached a follower, or the deadline may have cut it short.
+    Err(out_of_time(waits_for.map(Ok).or(last), unanswered))
 }
 
 /// The error after the last attempt. `unanswered` is the error of an attempt that may have admitted the node.

@@ -1,18 +1,20 @@
 //! The daily check of the node's files, on a thread of its own. `raftctl_storage::file_check` reads and decides, and
 //! `repair` carries out the decision.
 
+mod remedy;
 mod repair;
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::NodeFacts;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
+use raftctl_raft::Core;
 use raftctl_storage::aligned_buffer::BLOCK_BYTES;
 use raftctl_storage::disk::{self, Disk, RealDisk};
 use raftctl_storage::file_check::rules::{Cursor, Part, Schedule};
@@ -23,7 +25,8 @@ use raftctl_system::threads::{Threads, lower_priority};
 use raftctl_transport::identity::Identity;
 use tokio::sync::{mpsc, watch};
 
-use self::repair::{Job, NodeLink};
+use self::remedy::Remedy;
+use self::repair::{Job, NodeLink, doubts_state};
 use crate::clock::wall_ms;
 use crate::journal_thread::describe;
 use crate::start::NodeError;
@@ -55,8 +58,14 @@ pub(crate) struct FileChecks {
 #[derive(Default)]
 struct Report {
     schedule: Schedule,
+    problem: Option<FileProblem>,
+}
+
+#[derive(PartialEq)]
+struct FileProblem {
     /// Completes a sentence that begins with the name of the node.
-    problem: Option<String>,
+    what: String,
+    remedy: Remedy,
 }
 
 struct Checker {
@@ -91,10 +100,14 @@ impl FileChecks {
         Ok(FileChecks { jobs, name: file.name.clone(), report: reports })
     }
 
-    pub(crate) fn complete(&self, facts: &mut NodeFacts) {
+    pub(crate) fn complete(&self, facts: &mut NodeFacts, core: &Core) {
         let report = self.report.borrow();
         let name = &self.name;
-        facts.checks.get_or_insert_default().files_passed_ms = report.schedule.passed_ms;
+        // While the state is in doubt, only its own checks decide about a replacement.
+        let is_replaceable =
+            core.config().voters.iter().any(|voter| *voter != core.id()) && !doubts_state(&facts.problems);
+        let checks = facts.checks.get_or_insert_default();
+        checks.files_passed_ms = report.schedule.passed_ms;
         let mut add = |code: Code, what: &str, fix: String| {
             facts.problems.push(Problem::new(
                 code.as_str(),
@@ -105,14 +118,19 @@ impl FileChecks {
             ));
         };
         if let Some(problem) = &report.problem {
-            let explain = raftctl("explain").with(Code::FileDamaged.as_str());
-            let fix =
-                format!("save a backup before you stop this node, because it may not start again; then see: {explain}");
-            add(Code::FileDamaged, problem, fix);
+            let remedy = match problem.remedy {
+                Remedy::ReplaceNode if !is_replaceable => Remedy::SaveBackup,
+                remedy => remedy,
+            };
+            checks.needs_replacement |= remedy == Remedy::ReplaceNode;
+            add(Code::FileDamaged, &problem.what, remedy.advice(name));
         }
         if let Some(damage) = report.schedule.recent_repair(wall_ms()) {
             let fix = "check its disk and its memory; this warning ends a day after the repair".to_owned();
-            add(Code::StateRepaired, &format!("has repaired a damaged file: {damage}"), fix);
+            let count = report.schedule.recent_attempts(wall_ms());
+            let repeats =
+                if count > 1 { format!("; it has tried {count} repairs within a day") } else { String::new() };
+            add(Code::StateRepaired, &format!("has repaired a damaged file: {damage}{repeats}"), fix);
         }
     }
 }
@@ -132,18 +150,24 @@ impl Checker {
         }
         let mut pause = Duration::ZERO;
         let mut retry_at = Instant::now();
+        let mut change_times = Vec::new();
         while self.node.ensure_running().is_ok() {
             // An operator may ask for a check by changing the file.
             if let Some(changed) = self.read_schedule().filter(|found| Some(found) != stored.as_ref()) {
-                schedule = stored.insert(changed).clone();
+                schedule.reschedule(&changed);
+                stored = Some(changed);
                 retry_at = Instant::now();
             }
-            if schedule.is_due(wall_ms()) && Instant::now() >= retry_at {
+            if schedule.is_due(wall_ms()) && (Instant::now() >= retry_at || self.change_times() != change_times) {
+                change_times = self.change_times();
                 match self.check_and_repair(&mut schedule) {
                     Ok(problem) => self.set_problem(problem),
                     // A single failure may come from a passing shortage, such as one of file descriptors.
                     Err(_) if pause.is_zero() => {}
-                    Err(error) => self.set_problem(Some(format!("cannot check its files: {error}"))),
+                    Err(error) => self.set_problem(Some(FileProblem {
+                        what: format!("cannot check its files: {error}"),
+                        remedy: Remedy::SaveBackup,
+                    })),
                 }
                 let has_passed = !schedule.is_due(wall_ms());
                 pause = if has_passed { Duration::ZERO } else { (2 * pause).clamp(RETRY_PAUSE_MIN, RETRY_PAUSE_MAX) };
@@ -154,8 +178,21 @@ impl Checker {
         }
     }
 
+    /// When the files that an operator can repair were changed. A change ends the pause after a failed check.
+    fn change_times(&self) -> Vec<(i64, i64)> {
+        let identity = layout::identity_dir(&self.dir);
+        let names = RealDisk.list(&identity).unwrap_or_default();
+        let mut paths: Vec<PathBuf> = names.iter().map(|name| identity.join(name)).collect();
+        paths.extend([
+            identity,
+            files::SETTINGS.path_in(&self.dir),
+            layout::witness_file(&layout::data_dir(&self.dir)),
+        ]);
+        paths.iter().filter_map(|path| path.metadata().ok()).map(|file| (file.ctime(), file.ctime_nsec())).collect()
+    }
+
     /// Returns the problem that remains. The bound on repairs ends the loop.
-    fn check_and_repair(&self, schedule: &mut Schedule) -> io::Result<Option<String>> {
+    fn check_and_repair(&self, schedule: &mut Schedule) -> io::Result<Option<FileProblem>> {
         // Such a node has set damaged files aside, and reports that already.
         if self.node.ask(|node| node.is_recovering)? {
             return Ok(None);
@@ -166,11 +203,14 @@ impl Checker {
             let file = first.file.strip_prefix(&self.dir).unwrap_or(&first.file).display();
             let more = if found.len() > 1 { format!(" (and {} more)", found.len() - 1) } else { String::new() };
             let damage = format!("{file}{more}: {}", first.explanation);
-            let problem = |state: &dyn std::fmt::Display| Some(format!("has a damaged file: {damage}; {state}"));
+            let with_remedy = |state: &dyn std::fmt::Display, remedy: Remedy| {
+                Some(FileProblem { what: format!("has a damaged file: {damage}; {state}"), remedy })
+            };
+            let problem = |state: &dyn std::fmt::Display| with_remedy(state, Remedy::SaveBackup);
             let parts: Vec<Part> = found.iter().map(|finding| finding.part).collect();
             let repair = match schedule.begin_repair(&parts, self.on_corruption, self.node.obstacle()?, wall_ms()) {
                 Ok(repair) => repair,
-                Err(obstacle) => return Ok(problem(&obstacle)),
+                Err(obstacle) => return Ok(with_remedy(&obstacle, Remedy::of(obstacle, &first.file, &self.dir))),
             };
             self.store(schedule);
             self.set_problem(problem(&"the node is repairing it"));
@@ -243,12 +283,12 @@ impl Checker {
         found
     }
 
-    fn set_problem(&self, problem: Option<String>) {
+    fn set_problem(&self, problem: Option<FileProblem>) {
         if self.node.ensure_running().is_err() || self.report.borrow().problem == problem {
             return;
         }
         if let Some(problem) = &problem {
-            self.log.problem(Level::Warn, Code::FileDamaged.as_str(), &format!("this node {problem}"));
+            self.log.problem(Level::Warn, Code::FileDamaged.as_str(), &format!("this node {}", problem.what));
         }
         self.report.send_modify(|report| report.problem = problem);
     }

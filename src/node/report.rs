@@ -166,7 +166,7 @@ impl EventLoop {
         facts.problems.extend(self.client_problems());
         facts.problems.extend(self.quotas.problem());
         facts.reports_expiries = true;
-        self.file_checks.complete(&mut facts);
+        self.file_checks.complete(&mut facts, self.replica.core());
         facts.disk_needed_bytes = Some(self.disk.needed_bytes());
         facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
         facts.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);

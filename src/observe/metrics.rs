@@ -206,7 +206,7 @@ fn self_checks(page: &mut Page, checks: Option<&CheckFacts>) {
     }
     let help = "Members that are not compared with the node, because they run another version.";
     page.gauge("raftctl_members_not_compared", help, checks.not_compared.len());
-    let help = "1 if the node cannot repair its state, and must be replaced.";
+    let help = "1 if the node cannot repair itself, and must be replaced.";
     page.gauge("raftctl_needs_replacement", help, u8::from(checks.needs_replacement));
     page.gauge("raftctl_state_repairs", "Repairs of its state that the node has on record.", checks.repairs);
     if let Some(repaired_ms) = checks.last_repair_ms {

@@ -199,7 +199,7 @@ pub fn replacement_advice(node: &LostNode) -> Advice {
 }
 
 /// None unless the description of the cluster has this node.
-fn replacing_command(node: &LostNode) -> Option<CommandLine> {
+pub fn replacing_command(node: &LostNode) -> Option<CommandLine> {
     let cluster = cluster_of(&node.directory);
     let record = read_record(&cluster.directory).ok()??;
     lost::replaceable_id(&cluster, &node.name).filter(|_| record.names().contains(&node.name.as_str()))?;

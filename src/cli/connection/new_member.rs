@@ -110,7 +110,10 @@ pub fn prepare(context: &Context, token: &Token, place: &Place, timeout: Duratio
         stays_learner: place.stays_learner,
     };
     let member = remote::block_on_request("joining", async {
-        let on_wait = |because: &str| context.printer.note(format_args!("waiting: {because}"));
+        let on_wait = |because: &str| {
+            let hint = if needs_signature(because) { "; run that in another terminal while this waits" } else { "" };
+            context.printer.note(format_args!("waiting: {because}{hint}"));
+        };
         join(token, &newcomer, timeout, on_wait).await.map_err(|error| not_admitted(token, &error))
     })?;
     let mut prepared = describe(context, place, &newcomer, &member)?;
@@ -370,6 +373,11 @@ fn choose_advertised(token: &Token, wanted: Option<&str>, listen: SocketAddr) ->
     Ok(listen.to_string())
 }
 
+/// Nodes send the reason for a wait only as text.
+fn needs_signature(because: &str) -> bool {
+    because.contains("cert sign")
+}
+
 fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
     match error {
         RefusedToJoin::Unreachable(cause) if cause.is_about_time() => clocks_differ(cause),
@@ -402,9 +410,18 @@ fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
         RefusedToJoin::Refused { .. } => Failure::new(Code::JoinRejected, "the cluster rejected this node")
             .because(error)
             .fix(("create a new token with ", raftctl("token create"), ", on a machine with an admin identity")),
+        RefusedToJoin::Late { because } if needs_signature(because) => {
+            Failure::new(Code::JoinTimeout, "the certificate of the new node was not signed in time")
+                .cause("the admin keeps the CA key, and must sign while this command waits")
+                .fix((
+                    "open another terminal, to run `",
+                    raftctl("cert sign").with("--ca DIR"),
+                    "` there while the next attempt waits",
+                ))
+        }
         RefusedToJoin::Late { .. } => Failure::new(Code::JoinTimeout, "the cluster did not admit this node in time")
             .because(error)
-            .fix("try again with the same token, or with a new one if it is rejected"),
+            .fix(("before the next attempt, check that the cluster accepts writes: ", raftctl("status"))),
         RefusedToJoin::Identity(_) => Failure::new(Code::InvalidIdentity, "cannot use the certificate").because(error),
     }
 }

@@ -9,7 +9,7 @@ use clap::ValueEnum;
 pub use raftctl_admin::status::ANSWER_TIMEOUT;
 use raftctl_admin::status::{ANSWER_TIMEOUT_WHILE_WAITING, State};
 use raftctl_admin::{Admin, LocalFacts, WitnessCheck};
-use raftctl_backends::local::failures::replacement_advice;
+use raftctl_backends::local::failures::{replacement_advice, replacing_command};
 use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
@@ -149,6 +149,9 @@ pub async fn watch(
     if report.members.iter().any(|member| !member.reachable) {
         selection::readable_nodes(cluster).iter().for_each(|node| explain_failure(context, &mut report, cluster, node));
     }
+    if report.checks.values().any(|checks| checks.needs_replacement) {
+        selection::readable_nodes(cluster).iter().for_each(|node| name_cluster_file(context, &mut report, node));
+    }
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
         let code = Code::WaitsForPeers.as_str();
@@ -194,6 +197,18 @@ fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &Loca
         let advice = ("replace it: ", replacement_advice(&LostNode::with_damaged_data(node)));
         problem.message = format!("{} is down, and cannot repair itself: {}", node.name, damaged.cause);
         problem.fix = context.printer.lines().wording().of(advice);
+    }
+}
+
+/// Completes the advice of a node that asks for its replacement, because a node does not know the cluster file.
+fn name_cluster_file(context: &Context, report: &mut ClusterReport, node: &LocalNode) {
+    const REPLACE: &str = "then replace the node: ";
+    for problem in report.view.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name)) {
+        if let Some((first_step, _)) = problem.fix.split_once(REPLACE)
+            && let Some(command) = replacing_command(&LostNode::with_damaged_data(node))
+        {
+            problem.fix = context.printer.lines().wording().of((format!("{first_step}{REPLACE}"), command));
+        }
     }
 }
 

@@ -65,7 +65,7 @@ pub fn has_good_state(report: &ClusterReport) -> bool {
     report.writable && report.members.iter().any(|one| one.reachable && keeps_up(report, &one.name) && !is_wrong(one))
 }
 
-/// The members that have given up the repair of their state.
+/// The members that have given up the repair of their state or of a file.
 pub fn beyond_repair(report: &ClusterReport) -> Vec<DamagedNode> {
     let has_given_up =
         |member: &&MemberView| report.checks.get(&member.id).is_some_and(|checks| checks.needs_replacement);
@@ -73,7 +73,7 @@ pub fn beyond_repair(report: &ClusterReport) -> Vec<DamagedNode> {
         Some(DamagedNode {
             id: NodeId(member.id.parse().ok()?),
             name: member.name.clone(),
-            cause: "its state is wrong, and it has given up the repair".to_owned(),
+            cause: "its state or a file is damaged, and it has given up the repair".to_owned(),
             is_running: true,
         })
     };

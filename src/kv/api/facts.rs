@@ -66,7 +66,7 @@ pub struct CheckFacts {
     pub not_compared: Vec<NodeId>,
     /// Whether the node refuses reads and writes, because its state is wrong.
     pub refuses_reads: bool,
-    /// Whether it has given up its repair, while another voter has a good state.
+    /// Whether it has given up the repair of its state or of a file, and a new node can copy from another voter.
     pub needs_replacement: bool,
     /// Number of the repairs of its state that the node has on record.
     pub repairs: u32,

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::Problem;
 use raftctl_raft::{Index, LogId};
 use raftctl_replica::{CheckInput, Input};
 use raftctl_storage::disk::RealDisk;
@@ -158,13 +159,17 @@ impl EventLoop {
     }
 
     fn obstacle_to_repair(&self) -> Option<Obstacle> {
-        let doubts = [Code::StateDamaged, Code::StateUnverified, Code::ReplicasDiffer].map(Code::as_str);
         let problems = self.replica.facts(self.clock.now()).problems;
-        if self.is_recovering || problems.iter().any(|problem| doubts.contains(&problem.code)) {
+        if self.is_recovering || doubts_state(&problems) {
             return Some(Obstacle::StateInDoubt);
         }
         self.disk.is_low().then_some(Obstacle::DiskLow)
     }
+}
+
+pub(super) fn doubts_state(problems: &[Problem]) -> bool {
+    let doubts = [Code::StateDamaged, Code::StateUnverified, Code::ReplicasDiffer].map(Code::as_str);
+    problems.iter().any(|problem| doubts.contains(&problem.code))
 }
 
 fn wait_for<T>(what: &str, mut look: impl FnMut() -> io::Result<Option<T>>) -> io::Result<T> {

@@ -92,6 +92,17 @@ impl Schedule {
         !(now_ms + 1..=now_ms + 2 * DAY_MS).contains(&self.due_ms)
     }
 
+    /// Takes the next check from a file that an operator has edited. The earlier repairs still count.
+    pub fn reschedule(&mut self, edited: &Schedule) {
+        self.due_ms = edited.due_ms;
+        self.cursor = edited.cursor;
+    }
+
+    /// Number of the repairs that have begun within the last day.
+    pub fn recent_attempts(&self, now_ms: u64) -> usize {
+        self.attempts_ms.iter().filter(|at_ms| at_ms.abs_diff(now_ms) < DAY_MS).count()
+    }
+
     pub fn note_passed(&mut self, now_ms: u64) {
         self.due_ms = now_ms + DAY_MS;
         self.cursor = Cursor::default();

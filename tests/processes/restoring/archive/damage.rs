@@ -100,6 +100,37 @@ fn a_single_node_repairs_its_damaged_files_and_starts_again() {
 }
 
 #[test]
+fn the_advice_for_a_file_that_the_node_does_not_repair_ends_the_problem() {
+    let site = Site::new(3, "");
+    let wait_for_check = || wait_until("the check passes", || site.run("raftctl status --check").exit == 0);
+    site.ok("raftctl cluster up -d");
+    site.damage("../identity/key.pem", 5);
+    site.check_files_until("raftctl cert rotate n1");
+    site.ok("raftctl cert rotate n1");
+    wait_for_check();
+
+    for report in ["E0762", "has tried 2 repairs", "has tried 3 repairs"] {
+        site.damage("hard_state", 70);
+        site.check_files_until(report);
+        wait_for_check();
+    }
+    site.damage("hard_state", 70);
+    site.check_files_until("replace the node: raftctl cluster up -d --yes --cluster demo");
+    site.prints("raftctl cluster up -d --yes --cluster demo", &["n1.id1"]);
+    wait_for_check();
+}
+
+#[test]
+fn a_replacement_that_nobody_signs_asks_once_and_names_the_missing_signature() {
+    let site = Site::new(3, "");
+    site.ok("raftctl cluster up -d --external-ca && raftctl cluster stop n3 && raftctl put a 1");
+    site.ok("mv $RAFTCTL_HOME/demo/nodes/n3 lost");
+    let printed = site.ok("! raftctl cluster up -d --yes --timeout 3s 2>&1");
+    assert_eq!(printed.matches("in another terminal while this waits").count(), 1, "{printed}");
+    assert!(printed.contains("was not signed in time") && !printed.contains("token"), "{printed}");
+}
+
+#[test]
 fn a_node_that_must_not_repair_reports_the_damage_until_it_is_gone() {
     let site = Site::new(1, "");
     site.ok("raftctl cluster up -d --nodes 1 --set storage.on_corruption=refuse && raftctl snapshot save a.snap");
