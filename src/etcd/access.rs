@@ -75,7 +75,10 @@ impl Access {
     /// The node's certificate cannot be used.
     pub fn start(setup: &EtcdSetup) -> io::Result<Access> {
         let principals = Arc::clone(&setup.principals);
-        let report: ReportRefusal = Arc::new(move |holder, because| {
+        let present_rules = setup.client_rules.clone();
+        let report: ReportRefusal = Arc::new(move |holder, because, expired: Option<Box<CertificateFacts>>| {
+            let rules = Arc::clone(&present_rules.borrow());
+            principals.note_expired(expired.as_deref(), &rules);
             principals.refusals.note(Code::CertificateRefused.as_str(), &holder, None, &because);
         });
         let report = setup.is_encrypted.then_some(report);
@@ -208,14 +211,14 @@ impl Access {
     }
 
     /// Completes when `oldest_authority` has changed since the client connected, if its open calls may rest on a token.
-    /// A client of the company's CA must connect again, too, so that an outdated `ca.pem` fails now and not weeks later.
+    /// Every TLS client must connect again, too, so that an outdated `ca.pem` fails now and not weeks later. A certificate
+    /// of the new CA proves nothing, because many programs read their certificate again, but not their CA.
     async fn until_rotation_ends(&self, caller: &Caller) {
         let mut rules = self.rules.clone();
         let uses_token = || caller.login.needs_password() || caller.has_used_token.load(Ordering::SeqCst);
-        let is_external = || caller.rules.certificate_in(&caller.chain).is_some_and(|facts| facts.external.is_some());
         if rules
             .wait_for(|rules| {
-                rules.authorities.last() != caller.rules.authorities.last() && (uses_token() || is_external())
+                rules.authorities.last() != caller.rules.authorities.last() && (rules.tls.is_some() || uses_token())
             })
             .await
             .is_err()

@@ -133,6 +133,7 @@ async fn wait_until_ready(service: &Service) {
 async fn serve_connection(stream: TcpStream, address: IpAddr, service: Arc<Service>, turn: StateHandle) {
     // Answers are small, and a client waits for each.
     let _ = stream.set_nodelay(true);
+    let authority = service.access.oldest_authority();
     let Some(tls) = service.access.tls() else {
         let caller = service.access.caller(Vec::new(), address);
         return serve_http(stream, caller, service, turn).await;
@@ -141,7 +142,10 @@ async fn serve_connection(stream: TcpStream, address: IpAddr, service: Arc<Servi
         Ok(Ok(stream)) => {
             let shown = stream.get_ref().1.peer_certificates();
             let caller = service.access.caller(shown.unwrap_or_default().to_vec(), address);
-            serve_http(stream, caller, service, turn).await;
+            // If a rotation has ended during the handshake, the client may have verified the node with the old CA.
+            if service.access.oldest_authority() == authority {
+                serve_http(stream, caller, service, turn).await;
+            }
         }
         Ok(Err(error)) => service.access.log_failure(address, &error),
         Err(_) => {}

@@ -473,7 +473,8 @@ impl EventLoop {
                 self.log.line(Level::Info, &format!("{address} is asking to join"));
                 self.take_join_request(joiner, &request);
             }
-            TransportEvent::ClientRefused { client, address, because } => {
+            TransportEvent::ClientRefused { client, address, because, expired } => {
+                self.services.principals.note_expired(expired.as_deref(), &self.membership.client_rules());
                 self.log_refused_client(&client, address, &because)
             }
             TransportEvent::ClientOpened { client, address, subject, speaks, certificate } => {

@@ -87,12 +87,17 @@ impl ClientList {
         }
     }
 
+    /// Notes an attempt to connect with an expired certificate.
+    pub(crate) fn note_attempt(&self, certificate: &CertificateFacts, name: &str) {
+        if let Some(client) = entry_used_now(certificate, name) {
+            self.add(client);
+        }
+    }
+
     /// Notes a new connection. Its certificate counts as in use until the result is dropped.
     pub fn note_connected(&self, certificate: &CertificateFacts, name: &str, port: Port) -> Option<Arc<KnownClient>> {
-        let mut client = entry_of(certificate, name)?;
-        client.connected_ms = Some(super::wall_ms());
-        client.first_connected_ms = client.connected_ms;
-        client.needed_ms = client.connected_ms;
+        let mut client = entry_used_now(certificate, name)?;
+        client.uses_etcd = port == Port::Etcd;
         let mut held = Arc::new(client.clone());
         self.0.send_if_modified(|state| {
             let open = state.open.entry((key_of(&client), port)).or_default();
@@ -260,6 +265,14 @@ fn entry_of(certificate: &CertificateFacts, name: &str) -> Option<KnownClient> {
         client.issuer = format!("{} {}", external.issuer, client.issuer);
         client.chain.clone_from(&external.chain);
     }
+    Some(client)
+}
+
+fn entry_used_now(certificate: &CertificateFacts, name: &str) -> Option<KnownClient> {
+    let mut client = entry_of(certificate, name)?;
+    client.connected_ms = Some(super::wall_ms());
+    client.first_connected_ms = client.connected_ms;
+    client.needed_ms = client.connected_ms;
     Some(client)
 }
 

@@ -13,7 +13,7 @@ use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Leases, Need, Prefixes
 use raftctl_observe::RefusalLog;
 use raftctl_observe::client_meter::{ClientMeter, LoadCounter};
 use raftctl_replica::shares::IdentityId;
-use raftctl_transport::identity::{CertificateFacts, Subject};
+use raftctl_transport::identity::{CertificateFacts, ClientRules, Subject};
 use tokio::sync::watch;
 
 use crate::gate::Gate;
@@ -85,6 +85,15 @@ impl Principals {
         };
         let in_use = certificate.and_then(|(certificate, port)| self.list.note_connected(certificate, &name, port));
         Principal { address, in_use, ..Principal::new(self.meter.counter(&name), name, prefixes) }
+    }
+
+    /// Notes the expired certificate of a refused handshake. Its client still depends on it, unless the rules refuse it, too.
+    pub fn note_expired(&self, certificate: Option<&CertificateFacts>, rules: &ClientRules) {
+        if let Some(certificate) = certificate
+            && let Ok(holder) = rules.judge(certificate)
+        {
+            self.list.note_attempt(certificate, &holder.name);
+        }
     }
 
     /// The users of the etcd API, with every later change; none while its authentication is disabled. They are never

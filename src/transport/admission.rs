@@ -201,7 +201,12 @@ impl Refusal {
         connection.close(self.code, &self.because);
         if let Some(client) = self.client {
             shared
-                .report(TransportEvent::ClientRefused { client, address: Some(address), because: self.because })
+                .report(TransportEvent::ClientRefused {
+                    client,
+                    address: Some(address),
+                    because: self.because,
+                    expired: None,
+                })
                 .await;
         } else if !self.because.is_empty() {
             shared.report_refusal(self.peer, address, self.because).await;

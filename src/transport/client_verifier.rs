@@ -22,7 +22,8 @@ use crate::validity::with_readable_times;
 pub(crate) const SUPPORTED_KEYS: &str = "use RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519";
 
 /// Gets the holder that a refused certificate claims, and the reason. The error of a handshake has no room for a name.
-pub type ReportRefusal = Arc<dyn Fn(String, String) + Send + Sync>;
+/// It also gets the certificate if a trusted CA has signed it, and an expiry is its only fault.
+pub type ReportRefusal = Arc<dyn Fn(String, String, Option<Box<CertificateFacts>>) + Send + Sync>;
 
 /// Whom a server accepts besides the holders of the cluster's own certificates.
 #[derive(Clone, Default)]
@@ -57,7 +58,33 @@ impl ClientVerifier {
         Ok(ClientVerifier { own, predecessors, external, subjects, cluster: identity.cluster(), callers })
     }
 
-    fn report(&self, leaf: &CertificateDer<'_>, error: &Error) {
+    fn verify(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        let Ok(name) = name_in(leaf) else { return self.external.verify(leaf, intermediates, now) };
+        let predecessor = self.predecessors.iter().find(|(cluster, _)| *cluster == name.cluster);
+        predecessor.map_or(&self.own, |(_, verifier)| verifier).verify_client_cert(leaf, intermediates, now)
+    }
+
+    /// The certificate, if it was valid until the expiry in `error`. The library checks the time before the signature, so
+    /// anybody can cause that error.
+    fn formerly_valid(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        error: &Error,
+    ) -> Option<CertificateFacts> {
+        let Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) = error else { return None };
+        self.verify(leaf, intermediates, *not_after).ok()?;
+        let mut chain = vec![leaf.clone().into_owned()];
+        chain.extend(intermediates.iter().map(|der| der.clone().into_owned()));
+        CertificateFacts::of_caller(&chain, self.cluster).ok()?
+    }
+
+    fn report(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>], error: &Error) {
         let Some(report) = &self.callers.report else { return };
         let Ok(facts) = CertificateFacts::of_client(leaf, self.cluster) else { return };
         let because = match (&facts.external, &facts.name.subject) {
@@ -80,7 +107,7 @@ impl ClientVerifier {
             (None, _) if facts.name.cluster != self.cluster => format!("it belongs to cluster {}", facts.name.cluster),
             (None, _) => "it has a raftctl name, but no present CA of this cluster has signed it".to_owned(),
         };
-        report(facts.holder_text(), because);
+        report(facts.holder_text(), because, self.formerly_valid(leaf, intermediates, error).map(Box::new));
     }
 }
 
@@ -149,14 +176,7 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let verified = match name_in(leaf) {
-            Ok(name) => {
-                let predecessor = self.predecessors.iter().find(|(cluster, _)| *cluster == name.cluster);
-                predecessor.map_or(&self.own, |(_, verifier)| verifier).verify_client_cert(leaf, intermediates, now)
-            }
-            Err(_) => self.external.verify(leaf, intermediates, now),
-        };
-        verified.inspect_err(|error| self.report(leaf, error))
+        self.verify(leaf, intermediates, now).inspect_err(|error| self.report(leaf, intermediates, error))
     }
 
     fn verify_tls12_signature(
@@ -190,6 +210,20 @@ mod tests {
     use crate::identity::{Authority, ClientRole};
     use crate::tests::company::Company;
 
+    #[test]
+    fn an_expired_certificate_counts_only_if_a_trusted_ca_has_signed_it() {
+        let issue =
+            || Authority::create("demo", ClusterId(7)).unwrap().issue_client(ClientRole::Client, "web").unwrap();
+        let own = issue();
+        let verifier = ClientVerifier::new(&own, Callers::default()).unwrap();
+        for (client, counts) in [(own, true), (issue(), false)] {
+            let later = core::time::Duration::from_secs(client.expires().as_second().unsigned_abs() + 1);
+            let leaf = &client.chain()[0];
+            let error = verifier.verify(leaf, &[], UnixTime::since_unix_epoch(later)).unwrap_err();
+            assert_eq!(verifier.formerly_valid(leaf, &[], &error).is_some(), counts);
+        }
+    }
+
     /// Attack: the company's CA signs the name of a node, or of an admin.
     #[test]
     fn the_company_certifies_only_names_that_are_not_those_of_raftctl() {
@@ -200,7 +234,7 @@ mod tests {
         let reported = Arc::new(Mutex::new(Vec::new()));
         let lines = Arc::clone(&reported);
         let report: ReportRefusal =
-            Arc::new(move |holder, because| lines.lock().unwrap().push(format!("{holder}: {because}")));
+            Arc::new(move |holder, because, _| lines.lock().unwrap().push(format!("{holder}: {because}")));
         let other_cas = OtherCas { client_ca: company.root(), ..OtherCas::default() };
         let callers = Callers { other_cas, may_be_anonymous: false, report: Some(report) };
         let verifier = ClientVerifier::new(&own, callers).unwrap();

@@ -307,6 +307,8 @@ pub enum TransportEvent {
         client: String,
         address: Option<SocketAddr>,
         because: String,
+        /// The certificate, if an expiry is its only fault.
+        expired: Option<Box<CertificateFacts>>,
     },
     ClientOpened {
         client: ClientId,
@@ -752,8 +754,8 @@ impl Transport {
 /// The clients of the native protocol. A refusal is not reported while the node is behind.
 fn callers(events: &mpsc::Sender<TransportEvent>, other_cas: &OtherCas) -> Callers {
     let events = events.downgrade();
-    let report = move |client, because| {
-        let refused = TransportEvent::ClientRefused { client, address: None, because };
+    let report = move |client, because, expired| {
+        let refused = TransportEvent::ClientRefused { client, address: None, because, expired };
         if let Some(events) = events.upgrade() {
             let _ = events.try_send(refused);
         }

@@ -113,7 +113,7 @@ pub fn list_of_clients(handover: &Handover) -> String {
     client_lines(handover, "")
 }
 
-/// `if_unknown` follows each declared client without a known certificate.
+/// `if_unknown` follows each declared client that has no known certificate, and cannot have one of `client_ca`.
 fn client_lines(handover: &Handover, if_unknown: &str) -> String {
     let declarations = Declarations::from_text(&declarations_of_copy(handover));
     let line = |(name, client): (&String, _)| {
@@ -121,6 +121,12 @@ fn client_lines(handover: &Handover, if_unknown: &str) -> String {
             ""
         } else if handover.revoked.contains_key(name) {
             "; its revocation stays"
+        } else if !if_unknown.is_empty()
+            && !declarations.client_ca.is_empty()
+            && declarations.clients[name].external_name(name).is_some()
+        {
+            // A handover does not list the certificates of the company's CA.
+            "; it may use a certificate of client_ca"
         } else {
             if_unknown
         };

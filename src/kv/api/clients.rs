@@ -44,6 +44,9 @@ pub struct KnownClient {
     /// Whether the cluster keeps the certificate in a Kubernetes Secret, and renews it there.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub managed: bool,
+    /// Whether it has connected to an etcd port.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub uses_etcd: bool,
     pub serial: String,
     /// The short name of the CA that has signed it.
     pub issuer: String,
@@ -51,7 +54,7 @@ pub struct KnownClient {
     pub expires_s: i64,
     /// For a renewable certificate: when the first one was issued.
     pub renewable_since_s: Option<i64>,
-    /// The last time at which a connection with it is known to have been open.
+    /// The last time at which a connection with it is known to have been open, or was refused only for an expiry.
     pub connected_ms: Option<u64>,
     /// The time of its first known connection. Version 0.4 has recorded neither this nor the next time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -198,9 +201,9 @@ impl KnownClient {
         }
         let is_idle = old.is_idle(now_s);
         let shares_secret = self.managed && old.managed;
-        // Many programs read the CA in a Secret only at their start.
+        // Many programs read the CA only at their start.
         let was_due = now_s >= old.issued_s.midpoint(old.expires_s);
-        let may_keep_ca = shares_secret && self.issuer != old.issuer && !is_idle && !was_due;
+        let may_keep_ca = self.issuer != old.issuer && !is_idle && (old.uses_etcd || shares_secret && !was_due);
         let is_renewal = self.shares_files(old) && !may_keep_ca;
         // Issue times are whole seconds.
         let renewed_ms = is_renewal.then(|| self.issued_s.unsigned_abs().saturating_add(1).saturating_mul(1_000));
@@ -228,6 +231,7 @@ impl KnownClients {
             }
             new.connected_ms = new.connected_ms.max(before.connected_ms);
             new.first_connected_ms = new.first_connected_ms.into_iter().chain(before.first_connected_ms).min();
+            new.uses_etcd |= before.uses_etcd;
             new.needed_ms = new.needed_ms.max(before.needed_ms);
         }
 
@@ -326,6 +330,16 @@ mod tests {
         assert_eq!(serials(&[new, KnownClient { issued_s: 0, ..of_former_ca }]), ["85"]);
         let short = KnownClient { issued_s: 0, expires_s: 600, ..old };
         assert!(!short.expires_soon(390) && short.expires_soon(410));
+    }
+
+    #[test]
+    fn an_etcd_client_of_the_former_ca_is_listed_after_its_renewal() {
+        let renewable = |client| KnownClient { renewable_since_s: Some(0), ..client };
+        let native = KnownClient { issuer: "former".to_owned(), ..renewable(certificate(0, Some(85))) };
+        let etcd = KnownClient { uses_etcd: true, ..native.clone() };
+        let new = renewable(certificate(85, None));
+        assert_eq!(serials(&[native.clone(), new.clone()]), ["85"]);
+        assert_eq!(serials(&[etcd, native, new]), ["0", "85"]);
     }
 
     #[test]

@@ -110,8 +110,10 @@ fn a_client_is_announced_across_a_failover_and_a_restart_unless_nobody_uses_it()
     years.shell.ok("raftctl cluster kill n1 n2 && raftctl cluster start n2");
     years.wait_for_success("(raftctl status; true) | grep E0751");
     years.shell.ok("raftctl cluster start n1");
-    years.day(91);
+    years.day(99);
+    years.expect_no_problem();
     years.expect_lockout("app");
+    years.expect_problem("E0751", "client app expired");
     years.shell.ok(&format!("{} && reads app-after-*", advice[0]));
     years.expect_no_problem();
 }
@@ -207,7 +209,7 @@ fn nodes_with_an_external_ca_are_announced_and_return_after_all_have_expired() {
 
     years.calendar.set(180);
     assert!(years.shell.run("raftctl status").0.concat().contains("raftctl cert sign --ca DIR"));
-    years.shell.ok(&format!("{sign} && raftctl status --wait healthy"));
+    years.shell.ok(&format!("{sign} 2>signed && ! grep clocks signed && raftctl status --wait healthy"));
 
     years.shell.ok("raftctl cluster kill n1 n2 n3");
     years.calendar.set(300);

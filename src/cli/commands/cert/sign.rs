@@ -161,6 +161,11 @@ fn sign_requests(
     let signed = remote::block_on_request("signing", async {
         let access = CommandAccess(context);
         let mut session = match Session::open(&access).await {
+            // The nodes have not loaded their new certificates yet.
+            Err(failure) if may_be_down && failure.code == Code::ClockSkew => {
+                context.printer.note("if other nodes need a signature, run this again when the cluster is back");
+                return Ok(Vec::new());
+            }
             Err(failure) if may_be_down => {
                 context.printer.alert(format_args!(
                     "other nodes may wait for a signature, so run this again when the cluster is back: {}",

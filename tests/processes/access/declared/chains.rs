@@ -178,6 +178,28 @@ fn the_end_of_a_rotation_tests_the_ca_file_of_each_connected_client() {
 
 #[test]
 #[ignore = "thorough"]
+fn the_end_of_a_rotation_disconnects_a_client_with_a_new_certificate_and_the_old_ca() {
+    if !has_program("curl") {
+        return;
+    }
+    let mut site = Site::new();
+    let shell = &mut site.shell;
+    shell.ok("raftctl cluster up -d demo.yaml");
+    wait_until("the archive can be restored", || shell.run("raftctl snapshot check demo.yaml").1 == 0);
+    shell.ok("raftctl cluster up -d demo.yaml --restore store --fresh --yes &>restored");
+    shell.ok("grep 'shop: .*may use a certificate of client_ca' restored");
+    shell.ok("raftctl cert issue --name shop && cp shop/ca.pem old.pem && http shop localhost/version");
+    shell
+        .ok("raftctl cert rotate --ca --yes && raftctl cert rotate --client --identity shop && cp old.pem shop/ca.pem");
+    shell.ok("{ http shop localhost/watch/a; echo ended; } &>watched &");
+    wait_until("the watch runs", || shell.run("raftctl put a first && grep first watched").1 == 0);
+    shell.ok("raftctl cert rotate --ca --finish --yes 2>finished && grep 'may lock out client shop' finished");
+    wait_until("the watch ends", || shell.run("grep ended watched").1 == 0);
+    shell.ok("! http shop localhost/version");
+}
+
+#[test]
+#[ignore = "thorough"]
 fn a_node_of_the_last_release_shows_no_old_ca_after_a_rotation() {
     let Some(released) = released_binary().filter(|_| has_program("curl")) else { return };
     let mut site = Site::new();
