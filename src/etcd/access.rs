@@ -348,7 +348,7 @@ mod tests {
         let node = authority.issue_node(NodeId(1), &["127.0.0.1".to_owned()]).unwrap();
         let client = |authority: &Authority, role| chain_of(&authority.issue_client(role, "ann").unwrap());
         let encrypted = |clients: ClientRules| {
-            Rules::of(&node, Arc::new(clients), Some(Arc::new(|_, _| {})), &Trust::default()).unwrap()
+            Rules::of(&node, Arc::new(clients), Some(Arc::new(|_, _, _| {})), &Trust::default()).unwrap()
         };
         let right = |rules: &Rules, chain: &Chain| rules.judge(chain).ok().map(|admission| admission.right());
         let usual = encrypted(ClientRules::default());
