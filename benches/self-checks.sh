@@ -4,7 +4,7 @@
 #
 #   benches/self-checks.sh [-r RUNS] [-s SECONDS] [-i IDLE_SECONDS] OLD_RAFTCTL
 set -euo pipefail
-runs=5 seconds=25 idle_seconds=170
+runs=5 seconds=25 idle_seconds=280
 while getopts 'r:s:i:h' option; do
     case $option in
     r) runs=$OPTARG ;;
@@ -43,8 +43,14 @@ idle_percent() { # BINARY
     "$1" cluster down bench --purge --yes -q >&2
 }
 for ((run = 0; run < runs; run++)); do
-    without=$(us_per_write "$old")
-    with=$(us_per_write "$raftctl")
+    # The order within a pair may matter, so each binary takes both places.
+    if ((run % 2)); then
+        without=$(us_per_write "$old")
+        with=$(us_per_write "$raftctl")
+    else
+        with=$(us_per_write "$raftctl")
+        without=$(us_per_write "$old")
+    fi
     echo "under load: $with µs a write with checks, $without µs without"
     awk "BEGIN {printf \"%.3f\n\", $with / $without}" >>"$RAFTCTL_HOME/ratios"
 done

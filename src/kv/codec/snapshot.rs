@@ -237,7 +237,7 @@ pub fn encode_image_beside<E>(
     let MapFacts { applied, entries, sum, published } = image.map().facts();
     let (published_index, published_sum) = published.unwrap_or((0, 0));
     pieces.numbers(&[applied, image.log_time_ms(), entries, sum, published_index, published_sum]);
-    pieces.section(SECTION_KEYS, image.map().entries().map(encoded_bytes).sum());
+    pieces.section(SECTION_KEYS, entries * KEY_HEAD_BYTES as u64 + image.map().bytes());
     pieces.parts(image.map().entries(), put_key)?;
     pieces.section(SECTION_SESSIONS, LIMITS_BYTES as u64 + sessions_bytes(image));
     let SessionLimits { lifetime_ms, sessions_max, answers_max, session_bytes_max, table_bytes_max } =
@@ -247,7 +247,7 @@ pub fn encode_image_beside<E>(
     pieces.parts(image.sessions().iter(), |(id, session), out| put_session(id, session, out))?;
     pieces.section(SECTION_CHANGES, changes_bytes(history));
     put_changes_head(history, &mut pieces.bytes);
-    pieces.parts(history.iter(), put_change)?;
+    pieces.parts(history.iter_prefetched(), put_change)?;
     if leases.have_ids() {
         pieces.section(SECTION_GRANTED, granted_bytes(leases));
         put_leases_head(leases, &mut pieces.bytes);
@@ -410,11 +410,6 @@ fn put_key(entry: &Entry, out: &mut Vec<u8>) {
 
 fn put_run(run: &RevisionRun, out: &mut Vec<u8>) {
     [run.index, run.revision, run.length].iter().for_each(|number| out.put_u64_le(*number));
-}
-
-fn encoded_bytes(entry: &Entry) -> u64 {
-    let (_, id_bytes) = unmarked_length(marked_length(entry.key(), entry.lease()));
-    (KEY_HEAD_BYTES + entry.key().len() + entry.value().len() + id_bytes) as u64
 }
 
 impl ImageDecoder {

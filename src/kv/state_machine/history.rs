@@ -505,6 +505,18 @@ impl History {
         self.changes.iter()
     }
 
+    /// `iter` for a caller that reads each entry. Those of several changes wait for memory together.
+    pub(crate) fn iter_prefetched(&self) -> impl Iterator<Item = &Change> {
+        const BATCH: usize = 32;
+        let mut ahead = self.iter();
+        self.iter().enumerate().map(move |(at, change)| {
+            if at.is_multiple_of(BATCH) {
+                ahead.by_ref().take(BATCH).for_each(Change::prefetch);
+            }
+            change
+        })
+    }
+
     /// The changes after `revision`, oldest first, without those that are forgotten.
     pub fn after(&self, revision: u64) -> impl Iterator<Item = &Change> {
         self.changes.after(revision)

@@ -30,7 +30,7 @@ const CHECKPOINTS_MAX: usize = 32;
 /// Number of intervals between two passes over a small state.
 const PASS_INTERVALS: u32 = 4;
 /// Number of keys and changes above which the pause grows with the state, so that passes take a fixed share of the time.
-const ITEMS_PER_PAUSE: u64 = 400_000;
+const ITEMS_PER_PAUSE: u64 = 250_000;
 /// Bytes that take about as long to hash as an item takes to find.
 const BYTES_PER_ITEM: u64 = 512;
 /// Factor by which the pause is shorter while there is a reason for doubt.

@@ -33,7 +33,7 @@ impl KeyValueMap {
     pub(in super::super) fn has_intact_history(&self) -> bool {
         let mut scratch = Vec::new();
         let mut revision = 0;
-        let has_intact_changes = self.history.iter().all(|change| {
+        let has_intact_changes = self.history.iter_prefetched().all(|change| {
             let is_in_order = (revision..=self.applied).contains(&change.revision);
             revision = change.revision;
             is_in_order
