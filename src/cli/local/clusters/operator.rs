@@ -18,6 +18,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_kv::api::problems::Gate;
+use raftctl_kv::codec::token::Token;
 use raftctl_raft::Config;
 
 use super::{ProgressPrinter, context_of, start_failure};
@@ -77,8 +78,22 @@ impl<'a> ClusterOperator<'a> {
             directory: None,
             stays_learner: is_learner,
         };
-        let prepared = prepare(&self.context, &token, &place, timeout)?;
+        let prepared = prepare(&self.context, &token, &place, timeout).inspect_err(|failure| {
+            if failure.code == Code::JoinTimeout
+                && let Err(error) = self.undo_admission(&token)
+            {
+                self.context.printer.warning(format_args!("{} may still be a member: {}", node.name, error.what));
+            }
+        })?;
         selection::node_named(self.cluster, &prepared.name)
+    }
+
+    /// Removes the member that has used this token. Its key is gone, and it would block the next attempt.
+    fn undo_admission(&self, token: &Token) -> Result<(), Failure> {
+        let config = self.config()?;
+        let taken = config.trust.invitation(token.id).and_then(|one| one.taken);
+        let Some(member) = taken.and_then(|taken| config.member(taken.by)) else { return Ok(()) };
+        self.change(&format!("remove {}", member.name), MemberChange::Remove(member.id))
     }
 
     /// The same operator for a cluster on hosts. Their locks keep the commands of all machines apart.

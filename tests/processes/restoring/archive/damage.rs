@@ -128,6 +128,12 @@ fn a_replacement_that_nobody_signs_asks_once_and_names_the_missing_signature() {
     let printed = site.ok("! raftctl cluster up -d --yes --timeout 3s 2>&1");
     assert_eq!(printed.matches("in another terminal while this waits").count(), 1, "{printed}");
     assert!(printed.contains("was not signed in time") && !printed.contains("token"), "{printed}");
+
+    let sign = "raftctl cert sign --ca $RAFTCTL_HOME/demo/ca --yes";
+    site.ok(&format!(
+        "raftctl cluster up -d --yes 2>&1 | while read -r line; do case $line in waiting*) {sign};; esac; done"
+    ));
+    site.ok("raftctl status --wait healthy");
 }
 
 #[test]
