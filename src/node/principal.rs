@@ -88,9 +88,9 @@ impl Principals {
     }
 
     /// Notes the expired certificate of a refused handshake. Its client still depends on it, unless the rules refuse it, too.
-    pub fn note_expired(&self, certificate: Option<&CertificateFacts>, rules: &ClientRules) {
+    pub fn note_expired(&self, certificate: Option<&CertificateFacts>, client_rules: &ClientRules) {
         if let Some(certificate) = certificate
-            && let Ok(holder) = rules.judge(certificate)
+            && let Ok(holder) = client_rules.judge(certificate)
         {
             self.list.note_attempt(certificate, &holder.name);
         }
