@@ -20,6 +20,10 @@ fn a_cluster_grows_loses_its_leader_and_shrinks_and_no_write_fails() {
     home.ok(&["cluster", "up", "-d", "--nodes", "1"]);
     let writer = Writer::start(&home);
     home.ok(&["cluster", "scale", "3"]);
+    // A client refreshes its list of members only every few seconds, so this one may know nobody but the leader.
+    writer.end(&home);
+    home.ok(&["put", "counter", "0"]);
+    let writer = Writer::start(&home);
     let grown = home.json(&["member", "list"]);
     let roles: Vec<&Value> = grown["members"].as_array().expect("a list").iter().map(|one| &one["role"]).collect();
     assert_eq!(roles, [&json!("voter"); 3], "{grown}");
