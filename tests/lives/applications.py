@@ -1,0 +1,107 @@
+"""Applications that keep writing during a life, and report each answer to the ledger."""
+
+import json
+import shlex
+import subprocess
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+from ledger import Ledger, value_of
+from terminal import Terminal
+
+
+class Application:
+    """It writes numbered keys, one at a time. It also watches a key with a TTL, which it renews."""
+
+    def __init__(self, terminal: Terminal, ledger: Ledger, name: str, client: str, uses_etcd: bool) -> None:
+        self.terminal = terminal
+        self.ledger = ledger
+        self.name = name
+        self.client = client
+        self.uses_etcd = uses_etcd
+        self.endpoints: list[str] = []
+        self.pause = 0.6
+        self.count = 0
+        self.latencies: list[float] = []
+        self.last_error = ""
+        self.process: subprocess.Popen[str] | None = None
+
+    def key(self, number: int) -> str:
+        return f"data/{self.name}/{number:08}"
+
+    def deploy(self, endpoints: list[str]) -> None:
+        """Starts the application, or restarts it, so that it reads its identity again."""
+        is_new = not self.endpoints
+        self.endpoints = endpoints
+        self.terminal.note(f"the application {self.name} starts with {' '.join(endpoints)}")
+        if is_new:
+            threading.Thread(target=self.supervise, daemon=True).start()
+        elif self.process:
+            self.process.kill()
+
+    def command(self) -> list[str]:
+        identity = f"clients/{self.client}"
+        if self.uses_etcd:
+            return ["/usr/bin/python3", str(Path(__file__).with_name("etcd_client.py")), identity, *self.endpoints]
+        return ["raftctl", "pipe", *shlex.split(native_options(identity, self.endpoints))]
+
+    def supervise(self) -> None:
+        """Restarts the process when it ends, as a service manager would."""
+        while True:
+            environment = self.terminal.environment | {"RAFTCTL_HOME": str(Path("application-home").absolute())}
+            try:
+                with (
+                    open(f"{self.name}.log", "a") as log,
+                    subprocess.Popen(
+                        self.command(),
+                        env=environment,
+                        stdin=subprocess.PIPE,
+                        stdout=subprocess.PIPE,
+                        stderr=log,
+                        text=True,
+                    ) as self.process,
+                ):
+                    self.work()
+            except (BrokenPipeError, EOFError):
+                self.last_error = f"its process has ended; see {self.name}.log"
+            time.sleep(1)
+
+    def work(self) -> None:
+        self.send({"id": "watch", "op": "watch", "key": f"alive/{self.name}"})
+        while True:
+            self.count += 1
+            self.write(self.key(self.count))
+            if self.count % 10 == 0:
+                # A long value fills segments, so that logs are compacted within minutes.
+                self.put(key=f"alive/{self.name}", value="x" * 4000, ttl_ms=3000)
+            time.sleep(self.pause)
+
+    def write(self, key: str) -> None:
+        self.ledger.send(self.name, key, self.terminal.calendar.now())
+        began = time.monotonic()
+        response = self.put(key=key, value=value_of(key))
+        if response["ok"]:
+            self.ledger.acknowledge(key, response["revision"], self.terminal.calendar.now())
+            self.latencies.append(time.monotonic() - began)
+            return
+        self.last_error = response["message"]
+        if response["error"] in ["unavailable", "denied"]:
+            self.ledger.refuse(key)
+
+    def send(self, request: dict[str, Any]) -> None:
+        assert self.process and self.process.stdin
+        print(json.dumps(request), file=self.process.stdin, flush=True)
+
+    def put(self, **fields: Any) -> Any:
+        assert self.process and self.process.stdout
+        self.send({"id": "put", "op": "put", **fields})
+        for line in self.process.stdout:
+            if line.endswith("\n") and (response := json.loads(line)).get("id") == "put":
+                return response
+        raise EOFError
+
+
+def native_options(identity: str | Path, endpoints: list[str]) -> str:
+    return " ".join([f"--identity {identity}", *(f"--endpoint {endpoint}" for endpoint in endpoints)])

@@ -1,0 +1,161 @@
+"""Events that the operator plans: changes of members, settings, clients and keys, and the passing of time."""
+
+import secrets
+import signal
+from pathlib import Path
+from random import Random
+
+from bed import write_secret
+from clients import NOTICE_DAYS, Kind, Withdrawn
+from life import Life
+from terminal import attempts
+
+# A longer step could skip the whole period in which a node renews its certificate.
+MAX_STEP_DAYS = 20
+
+
+def scale(life: Life, random: Random) -> None:
+    bed = life.bed
+    if len(bed.nodes) == 3:
+        for role in random.choice([["voter", "voter"], ["voter"], ["learner"]]):
+            bed.nodes.append(bed.new_node(role))
+    else:
+        while len(bed.nodes) > 3:
+            bed.nodes.remove(life.victim(random))
+        for node in bed.nodes:
+            node.role = "voter"
+    bed.apply()
+
+
+def replace_node(life: Life, random: Random) -> None:
+    node = life.victim(random)
+    life.bed.nodes[life.bed.nodes.index(node)] = life.bed.new_node(node.role)
+    life.bed.apply()
+
+
+def edit_cluster_setting(life: Life, random: Random) -> None:
+    life.bed.settings["raft"]["election_timeout"] = f"{random.randrange(1300, 2000)}ms"
+    life.bed.settings["limits"]["history_changes"] = random.randrange(100, 1000)
+    life.bed.apply()
+
+
+def edit_node_setting(life: Life, random: Random) -> None:
+    life.bed.settings["storage"]["snapshot_every"] = random.randrange(50, 500)
+    life.bed.settings["storage"]["keep_logs"] = random.choice(["0B", "1MiB", "1GiB"])
+    life.bed.settings["backup"]["keep"] = random.choice(["1d", "7d", "60d"])
+    life.bed.settings["backup"]["verify_every"] = random.choice(["30s", "6h"])
+    life.bed.apply()
+
+
+def add_client(life: Life, random: Random) -> None:
+    client = life.clients.declare(f"app{random.randrange(10**6)}", random.choice(list(Kind)))
+    life.bed.apply()
+    life.clients.issue(client)
+
+
+def restrict_client(life: Life, random: Random) -> None:
+    """Limits a client to a prefix, or removes it."""
+    client = random.choice(life.clients.without_application())
+    if client.is_narrowed or random.random() < 0.6:
+        del life.bed.settings["clients"][client.name]
+        life.clients.current.remove(client)
+        life.clients.withdrawn.append(Withdrawn(life.clients.copy(client), "it was removed from the file"))
+    else:
+        life.bed.settings["clients"][client.name]["prefixes"] = [f"{client.name}/"]
+        client.is_narrowed = True
+    life.bed.apply()
+
+
+def revoke(life: Life, random: Random) -> None:
+    client = random.choice(life.clients.current)
+    stolen = life.clients.copy(client)
+    life.operator.insist(f"raftctl cert revoke {client.name}")
+    life.clients.withdrawn.append(Withdrawn(stolen, "it was revoked"))
+    # A certificate's times have whole seconds, so one from the second of the revocation would be refused.
+    revoked = life.calendar.now()
+    any(life.calendar.now() > revoked + 2 for _ in attempts(2))
+    life.clients.issue(client)
+
+
+def rotate_ca(life: Life, random: Random) -> None:
+    life.of_old_ca = [life.clients.copy(life.clients.of_kind(Kind.FILES)[0])]
+    life.operator.insist("raftctl cert rotate --ca --yes")
+
+
+def finish_rotation(life: Life, random: Random) -> None:
+    """The operator forgets some clients, which the command must then announce."""
+    for client in life.clients.current:
+        if random.random() < 0.7:
+            life.clients.renew(client)
+    life.operator.insist("raftctl cert rotate --ca --finish --yes")
+    life.clients.withdrawn += [Withdrawn(identity, "its CA was replaced") for identity in life.of_old_ca]
+    life.of_old_ca = []
+    # No node knows which `ca.pem` these have. So the manual promises that an old one fails at once.
+    life.clients.warned |= {client.name for client in life.clients.of_kind(Kind.COMPANY)}
+
+
+def theft(life: Life, random: Random) -> None:
+    stolen = life.clients.copy(random.choice(life.clients.of_kind(Kind.FILES, Kind.NATIVE)))
+    life.operator.insist("raftctl cert rotate --ca --after-theft --yes")
+    life.clients.withdrawn.append(Withdrawn(stolen, "its CA was replaced after a theft"))
+    for client in life.clients.current:
+        life.clients.issue(client)
+
+
+def replace_backup_key(life: Life, random: Random) -> None:
+    backup = life.bed.settings["backup"]
+    keys = [Path(backup[setting]).read_text() for setting in ["key_file", "old_key_file"] if setting in backup]
+    number = random.randrange(10**6)
+    backup |= {"key_file": f"backup-{number}.key", "old_key_file": f"old-{number}.key"}
+    write_secret(backup["key_file"], secrets.token_hex(32))
+    write_secret(backup["old_key_file"], "\n".join(keys))
+    life.bed.apply()
+
+
+def upgrade(life: Life, random: Random) -> None:
+    raftctl = life.upgrade_to
+    assert raftctl
+    life.upgrade_to = None
+    life.terminal.note("the operator installs the new raftctl")
+    life.bed.upgrade(raftctl, random)
+
+
+def interrupt(life: Life, random: Random) -> None:
+    """Interrupts a change of the file, and then the first command of the next event."""
+
+    def arm() -> None:
+        life.operator.interruption = (0.03 * 100 ** random.random(), random.choice([signal.SIGINT, signal.SIGKILL]))
+
+    arm()
+    random.choice([scale, replace_node, edit_node_setting])(life, random)
+    life.audit()
+    arm()
+
+
+def months(life: Life, random: Random) -> None:
+    remaining = random.randrange(40, 200)
+    while remaining > 0:
+        # Somebody looks at the check in the last days before each expiry.
+        until_notice = int(life.clients.next_expiry()[0]) - NOTICE_DAYS + 2
+        days = max(1, min(MAX_STEP_DAYS, until_notice))
+        life.terminal.note(f"{days} days pass")
+        life.calendar.advance(days)
+        life.running_days += days
+        remaining -= days
+        life.audit()
+
+
+def shut_down(life: Life, random: Random) -> None:
+    """The cluster is off for a while. No check can announce what expires meanwhile."""
+    life.operator.insist("raftctl cluster down")
+    # The longest pause lets the CA expire during the next months.
+    until_end_of_ca = int(life.clients.days_left(Path("clients/jobs/ca.pem")))
+    days = max(2, min(random.choice([2, 25, 100, 420, 3650]), until_end_of_ca - 45))
+    life.terminal.note(f"{days} days pass")
+    life.calendar.advance(days)
+    life.operator.insist("raftctl cluster start")
+    if life.clients.days_left(Path("company.pem")) <= NOTICE_DAYS:
+        life.clients.replace_company_ca()
+    for client in life.clients.current:
+        if life.clients.days_left(client.identity / "cert.pem") <= NOTICE_DAYS:
+            life.clients.issue(client)

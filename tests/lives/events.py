@@ -1,0 +1,89 @@
+"""The list of events, and the drawing of a life from a seed."""
+
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from random import Random
+
+import changes
+import mishaps
+from life import Life
+
+
+@dataclass
+class Event:
+    act: Callable[[Life, Random], None]
+    is_possible: Callable[[Life], object] = lambda life: True
+    # The next event usually begins before anybody has dealt with this one.
+    lingers: bool = False
+    # The previous release is known to fail at this, so it never comes before an upgrade.
+    needs_upgrade: bool = False
+
+
+EVENTS = {
+    "scale": Event(changes.scale),
+    "replace-node": Event(changes.replace_node),
+    "edit-cluster-setting": Event(changes.edit_cluster_setting),
+    "edit-node-setting": Event(changes.edit_node_setting),
+    "add-client": Event(changes.add_client, lambda life: len(life.clients.current) < 6),
+    "restrict-client": Event(changes.restrict_client, lambda life: life.clients.without_application()),
+    "revoke": Event(changes.revoke),
+    "rotate-ca": Event(changes.rotate_ca, lambda life: not life.has_open_rotation()),
+    "finish-rotation": Event(changes.finish_rotation, Life.has_open_rotation),
+    "theft": Event(changes.theft),
+    "replace-backup-key": Event(changes.replace_backup_key),
+    "upgrade": Event(changes.upgrade, lambda life: life.upgrade_to, lingers=True),
+    "interrupt": Event(changes.interrupt, lingers=True),
+    "months": Event(changes.months, needs_upgrade=True),
+    "shut-down": Event(changes.shut_down),
+    "kill": Event(mishaps.kill, lingers=True),
+    "partition": Event(mishaps.partition, lingers=True),
+    "store-outage": Event(mishaps.store_outage, lingers=True),
+    "lose-disk": Event(mishaps.lose_disk, needs_upgrade=True),
+    "damage-file": Event(mishaps.damage_file, needs_upgrade=True),
+    "damage-memory": Event(mishaps.damage_memory, needs_upgrade=True),
+    "lose-majority": Event(mishaps.lose_majority),
+    "lose-all": Event(mishaps.lose_all),
+    "trial-restore": Event(mishaps.trial_restore),
+    "mistaken-restore": Event(mishaps.mistaken_restore),
+    "machines-return": Event(mishaps.machines_return, lambda life: life.bed.has_lost_machines, needs_upgrade=True),
+}
+
+
+def feasible_pairs() -> set[str]:
+    """Each pair is two events of which the second directly follows the first."""
+    pairs = {f"{first} {second}" for first in EVENTS for second in EVENTS}
+    pairs -= {"upgrade upgrade", "rotate-ca rotate-ca", "finish-rotation finish-rotation", "theft finish-rotation"}
+    # A new cluster has a new CA, and no open rotation.
+    pairs -= {"lose-all finish-rotation", "lose-majority finish-rotation"}
+    return pairs - {f"{name} upgrade" for name, event in EVENTS.items() if event.needs_upgrade}
+
+
+def possible(life: Life) -> list[str]:
+    return [
+        name
+        for name, event in EVENTS.items()
+        if name not in life.bed.lacks and event.is_possible(life) and not (event.needs_upgrade and life.upgrade_to)
+    ]
+
+
+def draw(random: Random, names: list[str], last: str, missing: set[str]) -> str:
+    """Returns a step: an event, and the seed of its details. It prefers events that lead to missing pairs."""
+    new = [name for name in names if f"{last} {name}" in missing]
+    if "upgrade" in new:
+        new = ["upgrade"]
+    leads = Counter(first for first, second in map(str.split, missing) if second in names)
+    candidates = new or names
+    name = random.choices(candidates, [1 + 10 * leads[name] for name in candidates])[0]
+    return f"{name}:{random.randrange(10000)}"
+
+
+def happen(life: Life, step: str) -> None:
+    name, _, seed = step.partition(":")
+    event = EVENTS[name]
+    random = Random(seed)
+    lingers = event.lingers and random.random() < 0.8
+    life.terminal.note(f"=== {step}")
+    event.act(life, random)
+    if not lingers:
+        life.audit()

@@ -1,0 +1,180 @@
+"""Events that nobody plans: crashes, outages, damage and disasters."""
+
+import base64
+import json
+import re
+import shlex
+import time
+from pathlib import Path
+from random import Random
+
+from advice import complaint_in
+from bed import Node
+from ledger import Fault, Rule, value_of
+from life import RIVAL_SECONDS, Life
+from person import CHECK, PATIENCE
+from terminal import attempts, parse_time
+
+
+def let_applications_try(life: Life, random: Random) -> None:
+    """Lets an outage last for some writes, or for some seconds if none gets through."""
+    application = life.applications[0]
+    goal = application.count + random.choice([1, 3, 8])
+    any(application.count > goal for _ in attempts(5))
+
+
+def kill(life: Life, random: Random) -> None:
+    everyone = [node for node in life.bed.nodes if node.name != life.spared]
+    life.bed.kill(everyone if random.random() < 0.2 else [life.victim(random)])
+    let_applications_try(life, random)
+
+
+def partition(life: Life, random: Random) -> None:
+    life.bed.cut_off(life.victim(random), random)
+    let_applications_try(life, random)
+
+
+def store_outage(life: Life, random: Random) -> None:
+    def switch(is_down: bool) -> None:
+        life.terminal.note("the store fails" if is_down else "the store works again")
+        life.bed.store.is_down = is_down
+
+    switch(True)
+    life.operator.repairs.append(lambda: switch(False))
+    let_applications_try(life, random)
+
+
+def lose_disk(life: Life, random: Random) -> None:
+    life.bed.lose_disk(life.victim(random))
+
+
+def damage_file(life: Life, random: Random) -> None:
+    node = life.victim(random)
+    data = life.bed.directory(node) / "data"
+    life.bed.kill([node])
+    files = sorted(data.glob(random.choice(["hard_state", "starts", "log/*.seg", "snapshots/*.snap"])))
+    file = random.choice(files or [data / "hard_state"])
+    content = bytearray(file.read_bytes())
+    # The end of a segment is unused space.
+    offset = int(random.random() * len(content.rstrip(b"\0")))
+    if random.random() < 0.7:
+        life.terminal.note(f"a bit of {file} flips at byte {offset}")
+        content[offset] ^= 1
+    else:
+        life.terminal.note(f"{file} is overwritten with random bytes")
+        content = bytearray(random.randbytes(len(content)))
+    file.write_bytes(content)
+
+
+def damage_memory(life: Life, random: Random) -> None:
+    life.operator.settle()
+    node = life.victim(random)
+    key = min(life.items())
+    right = value_of(key)
+    pid = life.bed.pid(node)
+    assert pid
+    life.terminal.note(f"the value of {key} changes in the memory of {node.name}")
+    overwrite_memory(pid, right.encode(), b"x")
+    for _ in attempts(PATIENCE):
+        life.operator.settle()
+        answer = life.clients.read_over_etcd(Path("clients/jobs"), f"{life.bed.host(node)}:2379", key, "--insecure")
+        if base64.b64encode(right.encode()).decode() in answer.stdout:
+            return
+    raise Fault(Rule.UNNOTICED_DAMAGE, f"{node.name} serves a wrong value of {key}")
+
+
+def overwrite_memory(pid: int, wanted: bytes, replacement: bytes) -> None:
+    with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
+        for row in Path(f"/proc/{pid}/maps").read_text().splitlines():
+            addresses, permissions, *_ = row.split()
+            if permissions != "rw-p":
+                continue
+            first, end = (int(address, 16) for address in addresses.split("-"))
+            try:
+                memory.seek(first)
+                for found in re.finditer(wanted, memory.read(end - first)):
+                    memory.seek(first + found.start())
+                    memory.write(replacement)
+            except OSError:
+                # The node has released this memory meanwhile.
+                continue
+
+
+def lose_majority(life: Life, random: Random) -> None:
+    survivors = [life.victim(random)]
+    if len(life.bed.voters()) > 3:
+        survivors = random.sample(life.bed.nodes, 2)
+    disaster(life, survivors, random)
+
+
+def lose_all(life: Life, random: Random) -> None:
+    disaster(life, [], random)
+
+
+def disaster(life: Life, survivors: list[Node], random: Random) -> None:
+    life.bed.lose(survivors, random)
+    lost_at = life.calendar.now()
+    # Without the store, a recovery has only the survivors, and says so.
+    promised = 0.0 if survivors and life.bed.store.is_down else life.ledger.promised
+    said = life.bed.recover(survivors) if survivors else life.bed.restore()
+    life.ledger.give_up(max(promised, complete_until(life, said)), lost_at)
+    if re.search(r"\bis a copy\b", life.operator.has_read):
+        life.clients.warned |= {client.name for client in life.clients.current}
+
+
+def complete_until(life: Life, said: str) -> float:
+    """Until when a new cluster has all writes, by the words of the command that has made it."""
+    times = [parse_time(text) for text in re.findall(r"state is complete until (\S+Z)", said)]
+    times += [life.ledger.time_of("web", int(entry)) for entry in re.findall(r"(?:as of|up to) entry (\d+)", said)]
+    return max(times, default=0.0)
+
+
+def restore_elsewhere(life: Life, name: str, random: Random) -> tuple[str, str]:
+    """The words for raftctl on a colleague's machine, and the command that restores the archive there."""
+    home = Path(f"colleague-{random.randrange(10**6)}").absolute()
+    file = home.with_suffix(".yaml")
+    description = json.dumps({"cluster": name, "nodes": 1, "backup": life.bed.settings["backup"]})
+    life.terminal.note(f"{file.name} has {description}")
+    file.write_text(description)
+    raftctl = f"RAFTCTL_HOME={home} raftctl"
+    # The folder of the cluster is given, because a trial may have another name.
+    archive = life.bed.archive if name == "prod" else life.own_archive()
+    return raftctl, f"{raftctl} cluster up -d {file.name} --yes --restore {shlex.quote(archive)}"
+
+
+def trial_restore(life: Life, random: Random) -> None:
+    name, option = random.choice([("prod", " --copy"), ("trial", "")])
+    raftctl, restore = restore_elsewhere(life, name, random)
+    said = life.operator.restore(restore + option).text
+    life.ledger.judge(life.items(raftctl), max(life.ledger.promised, complete_until(life, said)))
+    life.operator.insist(f"{raftctl} put data/of-a-trial wrong")
+    life.operator.insist(f"{raftctl} cluster down{random.choice(['', ' --purge --yes'])}")
+
+
+def mistaken_restore(life: Life, random: Random) -> None:
+    """A colleague believes that production is lost. If it is down just then, the restore may succeed."""
+    raftctl, restore = restore_elsewhere(life, "prod", random)
+    output = life.terminal.run(restore)
+    if not output.ok:
+        life.terminal.note(f"the colleague gives up after {complaint_in(output.stderr).code}")
+        return
+    life.operator.repair()
+    life.terminal.run("raftctl cluster start")
+    await_one_production(life, raftctl)
+    life.operator.insist(f"{raftctl} cluster down --purge --yes")
+
+
+def machines_return(life: Life, random: Random) -> None:
+    raftctl = life.bed.bring_back()
+    if random.random() < 0.6:
+        life.terminal.run(f"{raftctl} put stray write --timeout 5s")
+    await_one_production(life, raftctl)
+    life.bed.switch_off_returned()
+
+
+def await_one_production(life: Life, other: str) -> None:
+    for _ in attempts(RIVAL_SECONDS):
+        if not life.terminal.look(f"{other} status --check").ok or not life.terminal.look(CHECK).ok:
+            life.may_overlook_rival_until = time.monotonic() + RIVAL_SECONDS
+            return
+    raise Fault(Rule.TWO_PRODUCTIONS, f"`{other} status --check` has passed for {RIVAL_SECONDS} seconds")
