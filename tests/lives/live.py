@@ -10,12 +10,13 @@ from random import Random
 
 import events
 from bed import Bed
+from kubernetes_bed import KubernetesBed
 from ledger import Fault
 from life import Life
 from local_bed import LocalBed
 from soak import soak
 
-BEDS: dict[str, type[Bed]] = {"local": LocalBed}
+BEDS: dict[str, type[Bed]] = {"local": LocalBed, "kubernetes": KubernetesBed}
 # So that most of a life tests the new release.
 MAX_EVENTS_BEFORE_UPGRADE = 3
 
