@@ -1,14 +1,16 @@
 //! Explains the errors of a client whose certificate a member rejects, or that rejects the member's.
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Wording, raftctl};
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_transport::DialError;
 
+use crate::view::Evidence;
 use crate::{Cause, ClientError};
 
 /// The problem to report if a member answers, but one of the two sides rejects the certificate of the other.
-pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool, wording: &Wording) -> Option<Problem> {
+pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool, evidence: &Evidence) -> Option<Problem> {
+    let wording = &evidence.wording;
     let (ClientError::Denied(cause) | ClientError::Unavailable(cause)) = error else { return None };
     let Cause::Unreachable { node, source } = cause else { return None };
     // A node that takes the place of another one becomes a voter.
@@ -17,7 +19,10 @@ pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool, wording
     } else {
         wording.of(raftctl("token create").with("--replace").with(node))
     };
-    let sign = wording.of(("where the CA key is, run: ", raftctl("cert sign").with("--ca DIR")));
+    let sign = match &evidence.ca_directory {
+        Some(directory) => wording.of(raftctl("cert sign").with("--ca").with(directory)),
+        None => wording.of(("where the CA key is, run: ", raftctl("cert sign").with("--ca DIR"))),
+    };
     let correct = "correct the clock that is wrong; `timedatectl` shows the clock of this machine".to_owned();
     let (code, fix) = match &**source {
         // It cannot ask for a new certificate with this one. A voter with the authority's key needs no other node.
@@ -49,7 +54,7 @@ mod tests {
             let because = format!("{because}; compare the clocks of both machines");
             let source = Arc::new(DialError::Untrusted { address: ([127, 0, 0, 1], 7101).into(), because });
             let error = ClientError::Denied(Cause::Unreachable { node: "n4".to_owned(), source });
-            certificate_problem(&error, is_learner, &Wording::default()).expect("the certificate is the reason").fix
+            certificate_problem(&error, is_learner, &Evidence::default()).expect("the certificate is the reason").fix
         };
         let [expired, early] =
             ["expired: it was valid until 2026", "not valid yet: it is valid from 2028"].map(|text| fix(text, false));

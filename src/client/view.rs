@@ -172,6 +172,8 @@ pub struct Evidence {
     pub restarts: Option<Vec<NodeRestarts>>,
     /// Names of nodes whose directories are here, and whose processes are in another container or on another machine.
     pub hidden: Vec<String>,
+    /// A directory on this machine with the key of the CA, quoted for a shell.
+    pub ca_directory: Option<String>,
     /// How advice names this cluster.
     pub wording: Wording,
     /// `ClusterReport::committed` of the report with which a health check began. Only entries up to this one count as
@@ -489,7 +491,7 @@ impl ClusterView {
                 return None;
             }
             let (_, status) = answers.iter().find(|(endpoint, _)| endpoint.id.0.to_string() == member.id)?;
-            certificate_problem(status.as_ref().err()?, !is_voter(member), &evidence.wording)
+            certificate_problem(status.as_ref().err()?, !is_voter(member), evidence)
         };
         let refused: Vec<Option<Problem>> = self.members.iter().map(error_of).collect();
         let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
@@ -677,7 +679,11 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
     }
     if !member.reachable && !is_voter(member) && heard_by.is_none() {
         let message = format!("{name} is a learner and does not answer; it cannot become a voter until it does");
-        let fix = wording.of(("start it again, or remove it: ", raftctl("member remove").with(name)));
+        let fix = if member.node_state() == NodeState::Down {
+            wording.of(raftctl("cluster start").with(name))
+        } else {
+            wording.of(("start it again; only if it is gone for good: ", raftctl("member remove").with(name)))
+        };
         return Some(Problem::new(Code::LearnerSilent.as_str(), Severity::Warning, Some(name), message, fix));
     }
     if !member.reachable {

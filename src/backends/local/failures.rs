@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use raftctl_cluster::applied;
 use raftctl_cluster::check::{self, Obstacle};
@@ -189,13 +189,41 @@ pub fn access_advice(place: &Path, file: &Path) -> Advice {
 /// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
 pub fn replacement_advice(node: &LostNode) -> Advice {
     match replacing_command(node) {
-        Some(command) if node.loss.may_leave_data_intact() => {
-            let aside = node.directory.with_added_extension("lost");
-            (format!("mv {} {}; ", quoted_path(&node.directory), quoted_path(&aside)), command).into()
-        }
+        Some(command) if node.loss.may_leave_data_intact() => (set_aside(&node.directory), command).into(),
         Some(command) => command.into(),
         None => replacement_by_hand(node),
     }
+}
+
+/// The beginning of a line that renames a directory. `mv` would move it into one that an earlier loss has left.
+fn set_aside(directory: &Path) -> String {
+    let mut aside = directory.with_added_extension("lost");
+    let mut number = 1;
+    while aside.symlink_metadata().is_ok() {
+        number += 1;
+        aside = directory.with_added_extension(format!("lost-{number}"));
+    }
+    format!("mv {} {}; ", quoted_path(directory), quoted_path(&aside))
+}
+
+/// Advice for a node's directory that another copy has replaced.
+pub fn outdated_advice(node: &LocalNode) -> Advice {
+    let LocalNode { name, directory } = node;
+    let replace: Advice = match replacing_command(&LostNode::with_damaged_data(node)) {
+        Some(command) => (set_aside(directory), command).into(),
+        None => {
+            let invite = raftctl("token create").with("--replace").with(name);
+            (set_aside(directory), invite, ", then ", raftctl("join")).into()
+        }
+    };
+    // If an older image was started by mistake, the refused directory is the one with the newest writes.
+    let save = raftctl("snapshot save").with(format_args!("{name}.snap --from {}", quoted_path(directory)));
+    (
+        ("it may have writes that no other node has, so save them: ", save),
+        (format!("; then, if no other {name} runs, replace it: "), replace),
+        ("; if the others have no leader, see `", raftctl("recover").with("--help"), "`"),
+    )
+        .into()
 }
 
 /// None unless the description of the cluster has this node.
@@ -215,11 +243,9 @@ fn replacement_by_hand(node: &LostNode) -> Advice {
     let LostNode { name, directory, loss, address } = node;
     // A node that was created with `--data-dir` is linked here, and its service expects it at the same place.
     let target = std::fs::canonicalize(directory).ok().filter(|_| directory.is_symlink());
-    let set_aside =
-        |path: &PathBuf| format!("mv {} {}; ", quoted_path(path), quoted_path(&path.with_added_extension("lost")));
     let rename = match loss {
         Loss::MissingDirectory => String::new(),
-        _ => target.iter().chain([directory]).map(set_aside).collect(),
+        _ => target.iter().chain([directory]).map(|path| set_aside(path)).collect(),
     };
     let place = target.map_or_else(String::new, |target| format!(" --data-dir {}", quoted_path(&target)));
     // A host name is not an address to listen on.

@@ -3,6 +3,7 @@
 use raftctl_admin::{Admin, LocalFacts};
 use raftctl_client::view::LocalProcess;
 use raftctl_client::{Client, Endpoint};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::{process, supervisor};
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::Wording;
@@ -67,6 +68,11 @@ pub fn local_facts(cluster: Option<&LocalCluster>, wording: Wording) -> LocalFac
         if let Ok(NodeFile { id, name, advertise: address, .. }) = NodeFile::read(&node.directory) {
             facts.endpoints.push(Endpoint { id, name, address });
             facts.processes.insert(id, local_process(&node));
+        }
+        let identity = layout::identity_dir(&node.directory);
+        // A stopped node may have missed a rotation.
+        if identity.join("ca-key.pem").exists() && selection::is_node_running(&node) {
+            facts.evidence.ca_directory = Some(quoted_path(&identity));
         }
         if process::is_hidden(&node.directory) {
             facts.evidence.hidden.push(node.name);

@@ -9,14 +9,13 @@ use clap::ValueEnum;
 pub use raftctl_admin::status::ANSWER_TIMEOUT;
 use raftctl_admin::status::{ANSWER_TIMEOUT_WHILE_WAITING, State};
 use raftctl_admin::{Admin, LocalFacts, WitnessCheck};
-use raftctl_backends::local::failures::{replacement_advice, replacing_command};
+use raftctl_backends::local::failures::{outdated_advice, replacement_advice, replacing_command};
 use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
 use raftctl_cluster::lost::{self, LostNode};
-use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
-use raftctl_diagnostic::advice::{Wording, raftctl};
+use raftctl_diagnostic::advice::Wording;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
@@ -143,9 +142,7 @@ pub async fn watch(
         report = admin.report_with(with_disks(context, cluster), ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
         report.view.cluster.get_or_insert_with(|| cluster.name.clone());
     }
-    if report.view.problems.iter().any(|problem| problem.kind() == ProblemKind::MemberSilent) {
-        selection::readable_nodes(cluster).iter().for_each(|node| explain_outdated(&mut report, node));
-    }
+
     if report.members.iter().any(|member| !member.reachable) {
         selection::readable_nodes(cluster).iter().for_each(|node| explain_failure(context, &mut report, cluster, node));
     }
@@ -166,24 +163,7 @@ pub async fn watch(
     report
 }
 
-/// Replaces the advice to start a node that refuses to start.
-fn explain_outdated(report: &mut ClusterReport, node: &LocalNode) {
-    // The start of the node reports a note that cannot be read.
-    let Ok(Some(because)) = layout::outdated(&node.directory) else { return };
-    let is_down = |problem: &&mut Problem| {
-        problem.kind() == ProblemKind::MemberSilent && problem.node.as_ref() == Some(&node.name)
-    };
-    for problem in report.view.problems.iter_mut().filter(is_down) {
-        let save = raftctl("snapshot save").with(format_args!("FILE --from {}", quoted_path(&node.directory)));
-        problem.message = format!("{} is down, and must not start again: {because}", node.name);
-        problem.fix = format!(
-            "save its state with `{save}`; `{}` says how to replace it",
-            raftctl("explain").with(Code::OutdatedCopy)
-        );
-    }
-}
-
-/// Adds the entry or the damage that keeps a node down.
+/// Says what keeps a node down, in place of the advice to start it.
 fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &LocalCluster, node: &LocalNode) {
     if !report.members.iter().any(|member| member.name == node.name && !member.reachable) {
         return;
@@ -191,12 +171,21 @@ fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &Loca
     if let Some(entry) = layout::FatalEntry::read(&node.directory) {
         report.view.problems.push(raftctl_node::fatal_entry_problem(&node.name, &entry));
     }
-    let Some(damaged) = lost::damaged(cluster, &node.name).filter(|_| report.writable) else { return };
-    let own = report.view.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name));
-    for problem in own.filter(|problem| problem.kind() == ProblemKind::MemberSilent) {
+    // The start of the node reports a note that cannot be read.
+    let (reason, advice) = if let Ok(Some(because)) = layout::outdated(&node.directory) {
+        (format!("must not start again: {because}"), outdated_advice(node))
+    } else if let Some(damaged) = lost::damaged(cluster, &node.name).filter(|_| report.writable) {
         let advice = ("replace it: ", replacement_advice(&LostNode::with_damaged_data(node)));
-        problem.message = format!("{} is down, and cannot repair itself: {}", node.name, damaged.cause);
-        problem.fix = context.printer.lines().wording().of(advice);
+        (format!("cannot repair itself: {}", damaged.cause), advice.into())
+    } else {
+        return;
+    };
+    let fix = context.printer.lines().wording().of(advice);
+    let silent = [Code::MemberSilent.as_str(), Code::LearnerSilent.as_str()];
+    let own = report.view.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name));
+    for problem in own.filter(|problem| silent.contains(&problem.code)) {
+        problem.message = format!("{} is down, and {reason}", node.name);
+        problem.fix.clone_from(&fix);
     }
 }
 

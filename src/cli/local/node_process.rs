@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftctl_backends::local::failures::outdated_advice;
 use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::Spec;
@@ -16,11 +17,11 @@ use raftctl_storage::OpenError;
 use raftctl_storage::layout::{self, NodeFile, ProgramCommand};
 
 use crate::Context;
-use crate::local::clusters::replace_outdated_advice;
 use crate::local::file_access::access_advice;
 use crate::processes::child_process::child_step;
 use crate::processes::program_copy::own_command;
 use crate::targets::node_settings::{self, NodeFlags};
+use crate::targets::selection::LocalNode;
 
 /// Settings that the user gives for a node with an existing directory.
 #[derive(Clone, Copy, Debug)]
@@ -230,7 +231,7 @@ pub fn failure(error: &NodeError, options: &NodeOptions) -> Failure {
         }
         NodeError::Outdated(_) => {
             let name = NodeFile::read(&options.dir).map_or_else(|_| "NODE".to_owned(), |file| file.name);
-            replace_outdated_advice(&options.dir, &name)
+            outdated_advice(&LocalNode { name, directory: options.dir.clone() })
         }
         NodeError::Bind(_) | NodeError::Listen { .. } => (
             "free the port, or use another one: ",

@@ -149,9 +149,9 @@ fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, F
     }
     let node = node_named(context, &argument.to_string_lossy());
     let here = Source::at(argument);
+    let is_node_here = here.path.is_dir() && here.data_dir().is_some();
     if let Ok(node) = &node
-        && here.path.is_dir()
-        && here.data_dir().is_some()
+        && is_node_here
         && std::fs::canonicalize(&here.path).ok() != std::fs::canonicalize(&node.path).ok()
     {
         let (name, place) = (argument.display(), node.path.display());
@@ -160,7 +160,7 @@ fn node_or_directory(context: &Context, argument: &OsString) -> Result<Source, F
         ));
     }
     // A node comes first, because a directory with its name may be there by chance.
-    node.or_else(|failure| if has_members(argument) { Ok(Source::at(argument)) } else { Err(failure) })
+    node.or_else(|failure| if is_node_here || has_members(argument) { Ok(here) } else { Err(failure) })
 }
 
 fn node_named(context: &Context, name: &str) -> Result<Source, Failure> {

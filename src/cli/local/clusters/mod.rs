@@ -14,7 +14,7 @@ pub mod temporary;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftctl_backends::local::failures::{as_user, copy_advice, obstacles};
+use raftctl_backends::local::failures::{as_user, copy_advice, obstacles, outdated_advice};
 use raftctl_cluster::check::{self, Obstacle};
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::follow::last_lines;
@@ -129,7 +129,7 @@ pub fn not_started(context: &Context, node: &LocalNode) -> Failure {
         // The node writes this file before it logs the reason.
         Ok(Some(because)) => failure
             .cause(format!("{}: its data directory is an outdated copy: {because}", Code::OutdatedCopy))
-            .fix(replace_outdated_advice(&node.directory, &node.name)),
+            .fix(outdated_advice(node)),
         _ if layout::superseded_file(&node.directory).exists() => {
             failure.cause(says).fix(("use the recovered cluster; `", raftctl("cluster ls"), "` lists it"))
         }
@@ -191,23 +191,6 @@ fn program_advice(node: &LocalNode) -> Advice {
             (aside, ", then specify the program again: ", names).into()
         }
     }
-}
-
-/// Advice for a node's directory that another copy has replaced.
-pub fn replace_outdated_advice(directory: &Path, name: &str) -> Advice {
-    let directory = quoted_path(directory);
-    // If an older image was started by mistake, the refused directory is the one with the newest writes.
-    let keep = format!("keep {directory}: it may have writes that no other node has, which `");
-    let save =
-        (keep, raftctl("snapshot save").with(format_args!("FILE --from {directory}")), "` saves; then move it aside");
-    (
-        save,
-        format!("; if no other {name} runs: "),
-        raftctl("token create").with("--replace").with(name),
-        ", then ",
-        (raftctl("join"), "; if the others have no leader, see `", raftctl("recover").with("--help"), "`"),
-    )
-        .into()
 }
 
 /// Whether the disk has too little space for the start of a node, and perhaps none for a line in its log.
