@@ -6,12 +6,15 @@ from dataclasses import dataclass
 
 # A command ends with its line, its quotes or its clause.
 COMMAND = re.compile(
-    r"(?:(?<![\w/-])(?=(?:raftctl|kubectl) [a-z-])|(?<=`)(?=(?:cluster|cert|snapshot|member|config) ))"
-    r"((?:'[^'\n]*'|[^`;\n])+?)(?=`|;|, |\. | \(|$)",
+    r"(?:(?<![\w/-])(?=(?:raftctl|kubectl) [a-z-]|mv )|(?<=`)(?=(?:cluster|cert|snapshot|member|config) ))"
+    r"((?:mv \S+ \S+; )?(?:'[^'\n]*'|[^`;\n])+?)(?=`|;|, |\. | \(|$)",
     re.MULTILINE,
 )
+LAST_RESORT = re.compile(r"only if [^;\n]*")
 OPTION = re.compile(r"\b(?:add|use|pass) `?(--[a-z-]+(?: archive)?)")
-ONLY_READS = re.compile(r"--help|--dry-run| (explain|status|show|list|ls|logs?|inspect|diff|verify|bundle|events)\b")
+ONLY_READS = re.compile(
+    r"--help|--dry-run| (explain|status|show|list|ls|logs?|inspect|diff|verify|save|bundle|events)\b"
+)
 PLACEHOLDER = re.compile(r"[ =][A-Z]{3,}\b")
 
 
@@ -41,8 +44,8 @@ def complaint_in(stderr: str) -> Complaint:
 def commands_in(advice: str, known: dict[str, str]) -> list[str]:
     """The advised commands that change something. `known` has the words for placeholders, such as FILE."""
     commands = []
-    for command in COMMAND.findall(advice):
-        if not command.startswith(("raftctl ", "kubectl ")):
+    for command in COMMAND.findall(LAST_RESORT.sub("", advice)):
+        if not command.startswith(("raftctl ", "kubectl ", "mv ")):
             command = f"raftctl {command}"
         command = " ".join(known.get(word, word) for word in command.split(" "))
         if not ONLY_READS.search(command) and not PLACEHOLDER.search(command):

@@ -129,6 +129,9 @@ class Clients:
         for application in self.applications:
             if application.client == client.name:
                 application.deploy(self.bed.endpoints(application.uses_etcd))
+                return
+        # The cluster takes an identity for installed once it has connected. The next audit judges a failure.
+        any(self.read(client, endpoint, f"{client.name}/key").ok for endpoint in self.bed.endpoints(uses_etcd=True))
 
     def copy(self, client: Client) -> Path:
         """Keeps an identity as it is now, as a thief or a former colleague would."""
@@ -162,7 +165,9 @@ class Clients:
         return self.read_over_etcd(client.identity, endpoint, key, f"--cacert {client.identity}/ca.pem")
 
     def was_announced(self, client: Client) -> bool:
-        return client.name in self.warned or bool(re.search(rf"warning: .*\b{client.name}\b", self.operator.has_read))
+        # A warning about "any of" the declared clients names no particular one.
+        warning = re.search(rf"warning: (?!.*any of).*\b{client.name}\b", self.operator.has_read)
+        return client.name in self.warned or bool(warning)
 
     def audit_current(self, endpoint: str) -> None:
         for client in self.current:

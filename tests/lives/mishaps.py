@@ -124,6 +124,8 @@ def disaster(life: Life, survivors: list[Node], random: Random) -> None:
 
 def complete_until(life: Life, said: str) -> float:
     """Until when a new cluster has all writes, by the words of the command that has made it."""
+    # Warnings are about what it lacks.
+    said = re.sub(r"warning: .*", "", said)
     times = [parse_time(text) for text in re.findall(r"state is complete until (\S+Z)", said)]
     times += [life.ledger.time_of("web", int(entry)) for entry in re.findall(r"(?:as of|up to) entry (\d+)", said)]
     return max(times, default=0.0)
@@ -145,7 +147,10 @@ def restore_elsewhere(life: Life, name: str, random: Random) -> tuple[str, str]:
 def trial_restore(life: Life, random: Random) -> None:
     name, option = random.choice([("prod", " --copy"), ("trial", "")])
     raftctl, restore = restore_elsewhere(life, name, random)
+    # The archive has grown since an interrupted attempt, so the command asks whether to replace that.
+    life.operator.choices["E0219"] = lambda refusal: f"{refusal.line} --fresh"
     said = life.operator.restore(restore + option).text
+    del life.operator.choices["E0219"]
     life.ledger.judge(life.items(raftctl), max(life.ledger.promised, complete_until(life, said)))
     life.operator.insist(f"{raftctl} put data/of-a-trial wrong")
     life.operator.insist(f"{raftctl} cluster down{random.choice(['', ' --purge --yes'])}")

@@ -2,6 +2,7 @@
 """Operates clusters for years, from a seed, and checks raftctl's promises. It needs root. See README.md."""
 
 import argparse
+import csv
 import json
 import os
 import shutil
@@ -11,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, replace
 from pathlib import Path
 
+import growth
 import search
 from events import EVENTS
 from live import BEDS, Order
@@ -107,7 +109,11 @@ def run_soak(options: argparse.Namespace) -> bool:
     result, directory = search.run(order, options.out)
     if result.rule:
         print(f"{result.rule}: {result.detail}\nsee {directory}/transcript.txt")
-    return not result.rule
+    with open(directory / "samples.csv") as file:
+        samples = [{name: float(value) for name, value in row.items()} for row in csv.DictReader(file)]
+    table, is_bounded = growth.judge(samples)
+    print(f"{result.writes} writes, {result.days} days on the calendar", *table, sep="\n")
+    return is_bounded and not result.rule
 
 
 def main() -> None:
