@@ -10,13 +10,14 @@ from random import Random
 
 import events
 from bed import Bed
+from hosts_bed import HostsBed
 from kubernetes_bed import KubernetesBed
 from ledger import Fault
 from life import Life
 from local_bed import LocalBed
 from soak import soak
 
-BEDS: dict[str, type[Bed]] = {"local": LocalBed, "kubernetes": KubernetesBed}
+BEDS: dict[str, type[Bed]] = {"local": LocalBed, "hosts": HostsBed, "kubernetes": KubernetesBed}
 # So that most of a life tests the new release.
 MAX_EVENTS_BEFORE_UPGRADE = 3
 
