@@ -11,7 +11,8 @@ COMMAND = re.compile(
     re.MULTILINE,
 )
 LAST_RESORT = re.compile(r"only if [^;\n]*")
-OPTION = re.compile(r"\b(?:add|use|pass) `?(--[a-z-]+(?: archive)?)")
+# Nobody adds an option that deletes the data or locks all clients out, only because it is offered.
+OPTION = re.compile(r"\b(?:add|use|pass) `?(?!--copy|--fresh)(--[a-z-]+(?: archive)?)")
 ONLY_READS = re.compile(
     r"--help|--dry-run| (explain|status|show|list|ls|logs?|inspect|diff|verify|save|bundle|events)\b"
 )

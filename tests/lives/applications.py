@@ -8,12 +8,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-from ledger import Ledger, value_of
+from ledger import Fault, Ledger, Rule, value_of
 from terminal import Terminal
 
 
 class Application:
-    """It writes numbered keys, one at a time. It also watches a key with a TTL, which it renews."""
+    """It writes numbered keys, one at a time. It watches them, and renews a key with a TTL."""
 
     def __init__(self, terminal: Terminal, ledger: Ledger, name: str, client: str, uses_etcd: bool) -> None:
         self.terminal = terminal
@@ -22,10 +22,12 @@ class Application:
         self.client = client
         self.uses_etcd = uses_etcd
         self.endpoints: list[str] = []
-        self.pause = 0.6
+        self.pause = 0.7
         self.count = 0
         self.latencies: list[float] = []
         self.last_error = ""
+        self.is_watching = False
+        self.watched_revision = 0
         self.process: subprocess.Popen[str] | None = None
 
     def key(self, number: int) -> str:
@@ -69,8 +71,12 @@ class Application:
             time.sleep(1)
 
     def work(self) -> None:
-        self.send({"id": "watch", "op": "watch", "key": f"alive/{self.name}"})
+        self.is_watching = False
         while True:
+            if not self.is_watching:
+                self.is_watching = True
+                self.watched_revision = 0
+                self.send({"id": "watch", "op": "watch", "prefix": f"data/{self.name}/"})
             self.count += 1
             self.write(self.key(self.count))
             if self.count % 10 == 0:
@@ -98,9 +104,21 @@ class Application:
         assert self.process and self.process.stdout
         self.send({"id": "put", "op": "put", **fields})
         for line in self.process.stdout:
-            if line.endswith("\n") and (response := json.loads(line)).get("id") == "put":
+            if not line.endswith("\n"):
+                break
+            response = json.loads(line)
+            if response["id"] == "put":
                 return response
+            self.note_watch(response)
         raise EOFError
+
+    def note_watch(self, response: Any) -> None:
+        if "end" in response or response.get("ok") is False:
+            self.is_watching = False
+        elif response.get("event") == "put":
+            if response["revision"] <= self.watched_revision:
+                self.ledger.faults.append(Fault(Rule.FALLING_REVISION, f"the watch of {self.name} gets {response}"))
+            self.watched_revision = response["revision"]
 
 
 def native_options(identity: str | Path, endpoints: list[str]) -> str:

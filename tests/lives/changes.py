@@ -7,6 +7,7 @@ from random import Random
 
 from bed import write_secret
 from clients import NOTICE_DAYS, Kind, Withdrawn
+from ledger import Fault, Rule
 from life import Life
 from terminal import attempts
 
@@ -74,6 +75,9 @@ def revoke(life: Life, random: Random) -> None:
     # A certificate's times have whole seconds, so one from the second of the revocation would be refused.
     revoked = life.calendar.now()
     any(life.calendar.now() > revoked + 2 for _ in attempts(2))
+    for application in life.applications:
+        if application.client == client.name and life.ledger.has_written_since(application.name, revoked + 1):
+            raise Fault(Rule.REGAINED_ACCESS, f"{application.name} writes over a connection from before its revocation")
     life.clients.issue(client)
 
 
@@ -124,6 +128,7 @@ def interrupt(life: Life, random: Random) -> None:
     """Interrupts a change of the file, and then the first command of the next event."""
 
     def arm() -> None:
+        life.is_disturbed = True
         life.operator.interruption = (0.03 * 100 ** random.random(), random.choice([signal.SIGINT, signal.SIGKILL]))
 
     arm()
@@ -133,14 +138,15 @@ def interrupt(life: Life, random: Random) -> None:
 
 
 def months(life: Life, random: Random) -> None:
-    remaining = random.randrange(40, 200)
+    # The check of the previous release does not announce the first expiry.
+    remaining = 60 if life.upgrade_to else random.randrange(60, 260)
     while remaining > 0:
         # Somebody looks at the check in the last days before each expiry.
         until_notice = int(life.clients.next_expiry()[0]) - NOTICE_DAYS + 2
         days = max(1, min(MAX_STEP_DAYS, until_notice))
         life.terminal.note(f"{days} days pass")
         life.calendar.advance(days)
-        life.running_days += days
+        life.running_days += 0 if life.upgrade_to else days
         remaining -= days
         life.audit()
 

@@ -18,8 +18,6 @@ from terminal import DAY, Output, attempts
 NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 # A check that passes so few days before an expiry has not announced it.
 NOTICE_DAYS = 6
-# Each audit tries the newest withdrawn identities. The last audit of a life tries all.
-RECENT = 3
 
 
 class Kind(Enum):
@@ -43,6 +41,7 @@ class Client:
 class Withdrawn:
     identity: Path
     reason: str
+    was_tried: bool = False
 
 
 class Clients:
@@ -129,9 +128,9 @@ class Clients:
         for application in self.applications:
             if application.client == client.name:
                 application.deploy(self.bed.endpoints(application.uses_etcd))
-                return
         # The cluster takes an identity for installed once it has connected. The next audit judges a failure.
-        any(self.read(client, endpoint, f"{client.name}/key").ok for endpoint in self.bed.endpoints(uses_etcd=True))
+        if client in self.without_application():
+            any(self.read(client, endpoint, f"{client.name}/key").ok for endpoint in self.bed.endpoints(uses_etcd=True))
 
     def copy(self, client: Client) -> Path:
         """Keeps an identity as it is now, as a thief or a former colleague would."""
@@ -186,10 +185,20 @@ class Clients:
         self.warned.clear()
         self.operator.has_read = ""
 
-    def audit_withdrawn(self, endpoint: str, count: int) -> None:
+    def audit_withdrawn(self, endpoint: str, is_thorough: bool) -> None:
+        """Tries all identities, or those that have not been tried yet."""
         self.withdrawn = [one for one in self.withdrawn if self.days_left(one.identity / "cert.pem") > 0]
-        for one in self.withdrawn[-count:]:
-            name = one.identity.name.partition("-")[2]
-            # A thief does not verify the node.
-            if self.read_over_etcd(one.identity, endpoint, f"{name}/key", "--insecure").ok:
-                raise Fault(Rule.REGAINED_ACCESS, f"{one.identity} reads from {endpoint}, although {one.reason}")
+        for one in self.withdrawn:
+            if one.was_tried and not is_thorough:
+                continue
+            one.was_tried = True
+            key = one.identity.name.partition("-")[2] + "/key"
+            # A thief does not verify the node, or gets its public CA.
+            shutil.copy("clients/jobs/ca.pem", one.identity)
+            options = native_options(one.identity, self.bed.endpoints(uses_etcd=False))
+            for output in [
+                self.read_over_etcd(one.identity, endpoint, key, "--insecure"),
+                self.terminal.look(f"raftctl put {key} stolen {options} --timeout 2s"),
+            ]:
+                if output.ok:
+                    raise Fault(Rule.REGAINED_ACCESS, f"`{output.line}` succeeds, although {one.reason}")

@@ -7,6 +7,7 @@ Like most etcd clients, it reads its certificates once. Debian's Python has its 
 
 import itertools
 import json
+import os
 import sys
 import threading
 from pathlib import Path
@@ -18,16 +19,26 @@ from etcd3 import etcdrpc
 TIMEOUT = 5
 
 
-def watch(channel: Any, key: str, closed: threading.Event) -> None:
-    def requests() -> Any:
-        yield etcdrpc.WatchRequest(create_request=etcdrpc.WatchCreateRequest(key=key.encode()))
-        closed.wait()
+def watch(channel: Any, request: dict[str, Any]) -> None:
+    prefix = request["prefix"].encode()
+    ended = threading.Event()
 
+    def requests() -> Any:
+        yield etcdrpc.WatchRequest(create_request=etcdrpc.WatchCreateRequest(key=prefix, range_end=prefix + b"~"))
+        ended.wait()
+
+    reason = "cancelled"
     try:
-        for _ in etcdrpc.WatchStub(channel).Watch(requests()):
-            pass
-    except grpc.RpcError as error:
-        print(f"the watch has ended: {error.code()}", file=sys.stderr)
+        for response in etcdrpc.WatchStub(channel).Watch(requests()):
+            for event in response.events:
+                answer(request, event="put" if event.type == event.PUT else "delete", revision=event.kv.mod_revision)
+            if response.canceled:
+                break
+    # A channel that is closed already raises the latter.
+    except (grpc.RpcError, ValueError) as error:
+        reason = str(error)
+    ended.set()
+    answer(request, end=reason)
 
 
 def put(channel: Any, request: dict[str, Any]) -> int:
@@ -39,19 +50,20 @@ def put(channel: Any, request: dict[str, Any]) -> int:
 
 
 def answer(request: dict[str, Any], **fields: Any) -> None:
-    print(json.dumps({"id": request["id"], **fields}), flush=True)
+    # One write for each line, because two threads answer.
+    os.write(1, f"{json.dumps({'id': request['id'], **fields})}\n".encode())
 
 
 def main() -> None:
     files = [Path(sys.argv[1], name).read_bytes() for name in ["ca.pem", "key.pem", "cert.pem"]]
     credentials = grpc.ssl_channel_credentials(*files)
-    watched = json.loads(sys.stdin.readline())["key"]
     for endpoint in itertools.cycle(sys.argv[2:]):
-        closed = threading.Event()
         with grpc.secure_channel(endpoint, credentials) as channel:
-            threading.Thread(target=watch, args=(channel, watched, closed), daemon=True).start()
             for line in sys.stdin:
                 request = json.loads(line)
+                if request["op"] == "watch":
+                    threading.Thread(target=watch, args=(channel, request), daemon=True).start()
+                    continue
                 try:
                     answer(request, ok=True, revision=put(channel, request))
                 except grpc.RpcError as error:
@@ -59,7 +71,6 @@ def main() -> None:
                     break
             else:
                 return
-        closed.set()
 
 
 main()

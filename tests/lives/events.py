@@ -1,6 +1,5 @@
 """The list of events, and the drawing of a life from a seed."""
 
-from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
@@ -14,9 +13,13 @@ from life import Life
 class Event:
     act: Callable[[Life, Random], None]
     is_possible: Callable[[Life], object] = lambda life: True
-    # The next event usually begins before anybody has dealt with this one.
+    # The event that makes this one possible.
+    needs: str = ""
+    # The next event begins before anybody has dealt with this one.
     lingers: bool = False
-    # The previous release is known to fail at this, so it never comes before an upgrade.
+    # It stops nodes, or brings old data back.
+    disturbs: bool = False
+    # The previous release never passes the check again after this, so it cannot come before an upgrade.
     needs_upgrade: bool = False
 
 
@@ -25,28 +28,30 @@ EVENTS = {
     "replace-node": Event(changes.replace_node),
     "edit-cluster-setting": Event(changes.edit_cluster_setting),
     "edit-node-setting": Event(changes.edit_node_setting),
-    "add-client": Event(changes.add_client, lambda life: len(life.clients.current) < 6),
-    "restrict-client": Event(changes.restrict_client, lambda life: life.clients.without_application()),
+    "add-client": Event(changes.add_client, lambda life: len(life.clients.current) < 6, needs="restrict-client"),
+    "restrict-client": Event(
+        changes.restrict_client, lambda life: life.clients.without_application(), needs="add-client"
+    ),
     "revoke": Event(changes.revoke),
-    "rotate-ca": Event(changes.rotate_ca, lambda life: not life.has_open_rotation()),
-    "finish-rotation": Event(changes.finish_rotation, Life.has_open_rotation),
+    "rotate-ca": Event(changes.rotate_ca, lambda life: not life.has_open_rotation(), needs="finish-rotation"),
+    "finish-rotation": Event(changes.finish_rotation, Life.has_open_rotation, needs="rotate-ca"),
     "theft": Event(changes.theft),
     "replace-backup-key": Event(changes.replace_backup_key),
     "upgrade": Event(changes.upgrade, lambda life: life.upgrade_to, lingers=True),
     "interrupt": Event(changes.interrupt, lingers=True),
-    "months": Event(changes.months, needs_upgrade=True),
-    "shut-down": Event(changes.shut_down),
+    "months": Event(changes.months),
+    "shut-down": Event(changes.shut_down, disturbs=True),
     "kill": Event(mishaps.kill, lingers=True),
     "partition": Event(mishaps.partition, lingers=True),
     "store-outage": Event(mishaps.store_outage, lingers=True),
     "lose-disk": Event(mishaps.lose_disk, needs_upgrade=True),
-    "damage-file": Event(mishaps.damage_file, needs_upgrade=True),
+    "damage-file": Event(mishaps.damage_file, disturbs=True),
     "damage-memory": Event(mishaps.damage_memory, needs_upgrade=True),
-    "lose-majority": Event(mishaps.lose_majority),
-    "lose-all": Event(mishaps.lose_all),
+    "lose-majority": Event(mishaps.lose_majority, disturbs=True),
+    "lose-all": Event(mishaps.lose_all, disturbs=True),
     "trial-restore": Event(mishaps.trial_restore),
     "mistaken-restore": Event(mishaps.mistaken_restore),
-    "machines-return": Event(mishaps.machines_return, lambda life: life.bed.has_lost_machines, needs_upgrade=True),
+    "machines-return": Event(mishaps.machines_return, lambda life: life.bed.has_lost_machines, needs="lose-all"),
 }
 
 
@@ -69,21 +74,21 @@ def possible(life: Life) -> list[str]:
 
 def draw(random: Random, names: list[str], last: str, missing: set[str]) -> str:
     """Returns a step: an event, and the seed of its details. It prefers events that lead to missing pairs."""
-    new = [name for name in names if f"{last} {name}" in missing]
-    if "upgrade" in new:
-        new = ["upgrade"]
-    leads = Counter(first for first, second in map(str.split, missing) if second in names)
-    candidates = new or names
-    name = random.choices(candidates, [1 + 10 * leads[name] for name in candidates])[0]
+    pairs = [pair.split() for pair in sorted(missing) if ("upgrade" in pair) == ("upgrade" in names)]
+    if "upgrade" in names and any(second == "upgrade" for _, second in pairs):
+        pairs = [[first, second] for first, second in pairs if second == "upgrade"]
+    new = [name for name in names if f"{last} {name}" in missing and ("upgrade" not in names or name == "upgrade")]
+    # The first event of a missing pair, unless one of the two needs another event before.
+    leads = [next((EVENTS[name].needs for name in pair if name not in names), pair[0]) for pair in pairs]
+    name = random.choice(new or [name for name in leads if name in names] or names)
     return f"{name}:{random.randrange(10000)}"
 
 
 def happen(life: Life, step: str) -> None:
     name, _, seed = step.partition(":")
     event = EVENTS[name]
-    random = Random(seed)
-    lingers = event.lingers and random.random() < 0.8
     life.terminal.note(f"=== {step}")
-    event.act(life, random)
-    if not lingers:
-        life.audit()
+    life.is_disturbed |= event.disturbs or event.lingers
+    event.act(life, Random(seed))
+    if not event.lingers:
+        life.audit(is_thorough=event.disturbs)

@@ -22,7 +22,7 @@ class Rule(Enum):
     FAILING_ADVICE = "advice fails"
     CIRCULAR_ADVICE = "advice goes in a circle"
     NO_WAY_OUT = "a command keeps failing, and gives no advice to follow"
-    CRASH = "a command hangs or panics"
+    CRASH = "a command hangs, or a process crashes"
 
 
 class Fault(Exception):
@@ -97,6 +97,13 @@ class Ledger:
             for write in self.writes.values():
                 if write.acknowledged and write.acknowledged >= complete_until and write.sent <= lost_at:
                     write.acknowledged = None
+
+    def confirm(self, items: dict[str, Item], now: float) -> None:
+        """What a client has read must stay, even if its write had an unknown outcome, or was given up."""
+        with self.lock:
+            for key, write in self.writes.items():
+                if key in items and not write.acknowledged:
+                    write.acknowledged = now
 
     def forget(self, first: str, end: str) -> None:
         """These keys were deleted on purpose."""

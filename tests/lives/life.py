@@ -8,7 +8,7 @@ from typing import Any
 
 from applications import Application
 from bed import Bed, Node
-from clients import NOTICE_DAYS, RECENT, Clients, Kind
+from clients import NOTICE_DAYS, Clients, Kind
 from ledger import Fault, Item, Ledger, Rule
 from person import PATIENCE, Operator
 from terminal import Output, Terminal, attempts, parse_time
@@ -29,7 +29,7 @@ class Life:
             Application(self.terminal, self.ledger, "web", "web", uses_etcd=False),
             Application(self.terminal, self.ledger, "jobs", "jobs", uses_etcd=True),
         ]
-        self.clients = Clients(self.bed, self.applications, company_days=random.choice([150, 1000, 3650]))
+        self.clients = Clients(self.bed, self.applications, company_days=random.choice([70, 1000, 3650]))
         self.clients.declare("web", Kind.NATIVE)
         self.clients.declare("jobs", Kind.FILES)
         self.clients.declare("billing", Kind.COMPANY)
@@ -42,6 +42,8 @@ class Life:
         self.spared = ""
         self.running_days = 0
         self.audits = 0
+        # Whether an event since the last audit may have stopped nodes.
+        self.is_disturbed = False
         # The last status that has passed the check.
         self.status: Any = None
         # Until this monotonic time, a passing check need not know of another cluster's writes.
@@ -80,20 +82,26 @@ class Life:
                 return {row["key"]: Item(row["value"], row["version"]) for row in rows}
         raise Fault(Rule.STALLED, str(output))
 
-    def audit(self, withdrawn: int = RECENT) -> None:
+    def audit(self, is_thorough: bool = False) -> None:
         """Brings the cluster back to a passing check, and tests what that check promises."""
         self.operator.interruption = None
+        restarts = self.operator.followed["E0702"]
         self.status = self.operator.settle()
+        if self.operator.followed["E0702"] > restarts and not self.is_disturbed:
+            raise Fault(Rule.CRASH, "a node was down, although nothing had stopped it")
         began = self.calendar.now()
         self.audits += 1
         endpoints = self.bed.endpoints(uses_etcd=True)
         endpoint = endpoints[self.audits % len(endpoints)]
         self.clients.audit_current(endpoint)
-        self.clients.audit_withdrawn(endpoint, withdrawn)
+        self.clients.audit_withdrawn(endpoint, is_thorough or self.audits % 5 == 0)
         self.await_applications(began)
         self.await_promise(began)
         scanned = self.calendar.now()
-        self.ledger.judge(self.items(), scanned)
+        items = self.items()
+        self.ledger.judge(items, scanned)
+        self.ledger.confirm(items, self.calendar.now())
+        self.is_disturbed = False
 
     def await_applications(self, since: float) -> None:
         for application in self.applications:
@@ -103,6 +111,9 @@ class Life:
         for application in self.applications:
             if not any(self.ledger.has_written_since(application.name, since) for _ in attempts(60)):
                 raise Fault(Rule.STALLED, f"{application.name}: {application.last_error}")
+            written = self.ledger.newest[application.name].revision
+            if not any(application.watched_revision >= written for _ in attempts(60)):
+                raise Fault(Rule.STALLED, f"the watch of {application.name} does not reach revision {written}")
 
     def await_promise(self, since: float) -> None:
         """Waits for a passing check whose backup is complete until `since`, and which hides no imminent expiry."""

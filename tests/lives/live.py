@@ -2,7 +2,6 @@
 
 import json
 import os
-import sys
 import traceback
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -12,7 +11,7 @@ import events
 from bed import Bed
 from hosts_bed import HostsBed
 from kubernetes_bed import KubernetesBed
-from ledger import Fault
+from ledger import Fault, Rule
 from life import Life
 from local_bed import LocalBed
 from soak import soak
@@ -33,6 +32,7 @@ class Order:
     events: int = 0
     steps: list[str] = field(default_factory=list)
     missing_pairs: list[str] = field(default_factory=list)
+    without: list[str] = field(default_factory=list)
     soak_minutes: float = 0
 
 
@@ -47,6 +47,9 @@ class Result:
     days: int = 0
     writes: int = 0
     advice: dict[str, int] = field(default_factory=dict)
+    repeated: dict[str, int] = field(default_factory=dict)
+    # The fault has come before its upgrade.
+    is_of_previous: bool = False
 
 
 def live(life: Life, order: Order, steps: list[str]) -> None:
@@ -60,7 +63,7 @@ def live(life: Life, order: Order, steps: list[str]) -> None:
     missing = set(order.missing_pairs)
     last = ""
     for count in range(order.events):
-        names = events.possible(life)
+        names = [name for name in events.possible(life) if name not in order.without]
         if life.upgrade_to and count == MAX_EVENTS_BEFORE_UPGRADE:
             names = ["upgrade"]
         steps.append(events.draw(random, names, last, missing))
@@ -68,7 +71,10 @@ def live(life: Life, order: Order, steps: list[str]) -> None:
         missing.discard(f"{last} {name}")
         last = name
         events.happen(life, steps[-1])
-    life.audit(withdrawn=sys.maxsize)
+    life.audit(is_thorough=True)
+    panics = life.terminal.look("grep -m 1 -A 2 -Hs 'panicked at' *.log */*/nodes/*/node.log").stdout
+    if panics:
+        raise Fault(Rule.CRASH, panics)
 
 
 def main() -> None:
@@ -84,6 +90,7 @@ def main() -> None:
     except Fault as fault:
         result.rule = fault.rule.value
         result.detail = fault.detail
+        result.is_of_previous = life.upgrade_to is not None
     except Exception:  # noqa: BLE001 - The result reports it, together with the steps that lead to it.
         result.rule = "the test itself has failed"
         result.detail = traceback.format_exc()
@@ -91,6 +98,7 @@ def main() -> None:
     result.running_days = life.running_days
     result.days = life.calendar.days
     result.writes = sum(application.count for application in life.applications)
+    result.repeated = dict(life.operator.repeated)
     result.advice = dict(life.operator.followed)
     Path("result.json").write_text(json.dumps(asdict(result)))
     # The applications' threads never end. Their processes and the nodes end with the namespace.

@@ -99,7 +99,7 @@ class LocalBed(Bed):
         self.terminal.export("RAFTCTL_HOME", str(self.home))
 
     def survivor(self, node: Node) -> str:
-        return f"survivor-{self.disasters}-{node.name}"
+        return f"./survivor-{self.disasters}-{node.name}"
 
     def recover(self, survivors: list[Node]) -> str:
         # An interruption is more telling in the step that changes something.

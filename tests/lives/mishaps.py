@@ -74,7 +74,8 @@ def damage_memory(life: Life, random: Random) -> None:
     pid = life.bed.pid(node)
     assert pid
     life.terminal.note(f"the value of {key} changes in the memory of {node.name}")
-    overwrite_memory(pid, right.encode(), b"x")
+    if not overwrite_memory(pid, right.encode(), b"x"):
+        raise RuntimeError(f"the value is not in the memory of {node.name}")
     for _ in attempts(PATIENCE):
         life.operator.settle()
         answer = life.clients.read_over_etcd(Path("clients/jobs"), f"{life.bed.host(node)}:2379", key, "--insecure")
@@ -83,7 +84,8 @@ def damage_memory(life: Life, random: Random) -> None:
     raise Fault(Rule.UNNOTICED_DAMAGE, f"{node.name} serves a wrong value of {key}")
 
 
-def overwrite_memory(pid: int, wanted: bytes, replacement: bytes) -> None:
+def overwrite_memory(pid: int, wanted: bytes, replacement: bytes) -> bool:
+    was_found = False
     with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
         for row in Path(f"/proc/{pid}/maps").read_text().splitlines():
             addresses, permissions, *_ = row.split()
@@ -95,9 +97,11 @@ def overwrite_memory(pid: int, wanted: bytes, replacement: bytes) -> None:
                 for found in re.finditer(wanted, memory.read(end - first)):
                     memory.seek(first + found.start())
                     memory.write(replacement)
+                    was_found = True
             except OSError:
                 # The node has released this memory meanwhile.
                 continue
+    return was_found
 
 
 def lose_majority(life: Life, random: Random) -> None:
@@ -112,13 +116,24 @@ def lose_all(life: Life, random: Random) -> None:
 
 
 def disaster(life: Life, survivors: list[Node], random: Random) -> None:
+    # A check may also pass in the middle of an outage.
+    check = life.terminal.look(f"{CHECK} --timeout 2s")
+    if check.ok and (time_of_backup := check.json()["backup"]["complete_until"]):
+        life.ledger.promised = parse_time(time_of_backup)
+    # A successor needs the disk of a voter, or the archive.
+    may_be_copy = life.bed.store.is_down and survivors and all(node.role == "learner" for node in survivors)
     life.bed.lose(survivors, random)
     lost_at = life.calendar.now()
     # Without the store, a recovery has only the survivors, and says so.
     promised = 0.0 if survivors and life.bed.store.is_down else life.ledger.promised
     said = life.bed.recover(survivors) if survivors else life.bed.restore()
-    life.ledger.give_up(max(promised, complete_until(life, said)), lost_at)
-    if re.search(r"\bis a copy\b", life.operator.has_read):
+    kept_until = max(promised, complete_until(life, said))
+    if not kept_until:
+        raise Fault(Rule.LOST_WRITE, f"the command does not say which writes it has kept:\n{said}")
+    life.ledger.give_up(kept_until, lost_at)
+    if warning := re.search(r".*\bis a copy\b.*", life.operator.has_read):
+        if not may_be_copy:
+            raise Fault(Rule.BROKEN_PROMISE, warning[0])
         life.clients.warned |= {client.name for client in life.clients.current}
 
 
@@ -131,22 +146,26 @@ def complete_until(life: Life, said: str) -> float:
     return max(times, default=0.0)
 
 
-def restore_elsewhere(life: Life, name: str, random: Random) -> tuple[str, str]:
-    """The words for raftctl on a colleague's machine, and the command that restores the archive there."""
+def restore_elsewhere(life: Life, name: str, source: str, random: Random) -> tuple[str, str]:
+    """The words for raftctl on a colleague's machine, and the command that restores the source there."""
     home = Path(f"colleague-{random.randrange(10**6)}").absolute()
     file = home.with_suffix(".yaml")
     description = json.dumps({"cluster": name, "nodes": 1, "backup": life.bed.settings["backup"]})
     life.terminal.note(f"{file.name} has {description}")
     file.write_text(description)
     raftctl = f"RAFTCTL_HOME={home} raftctl"
-    # The folder of the cluster is given, because a trial may have another name.
-    archive = life.bed.archive if name == "prod" else life.own_archive()
-    return raftctl, f"{raftctl} cluster up -d {file.name} --yes --restore {shlex.quote(archive)}"
+
+    return raftctl, f"{raftctl} cluster up -d {file.name} --yes --restore {shlex.quote(source)}"
 
 
 def trial_restore(life: Life, random: Random) -> None:
-    name, option = random.choice([("prod", " --copy"), ("trial", "")])
-    raftctl, restore = restore_elsewhere(life, name, random)
+    # A cluster with another name needs the address of the folder.
+    name, source, option = random.choice(
+        [("prod", life.bed.archive, " --copy"), ("trial", life.own_archive(), ""), ("trial", "saved.snap", "")]
+    )
+    if source == "saved.snap":
+        life.operator.insist(f"raftctl snapshot save {source} --force")
+    raftctl, restore = restore_elsewhere(life, name, source, random)
     # The archive has grown since an interrupted attempt, so the command asks whether to replace that.
     life.operator.choices["E0219"] = lambda refusal: f"{refusal.line} --fresh"
     said = life.operator.restore(restore + option).text
@@ -158,10 +177,11 @@ def trial_restore(life: Life, random: Random) -> None:
 
 def mistaken_restore(life: Life, random: Random) -> None:
     """A colleague believes that production is lost. If it is down just then, the restore may succeed."""
-    raftctl, restore = restore_elsewhere(life, "prod", random)
+    raftctl, restore = restore_elsewhere(life, "prod", life.bed.archive, random)
     output = life.terminal.run(restore)
+    if not life.is_disturbed and complaint_in(output.stderr).code not in ["E0446", "E0448"]:
+        raise Fault(Rule.TWO_PRODUCTIONS, f"production is healthy, but {output}")
     if not output.ok:
-        life.terminal.note(f"the colleague gives up after {complaint_in(output.stderr).code}")
         return
     life.operator.repair()
     life.terminal.run("raftctl cluster start")
@@ -178,8 +198,14 @@ def machines_return(life: Life, random: Random) -> None:
 
 
 def await_one_production(life: Life, other: str) -> None:
-    for _ in attempts(RIVAL_SECONDS):
-        if not life.terminal.look(f"{other} status --check").ok or not life.terminal.look(CHECK).ok:
+    passed_at = 0.0
+    for elapsed in attempts(RIVAL_SECONDS):
+        checks = [life.terminal.look(f"{raftctl} status --check --timeout 3s") for raftctl in [other, "raftctl"]]
+        if checks[0].ok:
+            passed_at = elapsed
+        # Nodes that have just started fail the check for a moment anyway.
+        is_reported = any(not check.ok and re.search("E0758|E0615", check.text) for check in checks)
+        if is_reported or elapsed > passed_at + 10:
             life.may_overlook_rival_until = time.monotonic() + RIVAL_SECONDS
             return
     raise Fault(Rule.TWO_PRODUCTIONS, f"`{other} status --check` has passed for {RIVAL_SECONDS} seconds")

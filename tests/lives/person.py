@@ -35,6 +35,8 @@ class Operator:
         # What commands have printed since the last audit.
         self.has_read = ""
         self.followed: Counter[str] = Counter()
+        # The errors after which a command was only tried again.
+        self.repeated: Counter[str] = Counter()
 
     def repair(self) -> bool:
         had_faults = bool(self.repairs)
@@ -69,22 +71,28 @@ class Operator:
             complaint = complaint_in(output.stderr)
             option = option_in(complaint.advice)
             command = self.command_for(complaint)
+            if command and line.startswith("RAFTCTL_HOME="):
+                # Advice is typed on the machine that has printed it.
+                command = f"{line.split()[0]} {command}"
             if tried[complaint.code] == 2 or depth > MAX_DEPTH:
                 raise Fault(Rule.CIRCULAR_ADVICE, str(output))
             if complaint.code in self.choices:
                 line = self.choices[complaint.code](output)
             elif command and command.split()[:3] == line.split()[:3]:
                 # The advice is a corrected form of this command.
+                if "--copy" in line and "--copy" not in command:
+                    raise Fault(Rule.FAILING_ADVICE, f"it drops --copy: {output}")
                 line = command
                 self.followed[complaint.code] += 1
             elif command or complaint.code in self.manual_steps:
-                self.follow(complaint, depth)
+                self.follow(complaint, command, depth)
             elif option and option not in line:
                 line = f"{line} {option}"
                 self.followed[complaint.code] += 1
             elif output.status == 2:
                 break
             else:
+                self.repeated[complaint.code] += 1
                 self.follow_status(complaint, depth)
                 continue
             tried[complaint.code] += 1
@@ -92,9 +100,9 @@ class Operator:
 
     def restore(self, line: str) -> Output:
         """Runs the one command that a passing check has promised to be enough."""
-        if self.repairs or self.interruption:
-            return self.insist(line)
         output = self.type(line)
+        if not output.ok and self.repair():
+            output = self.type(line)
         if output.ok:
             return output
         if choose := self.choices.get(complaint_in(output.stderr).code):
@@ -107,12 +115,12 @@ class Operator:
     def can_follow(self, complaint: Complaint) -> bool:
         return complaint.code in self.manual_steps or self.command_for(complaint) is not None
 
-    def follow(self, complaint: Complaint, depth: int) -> None:
+    def follow(self, complaint: Complaint, command: str | None, depth: int) -> None:
         self.terminal.note(f"the advice of {complaint.code}:")
         self.followed[complaint.code] += 1
         if complaint.code in self.manual_steps:
             self.manual_steps[complaint.code](complaint)
-        elif command := self.command_for(complaint):
+        elif command:
             self.insist(command, depth + 1)
 
     def follow_status(self, complaint: Complaint, depth: int) -> None:
@@ -120,7 +128,7 @@ class Operator:
         if "status" in complaint.advice:
             problem = next(filter(self.can_follow, problems_in(self.terminal.look(CHECK))), None)
             if problem:
-                self.follow(problem, depth)
+                self.follow(problem, self.command_for(problem), depth)
 
     def settle(self) -> Any:
         """Ends all outages, and follows the advice of the check until it passes. Returns that status."""
@@ -144,7 +152,7 @@ class Operator:
                     raise Fault(Rule.CIRCULAR_ADVICE, str(problem))
                 tried[kind] += 1
                 due[kind] = elapsed + EFFECT
-                self.follow(problem, 0)
+                self.follow(problem, self.command_for(problem), 0)
                 break
             if elapsed > PATIENCE and not tried:
                 break

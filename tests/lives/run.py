@@ -51,6 +51,9 @@ def parse() -> argparse.Namespace:
         "--totals", type=Path, help="a file in which runs add up; lives prefer the pairs that it lacks"
     )
     command.add_argument("--shorten", type=float, default=15, metavar="MINUTES", help="time to shorten each failure")
+    command.add_argument(
+        "--without", type=step, nargs="+", default=[], metavar="EVENT", help="to look past a known fault"
+    )
     command.set_defaults(run=run_search)
 
     command = commands.add_parser("replay", parents=[lives], help="live the given events")
@@ -69,12 +72,17 @@ def run_search(options: argparse.Namespace) -> bool:
     totals = Totals(**json.loads(options.totals.read_text())) if has_totals else Totals()
     lock = threading.Lock()
 
-    def try_seed(seed: int) -> bool:
+    def try_seed(seed: int) -> bool | None:
         order = Order(options.bed, seed, options.raftctl, options.previous if seed % 2 else None, options.events)
         # Without a file of totals, only the seed decides.
-        order = replace(order, missing_pairs=(totals if options.totals else Totals()).missing_pairs())
+        order = replace(
+            order, without=options.without, missing_pairs=(totals if options.totals else Totals()).missing_pairs()
+        )
         result, directory = search.run(order, options.out)
         print(f"seed {seed}: {len(result.steps)} events, {result.days} days: {result.rule or 'ok'}", flush=True)
+        if result.is_of_previous:
+            print(f"seed {seed}: that was before the upgrade, so this life does not count; see {directory}", flush=True)
+            return None
         if result.rule:
             print(search.report(order, result, directory, options.shorten * 60), flush=True)
             return False
@@ -87,8 +95,8 @@ def run_search(options: argparse.Namespace) -> bool:
 
     with ThreadPoolExecutor(options.jobs) as pool:
         passed = list(pool.map(try_seed, range(options.seed, options.seed + options.lives)))
-    print(f"{totals}\n{passed.count(True)} passed, {passed.count(False)} failed")
-    return all(passed)
+    print(f"{totals}\n{passed.count(True)} passed, {passed.count(False)} failed, {passed.count(None)} skipped")
+    return True in passed and False not in passed
 
 
 def run_replay(options: argparse.Namespace) -> bool:

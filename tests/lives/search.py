@@ -1,6 +1,7 @@
 """Runs lives side by side, adds up what they have covered, and shortens those that fail."""
 
 import json
+import re
 import shlex
 import shutil
 import subprocess
@@ -46,16 +47,20 @@ class Totals:
     writes: int = 0
     pairs: list[str] = field(default_factory=list)
     advice: dict[str, int] = field(default_factory=dict)
+    repeated: dict[str, int] = field(default_factory=dict)
 
     def add(self, result: Result) -> None:
         names = [step.partition(":")[0] for step in result.steps]
+        # Earlier events have met the previous release.
+        first = names.index("upgrade") if "upgrade" in names else 0
         self.lives += 1
-        self.events += len(names)
+        self.events += len(names) - first
         self.running_days += result.running_days
         self.days += result.days
         self.writes += result.writes
-        self.pairs = sorted({*self.pairs, *map(" ".join, pairwise(names))})
+        self.pairs = sorted({*self.pairs, *map(" ".join, pairwise(names[max(0, first - 1) :]))})
         self.advice = dict(Counter(self.advice) + Counter(result.advice))
+        self.repeated = dict(Counter(self.repeated) + Counter(result.repeated))
 
     def missing_pairs(self) -> list[str]:
         return sorted(feasible_pairs() - set(self.pairs))
@@ -67,6 +72,7 @@ class Totals:
             f"without a fault: {self.lives} lives, {self.events} events, {self.writes} writes",
             f"calendar: {self.days / 365:.1f} years, of which the clusters ran for {self.running_days / 365:.1f}",
             f"advice followed: {sum(self.advice.values())} times, for {' '.join(sorted(self.advice)) or 'no code'}",
+            f"commands repeated without advice: {self.repeated}",
             f"pairs of events: {feasible - len(missing)} of {feasible}",
         ]
         if 0 < len(missing) <= 40:
@@ -74,8 +80,12 @@ class Totals:
         return "\n".join(lines)
 
 
+def kind_of(result: Result) -> tuple[str, list[str]]:
+    return result.rule, re.findall(r"E\d{4}", result.detail)[:1]
+
+
 def shorten(failure: Result, replay: Callable[[list[str]], Result], seconds: float) -> Result:
-    """Leaves out steps for as long as the same rule breaks. Long stretches and early steps go first."""
+    """Leaves out steps for as long as the same rule breaks with the same code. Long stretches and early steps go first."""
     deadline = time.monotonic() + seconds
     length = len(failure.steps) - 1
     while length > 0:
@@ -84,7 +94,7 @@ def shorten(failure: Result, replay: Callable[[list[str]], Result], seconds: flo
         while first < len(failure.steps) - 1 and time.monotonic() < deadline:
             end = min(first + length, len(failure.steps) - 1)
             result = replay(failure.steps[:first] + failure.steps[end:])
-            if result.rule == failure.rule:
+            if kind_of(result) == kind_of(failure):
                 failure = result
             else:
                 first = end

@@ -95,14 +95,16 @@ def sample(life: Life, process: Path, directory: Path) -> dict[str, float]:
     status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
     objects = life.bed.store.objects.copy()
     archived = [stored for key, stored in objects.items() if life.status["cluster_id"] in key]
-    latencies = [0.0, 0.0]
+    latencies: list[float] = []
     for application in life.applications:
         latencies += application.latencies
         application.latencies = []
-    percentiles = statistics.quantiles(latencies, n=100, method="inclusive")
+    percentiles = statistics.quantiles(
+        latencies if len(latencies) > 1 else [SAMPLE_SECONDS] * 2, n=100, method="inclusive"
+    )
     return {
         "minute": round((time.monotonic() - life.terminal.began) / 60, 2),
-        "writes": len(latencies) - 2,
+        "writes": len(latencies),
         "memory_kib": int(status["RssAnon"].split()[0]),
         "threads": int(status["Threads"]),
         "descriptors": len(list((process / "fd").iterdir())),
