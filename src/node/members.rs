@@ -10,6 +10,7 @@ use raftctl_kv::api::{
     Administration, AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response, Right,
     SettingsChange,
 };
+use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireResponse};
 use raftctl_observe::Level;
 use raftctl_raft::{Change, Config, Index, NodeId, Registration, Time};
 use raftctl_replica::{ChangeOutcome, ChangeTicket, Input, Replica};
@@ -217,6 +218,18 @@ impl EventLoop {
         }
         self.membership.followed = Some(in_force);
         self.membership.report_to_renewal(&self.replica, false);
+    }
+
+    /// Tells the clients who the members are, before this node ends. They ask only every few seconds, so this node may
+    /// be the only one that they know.
+    pub(crate) fn announce_members(&mut self) {
+        let mut status = Box::new(self.replica.status(self.clock.now()));
+        self.complete_status(&mut status);
+        let mut response = WireResponse::from(Response { id: STATUS_REQUEST_BIT, answer: Answer::Status(status) });
+        response.facts = self.facts_for(&response.answer);
+        for client in self.native_clients.following_members() {
+            self.transport.announce(client, response.clone());
+        }
     }
 
     /// Applies the cluster's settings to the process; consensus follows them already.

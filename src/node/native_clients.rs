@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bytes::{Bytes, BytesMut};
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
-use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
+use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{WriteKind, has_author, prefixes_of};
 use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, Verdict};
 use raftctl_kv::watchers::places::{WATCHES_MAX, has_place};
@@ -38,6 +38,8 @@ struct Connection {
     is_node: bool,
     /// Whether its prefixes have changed since it connected, so that an open watch may reach beyond them.
     has_other_prefixes: bool,
+    /// Whether it has got a status with `STATUS_REQUEST_BIT`. Other clients expect only answers to their requests.
+    follows_members: bool,
     /// The ids and start times of open requests. The transport bounds their number. Most are answered in order.
     reads: VecDeque<(u64, Time)>,
     writes: VecDeque<(u64, Time)>,
@@ -48,8 +50,18 @@ struct Connection {
 impl NativeClients {
     pub fn add(&mut self, client: ClientId, principal: Principal, is_node: bool) {
         let (reads, writes, watches) = Default::default();
-        self.connections
-            .insert(client, Connection { principal, is_node, has_other_prefixes: false, reads, writes, watches });
+        self.connections.insert(
+            client,
+            Connection {
+                principal,
+                is_node,
+                has_other_prefixes: false,
+                follows_members: false,
+                reads,
+                writes,
+                watches,
+            },
+        );
     }
 
     pub fn principal(&self, client: ClientId) -> Option<&Principal> {
@@ -58,6 +70,10 @@ impl NativeClients {
 
     pub fn is_node(&self, client: ClientId) -> bool {
         self.connections.get(&client).is_some_and(|connection| connection.is_node)
+    }
+
+    pub fn following_members(&self) -> impl Iterator<Item = ClientId> {
+        self.connections.iter().filter(|(_, connection)| connection.follows_members).map(|(client, _)| *client)
     }
 
     /// Gives an open connection the name and the prefixes that its certificate has now.
@@ -163,6 +179,8 @@ impl NativeClients {
         }
         if !connection.is_node {
             connection.count_answer(&response.answer);
+            connection.follows_members |= response.id & STATUS_REQUEST_BIT != 0
+                && matches!(response.answer, WireAnswer::Plain(Answer::Status(_)));
         }
         let Connection { reads, writes, .. } = connection;
         let take = |open: &mut VecDeque<(u64, Time)>| match open.front() {
@@ -288,6 +306,7 @@ mod tests {
             principal,
             is_node: false,
             has_other_prefixes: false,
+            follows_members: false,
             reads: VecDeque::new(),
             writes: VecDeque::new(),
             watches: BTreeSet::new(),

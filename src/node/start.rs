@@ -465,6 +465,9 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
         }
         _ => None,
     };
+    if matches!(ended, Ended::Removed | Ended::Stopped) {
+        event_loop.announce_members();
+    }
     let conflicts_with_leader = event_loop.replica.conflicts_with_leader();
     let (machine, log) = (event_loop.replica.machine(), Arc::clone(&event_loop.log));
     let core = event_loop.replica.core();

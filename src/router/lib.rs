@@ -35,7 +35,7 @@ use raftctl_kv::api::{
     Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeFacts, NodeStatus, Refused, RequestBody, Response,
     Unavailability,
 };
-use raftctl_kv::codec::client::{WireAsk, WireRequest, WireResponse};
+use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::state_machine::SessionId;
 use raftctl_raft::{ClusterId, Index, NodeId, Term, Time};
 
@@ -69,9 +69,6 @@ const LEADER_DIAL_MAX: Duration = Duration::from_millis(100);
 
 /// Maximum number of sessions that may expire, one after the other, before a write takes effect. Then the write fails.
 const SESSIONS_ENDED_MAX: u32 = 8;
-
-/// Bit in the ids of the status requests that the client sends by itself, for example to find the leader.
-const STATUS_REQUEST_BIT: u64 = 1 << 63;
 
 /// A member as the client knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]

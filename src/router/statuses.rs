@@ -3,12 +3,10 @@
 use core::time::Duration;
 
 use raftctl_kv::api::{MemberStatus, NodeStatus, RequestBody};
-use raftctl_kv::codec::client::{WireAsk, WireRequest};
+use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAsk, WireRequest};
 use raftctl_raft::{NodeId, Time};
 
-use crate::{
-    Aim, Cause, Endpoint, Environment, MEMBERS_REQUEST_EVERY, MEMBERS_REQUEST_IDLE_EVERY, Router, STATUS_REQUEST_BIT,
-};
+use crate::{Aim, Cause, Endpoint, Environment, MEMBERS_REQUEST_EVERY, MEMBERS_REQUEST_IDLE_EVERY, Router};
 
 /// Interval between status requests to the members while one is silent or no leader is known. A failover takes as long
 /// as the election, and up to this interval more.

@@ -666,6 +666,15 @@ impl Transport {
         }
     }
 
+    /// Queues a response without a request. Only `close` may follow: a client counts the responses to learn which
+    /// requests an unused connection has delivered.
+    pub fn announce(&mut self, client: ClientId, response: WireResponse) {
+        if let Some(slot) = self.shared.clients.lock().expect("no holder of this lock panics").get(&client) {
+            slot.expect_announcement();
+        }
+        self.answer(client, response);
+    }
+
     /// Answers a `JoinRequest`. Dropped when the joiner is gone.
     pub fn answer_joiner(&mut self, joiner: JoinerId, answer: Bytes) {
         let waiting = self.shared.joiners.lock().expect("no holder of this lock panics").remove(&joiner);

@@ -197,6 +197,11 @@ impl ClientSlot {
         }
     }
 
+    /// Makes up for the request that an announcement lacks, because each response ends an open request.
+    pub(crate) fn expect_announcement(&self) {
+        self.open.fetch_add(1, Ordering::Relaxed);
+    }
+
     /// Queues an answer. Returns true when this client is not yet in the list for the next flush.
     pub(crate) fn answer(self: &Arc<Self>, shared: &Arc<Shared>, response: WireResponse) -> bool {
         let id = response.id;

@@ -35,6 +35,10 @@ use crate::api::{
     StoryRequest,
 };
 
+/// Bit in the ids of the status requests by which a client follows the leader and the members. Before a node ends, it
+/// sends each such client one more status with this bit, without a request.
+pub const STATUS_REQUEST_BIT: u64 = 1 << 63;
+
 /// Longest response frame a client accepts, in bytes: far above a scan page and the largest value.
 pub const RESPONSE_FRAME_BYTES_MAX: usize = 160 << 20;
 

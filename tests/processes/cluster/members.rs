@@ -12,7 +12,7 @@ use raftctl::storage::bootstrap::{self, Bootstrap};
 use raftctl::storage::layout::{self, NodeFile};
 use serde_json::{Value, json};
 
-use crate::common::{Home, Ran, STEADY_LEADER, Writer, raftctl, wait_for};
+use crate::common::{Home, Ran, STEADY_LEADER, Writer, pipe, raftctl, wait_for};
 
 #[test]
 fn a_cluster_grows_loses_its_leader_and_shrinks_and_no_write_fails() {
@@ -20,10 +20,6 @@ fn a_cluster_grows_loses_its_leader_and_shrinks_and_no_write_fails() {
     home.ok(&["cluster", "up", "-d", "--nodes", "1"]);
     let writer = Writer::start(&home);
     home.ok(&["cluster", "scale", "3"]);
-    // A client refreshes its list of members only every few seconds, so this one may know nobody but the leader.
-    writer.end(&home);
-    home.ok(&["put", "counter", "0"]);
-    let writer = Writer::start(&home);
     let grown = home.json(&["member", "list"]);
     let roles: Vec<&Value> = grown["members"].as_array().expect("a list").iter().map(|one| &one["role"]).collect();
     assert_eq!(roles, [&json!("voter"); 3], "{grown}");
@@ -40,6 +36,20 @@ fn a_cluster_grows_loses_its_leader_and_shrinks_and_no_write_fails() {
     home.ok(&["cluster", "up", "-d"]);
     assert_eq!(home.json(&["status"])["members"].as_array().map(Vec::len), Some(1), "the removed node stays away");
     writer.end(&home);
+}
+
+#[test]
+fn an_idle_client_learns_the_new_members_from_its_only_node_when_that_ends() {
+    for end in [&["member", "remove", "n1", "--yes"][..], &["cluster", "stop", "n1"]] {
+        let home = Home::alone(&[]);
+        let mut client = pipe(&home, &["--timeout", "30s"]);
+        let incr = json!({"id": 1, "op": "incr", "key": "counter"});
+        assert_eq!(client.ask(&incr)["ok"], true);
+        home.ok(&["cluster", "scale", "3"]);
+        home.ok(end);
+        let answer = client.ask(&incr);
+        assert_eq!(answer["ok"], true, "{end:?}: {answer}");
+    }
 }
 
 #[test]
