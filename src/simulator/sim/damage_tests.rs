@@ -108,7 +108,8 @@ fn damaged_memory_is_repaired_among_other_faults() {
 #[test]
 fn a_state_that_agrees_with_itself_is_outvoted_or_reported_among_other_faults() {
     let mut repaired = 0;
-    for seed in seeds(24) {
+    // With seed 170, a bare quorum has some entries only in the snapshot of its outvoted leader.
+    for seed in seeds(24).chain([170]) {
         let mut world = World::new(plan(seed, SHAPES[3 + seed as usize % 2], PROGRAM_FAULTS, 12));
         world.prepare();
         world.pass(seed % 4);

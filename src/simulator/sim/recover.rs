@@ -321,7 +321,7 @@ impl SimulatedCluster {
         Ok(())
     }
 
-    fn begin_whole(&mut self) -> Checked {
+    pub(super) fn begin_whole(&mut self) -> Checked {
         let configs = self.checkers.possible_configs();
         let is_member = |at: &usize| configs.iter().any(|config| config.is_member(self.machines[*at].id));
         let (members, others): (Vec<usize>, Vec<usize>) = (0..self.machines.len()).partition(is_member);

@@ -24,6 +24,7 @@ use super::faulty_files::{FaultyFiles, Files};
 use crate::sim::plan::Plan;
 use crate::sim::process::DIRECTORY;
 use crate::sim::program_fetches::FIRST;
+use crate::sim::recover::Phase;
 use crate::sim::rng::SeededRng;
 use crate::sim::world::SimulatedCluster;
 
@@ -109,6 +110,24 @@ impl World {
             self.work(at);
         }
         self.follow_log();
+        if self.core_needs_distrusted_snapshot() {
+            self.cluster.clients.are_quiet = true;
+            self.cluster.clients.stop_probing();
+            self.cluster.begin_whole().unwrap();
+        }
+    }
+
+    /// Whether a node of the core lacks entries that its leader has only in a snapshot of a wrong state. The leader must
+    /// not send that, so the core cannot work before the other nodes are back.
+    fn core_needs_distrusted_snapshot(&self) -> bool {
+        let (Phase::Core { core, .. } | Phase::Converging { core, .. }) = &self.cluster.phase else { return false };
+        let Some(at) = self.cluster.leader() else { return false };
+        let Some(leader) = self.replica(at).filter(|one| one.has_wrong_state()).map(Replica::core) else {
+            return false;
+        };
+        let mut replicas = core.iter().filter_map(|at| self.replica(*at));
+        replicas.any(|one| one.core().commit().next() < leader.first())
+            && leader.snapshot().is_some_and(|snapshot| self.record(at).distrusts(snapshot.last.index))
     }
 
     fn follow_log(&mut self) {
