@@ -1,7 +1,7 @@
 //! A cluster in memory for unit tests. Its leader is n1, and it stores one key.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::pin::pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -47,6 +47,9 @@ pub struct FakeCluster {
     pub reads_nothing: bool,
     pub value_size_max: usize,
     pub administered: Vec<Administration>,
+    /// The next requests for a new authority lose their answers. Each element says whether one takes effect.
+    pub lost_successions: VecDeque<bool>,
+    authorities: Vec<Vec<u8>>,
     pub events: Rc<RefCell<Vec<Event>>>,
 }
 
@@ -85,7 +88,8 @@ impl FakeCluster {
             address: format!("host{}:1", id.0),
             storage: StorageId(id.0.into()),
         };
-        let config = Config::of(self.nodes.iter().map(member).collect(), Vec::new());
+        let mut config = Config::of(self.nodes.iter().map(member).collect(), Vec::new());
+        config.trust.authorities.clone_from(&self.authorities);
         View { config, at: LogId::default(), log_time_ms: 0 }
     }
 
@@ -168,6 +172,21 @@ impl Requests for &mut FakeCluster {
     }
 
     async fn administer(&mut self, request: Administration, _: Aim, _: Duration) -> Result<Answer, ClientError> {
+        if request == Administration::Config {
+            let View { config, at, log_time_ms } = self.view();
+            return Ok(Answer::Administered(AdministrationAnswer::Config {
+                config: Box::new(config),
+                at,
+                log_time_ms,
+            }));
+        }
+        if request == Administration::Succeed {
+            let lost = self.lost_successions.pop_front();
+            self.authorities.extend(lost.unwrap_or(true).then(Vec::new));
+            if lost.is_some() {
+                return Err(ClientError::Unknown(Cause::LeadershipLost { node: name_of(LEADER) }));
+            }
+        }
         self.administered.push(request);
         Ok(Answer::Administered(AdministrationAnswer::Changed { at: LogId::default() }))
     }

@@ -151,6 +151,11 @@ impl AccessControl {
         self.is_key_external
     }
 
+    /// Keeps the admin from signing for nodes that have left the cluster.
+    pub fn forget_signing_requests(&mut self, was_removed: impl Fn(NodeId) -> bool) {
+        self.pending_signatures.forget(was_removed);
+    }
+
     /// Trusts these authorities from now on; an empty list changes nothing. Returns whether the list was a new one.
     ///
     /// # Errors

@@ -210,7 +210,14 @@ impl Checker {
             let parts: Vec<Part> = found.iter().map(|finding| finding.part).collect();
             let repair = match schedule.begin_repair(&parts, self.on_corruption, self.node.obstacle()?, wall_ms()) {
                 Ok(repair) => repair,
-                Err(obstacle) => return Ok(with_remedy(&obstacle, Remedy::of(obstacle, &first.file, &self.dir))),
+                Err(obstacle) => {
+                    let remedy = Remedy::of(obstacle, &first.file, &self.dir);
+                    if matches!(remedy, Remedy::RenewIdentity { is_key_external: true }) {
+                        // No file changes before the admin has signed.
+                        self.node.ask(|node| node.request_renewal())?;
+                    }
+                    return Ok(with_remedy(&obstacle, remedy));
+                }
             };
             self.store(schedule);
             self.set_problem(problem(&"the node is repairing it"));

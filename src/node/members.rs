@@ -232,6 +232,11 @@ impl EventLoop {
         }
     }
 
+    /// Makes this node ask for a new certificate.
+    pub(crate) fn request_renewal(&self) {
+        self.membership.report_to_renewal(&self.replica, true);
+    }
+
     /// Applies the cluster's settings to the process; consensus follows them already.
     fn follow_settings(&mut self) {
         let (settings, _) = self.replica.settings();
@@ -247,6 +252,7 @@ impl EventLoop {
     fn follow_trust(&mut self, config: &Config) {
         let was_removed = |id: NodeId| id < config.next_id && config.member(id).is_none();
         self.transport.disconnect_removed_nodes(was_removed);
+        self.membership.access.forget_signing_requests(was_removed);
         match self.membership.access.trust(&config.trust.authorities) {
             Ok(false) => {}
             Ok(true) => self.use_identity("the trusted CAs have changed"),
@@ -308,14 +314,14 @@ impl EventLoop {
         let mut answer = match ask {
             RequestBody::Administer(Administration::Renew) if self.membership.access.is_key_external() => {
                 // The node asks for a signature now, which `cert sign` then finds.
-                self.membership.report_to_renewal(&self.replica, true);
+                self.request_renewal();
                 let because = "the admin must sign the requests of nodes: raftctl cert sign --ca DIR".to_owned();
                 Answer::Refused(Refused::Invalid { because })
             }
             RequestBody::Administer(Administration::Renew) => {
                 if self.membership.renewals_waiting.len() < RENEWALS_WAITING_MAX {
                     self.membership.renewals_waiting.push((client, *id));
-                    self.membership.report_to_renewal(&self.replica, true);
+                    self.request_renewal();
                     return None;
                 }
                 Answer::Refused(Refused::Busy)

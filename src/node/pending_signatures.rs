@@ -42,7 +42,7 @@ impl PendingSignatures {
         }
         self.waiting.insert(id, Waiting { key_hash, request: request.clone(), asked: Instant::now(), chain: None });
         if self.waiting.len() > MEMBERS_MAX {
-            // The node with the lowest id has probably been removed. If not, it repeats its request.
+            // If that node still waits, it repeats its request.
             self.waiting.pop_first();
         }
         Ok(None)
@@ -56,6 +56,10 @@ impl PendingSignatures {
         let Subject::Node(id) = facts.name.subject else { return false };
         let waiting = self.waiting.get_mut(&id);
         waiting.is_some_and(|waiting| waiting.chain.replace(chain.to_vec()).is_none())
+    }
+
+    pub fn forget(&mut self, was_removed: impl Fn(NodeId) -> bool) {
+        self.waiting.retain(|id, _| !was_removed(*id));
     }
 
     /// The requests that are not signed yet.

@@ -15,9 +15,10 @@ use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, auth
 
 use super::authorities::install;
 use super::{Access, Authorities, CertificateEvent, ExternalAuthority, Rotated, Session, unusable};
+use crate::errors::failure;
 use crate::members::View;
 use crate::status::StatusAnswer;
-use crate::{Admin, start_client};
+use crate::{Admin, REQUEST_TIMEOUT, Requests, start_client};
 
 /// Name of the first step in error messages.
 pub const BEGIN: &str = "the new CA";
@@ -34,6 +35,9 @@ pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Time for the nodes to answer such a request. A node does not answer while it syncs new keys to its disk.
 pub const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Maximum number of requests for a new authority, if a change of the leader undoes them.
+const ATTEMPTS_MAX: usize = 3;
+
 /// Makes a new authority sign from now on, and waits until every node that answers has a certificate of it.
 pub async fn begin(access: &impl Access, external: Option<ExternalAuthority<'_>>) -> Result<Rotated, Failure> {
     let mut session = Session::open(access).await?;
@@ -44,9 +48,12 @@ pub async fn begin(access: &impl Access, external: Option<ExternalAuthority<'_>>
             .cause("the previous one is still trusted")
             .fix(finish_command(external.as_ref().map(|external| external.directory))));
     }
+    let statuses = session.admin().status_of_all(STATUS_TIMEOUT).await;
+    let running = statuses.iter().filter(|(_, status)| status.is_ok()).map(|(node, _)| node.id).collect();
     let successor = match external {
         None => {
-            session.admin().administer(BEGIN, Administration::Succeed, Aim::Leader).await?;
+            let trusted = session.view.config.trust.authorities.clone();
+            request_successor(&mut session.admin(), &trusted).await?;
             None
         }
         Some(old) => Some(create_successor(&mut session.admin(), &old).await?),
@@ -54,10 +61,36 @@ pub async fn begin(access: &impl Access, external: Option<ExternalAuthority<'_>>
     let view = session.admin().configuration().await?;
     let authorities = Authorities::of(&view, &session.own);
     access.report(CertificateEvent::NewAuthoritySigns(&authorities.names[0]));
-    let mut renewed = wait_for_nodes(access, &mut session.admin(), &view, &authorities, successor.as_ref()).await?;
+    let mut renewed =
+        wait_for_nodes(access, &mut session.admin(), &view, &running, &authorities, successor.as_ref()).await?;
     renewed.push(session.renew_own_and_report(successor.as_ref()).await?);
     session.close().await;
     Ok(authorities.rotated(renewed))
+}
+
+/// Lets the leader create the next authority. Each request creates another one, so it is repeated only if the
+/// configuration still lists the `trusted` ones.
+async fn request_successor(admin: &mut Admin<'_, impl Requests>, trusted: &[Vec<u8>]) -> Result<(), Failure> {
+    for _ in 1..ATTEMPTS_MAX {
+        let unknown = match admin.administer(BEGIN, Administration::Succeed, Aim::Leader).await {
+            Err(failure) if failure.code == Code::OutcomeUnknown => failure,
+            known => return known.map(drop),
+        };
+        match current_authorities(admin).await {
+            Ok(current) if current == trusted => {}
+            Ok(_) => return Ok(()),
+            Err(_) => return Err(unknown),
+        }
+    }
+    admin.administer(BEGIN, Administration::Succeed, Aim::Leader).await.map(drop)
+}
+
+/// A former leader reports its configuration even if that will be undone. After a linearizable read, it has the log of
+/// the present leader.
+async fn current_authorities(admin: &mut Admin<'_, impl Requests>) -> Result<Vec<Vec<u8>>, Failure> {
+    let timeout = admin.timeout_or(REQUEST_TIMEOUT);
+    admin.requests.read("ca", timeout).await.map_err(|error| failure(BEGIN, &error))?;
+    Ok(admin.configuration().await?.config.trust.authorities)
 }
 
 /// Creates the successor of an external authority, and makes the cluster trust it. The new key is synced to this disk
@@ -73,11 +106,13 @@ async fn create_successor(admin: &mut Admin<'_>, old: &ExternalAuthority<'_>) ->
     Ok(successor)
 }
 
-/// Waits until every member that answers has a certificate of the signing authority; returns their names.
+/// Waits until every member that answers has a certificate of the signing authority; returns their names. It also
+/// waits for silent members that were `running` before, because they may only be saving their new keys.
 async fn wait_for_nodes(
     access: &impl Access,
     admin: &mut Admin<'_>,
     view: &View,
+    running: &BTreeSet<NodeId>,
     authorities: &Authorities,
     external: Option<&Authority>,
 ) -> Result<Vec<String>, Failure> {
@@ -101,14 +136,15 @@ async fn wait_for_nodes(
                     deadline = Instant::now() + timeout;
                 }
                 Ok(_) => late.push(name),
-                Err(_) => silent.push(name),
+                Err(_) => silent.push(node.id),
             }
         }
-        if late.is_empty() {
-            silent.iter().for_each(|name| access.report(CertificateEvent::RenewalPostponed(name)));
+        let is_overdue = Instant::now() >= deadline;
+        if late.is_empty() && (is_overdue || !silent.iter().any(|id| running.contains(id))) {
+            silent.iter().for_each(|id| access.report(CertificateEvent::RenewalPostponed(&view.name(*id))));
             return Ok(done.into_iter().map(|id| view.name(id)).collect());
         }
-        if Instant::now() >= deadline {
+        if is_overdue {
             let what = format!("{} did not get a new certificate in time", late.join(" "));
             let fix =
                 ("check its log with ", raftctl("cluster logs"), "; ", raftctl("cert show"), " lists the certificates");
@@ -146,7 +182,12 @@ pub async fn finish_with(
     let mut renewed = Vec::new();
     if authorities.is_rotating() {
         let statuses = session.admin().status_of_all(STATUS_TIMEOUT).await;
-        refuse_while_needed(&session.view, &authorities, &statuses)?;
+        refuse_while_needed(
+            &session.view,
+            &authorities,
+            &statuses,
+            external.as_ref().map(|external| external.directory),
+        )?;
         if !authorities.signs(Some(&authority_text(&session.own.facts().issuer))) {
             session.renew_own(external.as_ref().map(|external| &external.authority)).await?;
             renewed.push(session.own.subject().to_string());
@@ -223,13 +264,25 @@ async fn renew_older_nodes(session: &mut Session<'_, impl Access>) -> Vec<String
     renewed
 }
 
-/// Fails unless every member is known to have a certificate of the signing authority.
-fn refuse_while_needed(view: &View, authorities: &Authorities, statuses: &[StatusAnswer]) -> Result<(), Failure> {
+/// Fails unless every member is known to have a certificate of the signing authority. `external` is the directory
+/// of an authority whose key the nodes do not have.
+fn refuse_while_needed(
+    view: &View,
+    authorities: &Authorities,
+    statuses: &[StatusAnswer],
+    external: Option<&Path>,
+) -> Result<(), Failure> {
     for (node, status) in statuses {
         let name = view.name(node.id);
+        let renewal = match external {
+            Some(directory) => {
+                raftctl("cert sign").with(format_args!("--ca={} --wait", quoted(&directory.to_string_lossy())))
+            }
+            None => raftctl("cert rotate").with(&name),
+        };
         let (because, fix) = match status {
             Ok(status) if authorities.signs(status.cert_issuer.as_deref()) => continue,
-            Ok(_) => ("still uses a certificate of the old CA", Advice::from(raftctl("cert rotate").with(&name))),
+            Ok(_) => ("still uses a certificate of the old CA", Advice::from(renewal)),
             Err(_) => (
                 "does not answer, and may still use a certificate of the old CA",
                 format!("start {name}, or remove it if it is gone for good").into(),
@@ -260,7 +313,7 @@ mod tests {
     use raftctl_kv::api::NodeStatus;
 
     use super::*;
-    use crate::testing::FakeCluster;
+    use crate::testing::{self, FakeCluster};
 
     #[test]
     fn the_old_authority_is_needed_until_every_member_shows_a_new_certificate() {
@@ -268,13 +321,36 @@ mod tests {
         let authorities = Authorities { certificates: Vec::new(), names: vec!["new".to_owned(), "old".to_owned()] };
         let cause = |status: Result<NodeStatus, ClientError>| {
             let node = Endpoint { id: NodeId(1), name: "n1".to_owned(), address: String::new() };
-            refuse_while_needed(&view, &authorities, &[(node, status)]).err().and_then(|failure| failure.cause)
+            refuse_while_needed(&view, &authorities, &[(node, status)], None).err().and_then(|failure| failure.cause)
         };
         let issued_by = |issuer: &str| Ok(NodeStatus { cert_issuer: Some(issuer.to_owned()), ..NodeStatus::default() });
         assert_eq!(cause(issued_by("new")), None);
         assert_eq!(cause(issued_by("old")).unwrap(), "n1 still uses a certificate of the old CA");
         assert!(cause(Ok(NodeStatus::default())).is_some(), "an unknown issuer may be the old one");
         assert!(cause(Err(ClientError::Unavailable(Cause::NoLeader))).unwrap().starts_with("n1 does not answer"));
+    }
+
+    #[test]
+    fn a_node_that_lacks_a_certificate_of_an_external_authority_needs_a_signature() {
+        let authorities = Authorities { certificates: Vec::new(), names: vec!["new".to_owned()] };
+        let node = Endpoint { id: NodeId(1), name: "n1".to_owned(), address: String::new() };
+        let statuses = [(node, Ok(NodeStatus::default()))];
+        let refused = refuse_while_needed(&FakeCluster::of(1).view(), &authorities, &statuses, Some(Path::new("ca")));
+        assert_eq!(refused.unwrap_err().fix.unwrap().to_string(), "raftctl cert sign --ca=ca --wait");
+    }
+
+    #[test]
+    fn a_lost_request_for_a_new_authority_is_repeated_only_if_it_had_no_effect() {
+        let outcome = |lost: &[bool]| {
+            let mut cluster = FakeCluster::of(3);
+            cluster.lost_successions = lost.iter().copied().collect();
+            let result = testing::finish(request_successor(&mut cluster.admin(), &[]));
+            (result.map_err(|failure| failure.code), cluster.view().config.trust.authorities.len())
+        };
+        for lost in [&[][..], &[true], &[false], &[false, true], &[false, false]] {
+            assert_eq!(outcome(lost), (Ok(()), 1), "{lost:?}");
+        }
+        assert_eq!(outcome(&[false; ATTEMPTS_MAX]), (Err(Code::OutcomeUnknown), 0));
     }
 
     #[test]

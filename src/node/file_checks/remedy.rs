@@ -42,8 +42,8 @@ impl Remedy {
                 format!("leave the node running, and renew its identity: {rotate}")
             }
             Remedy::RenewIdentity { is_key_external: true } => {
-                let sign = raftctl("cert sign").with("--ca DIR");
-                format!("leave the node running, and let it ask for a new identity: {rotate}; then sign: {sign}")
+                let sign = raftctl("cert sign").with("--ca DIR --wait");
+                format!("leave the node running, and sign its request for a new identity: {sign}")
             }
             Remedy::CorrectSettings => {
                 format!("leave the node running, and correct its node.yaml; if you cannot: {explain}")

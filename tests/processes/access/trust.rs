@@ -314,6 +314,33 @@ fn the_admin_signs_for_nodes_that_cannot_and_secrets_stay_where_they_belong() {
 }
 
 #[test]
+fn the_request_of_a_removed_member_is_not_signed() {
+    let home = Home::up(&["--external-ca"]);
+    let authority = home.0.path().join("demo/ca").display().to_string();
+    home.run(&["cert", "rotate", "n3"]);
+    let unconfirmed = home.run(&["cert", "sign", "--ca", &authority, "--wait"]);
+    assert!(unconfirmed.exit != 0 && unconfirmed.stderr.contains("signing for n3"), "{unconfirmed:?}");
+    home.ok(&["member", "remove", "n3", "--yes"]);
+    assert_eq!(home.json(&["cert", "sign", "--ca", &authority, "--yes"])["signed"], json!([]));
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_rotation_waits_for_a_node_that_falls_silent_for_a_while() {
+    let home = Home::up(&["--external-ca"]);
+    let members = home.json(&["status", "--wait", "healthy"])["members"].take();
+    let follower = members.as_array().unwrap().iter().rfind(|member| member["state"] == "follower").unwrap();
+    let pid = &follower["pid"];
+    // The node gets its certificate a second after its first request, at the earliest.
+    let rotated = home.follow(&format!(
+        "raftctl cert rotate --ca=$RAFTCTL_HOME/demo/ca --yes 2>&1 | while read -r line; do echo \"$line\"; \
+         case $line in *'now signs'*) kill -STOP {pid}; sleep 18; kill -CONT {pid};; esac; done"
+    ));
+    let renewed = format!("{}: certificate renewed", follower["name"].as_str().unwrap());
+    assert!(rotated.stdout.contains(&renewed), "{rotated:?}");
+}
+
+#[test]
 fn a_repeated_finish_removes_the_old_ca_from_the_files_of_the_admin() {
     let home = Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "1", "--external-ca"]);

@@ -137,6 +137,16 @@ fn a_replacement_that_nobody_signs_asks_once_and_names_the_missing_signature() {
 }
 
 #[test]
+fn a_signature_of_an_external_ca_replaces_a_damaged_identity() {
+    let site = Site::new(1, "");
+    site.ok("raftctl cluster up -d --nodes 1 --external-ca");
+    site.ok("echo damaged >$RAFTCTL_HOME/demo/nodes/n1/identity/cert.pem");
+    site.check_files_until("for a new identity: raftctl cert sign");
+    site.ok("raftctl cert sign --ca $RAFTCTL_HOME/demo/ca --wait --yes");
+    wait_until("the next check passes", || site.run("raftctl status --check").exit == 0);
+}
+
+#[test]
 fn a_node_that_must_not_repair_reports_the_damage_until_it_is_gone() {
     let site = Site::new(1, "");
     site.ok("raftctl cluster up -d --nodes 1 --set storage.on_corruption=refuse && raftctl snapshot save a.snap");
