@@ -5,8 +5,7 @@ use core::time::Duration;
 use raftctl_etcd_protocol::Failure;
 use raftctl_etcd_protocol::messages::{HealthCheckResponse, ServingStatus};
 use raftctl_kv::api::Consistency;
-use raftctl_node::{Page, Reply, StateQueryError};
-use raftctl_raft::Index;
+use raftctl_node::{Page, Reply};
 use tokio::time::{sleep, timeout};
 
 use crate::grpc::encode;
@@ -15,9 +14,6 @@ use crate::streams::Messages;
 
 /// Interval at which a stream checks whether the node has a leader again.
 const LEADER_CHECK_EVERY: Duration = Duration::from_secs(1);
-
-/// Interval at which a stream checks whether the node still answers reads.
-const REFUSAL_CHECK_EVERY: Duration = Duration::from_secs(4);
 
 #[derive(Clone, Copy)]
 pub enum Check {
@@ -108,7 +104,7 @@ impl Service {
     pub async fn watch_health(&self, messages: &Messages) -> Result<(), Failure> {
         let mut was_serving = None;
         loop {
-            let is_serving = self.check_leader().await.is_ok() && !self.refuses_reads().await;
+            let is_serving = self.watches.is_serving().await;
             if was_serving.replace(is_serving) != Some(is_serving) {
                 let status = if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };
                 if messages.send(Ok(encode(&HealthCheckResponse { status: status as i32 }))).await.is_err() {
@@ -117,17 +113,12 @@ impl Service {
             }
             sleep(LEADER_CHECK_EVERY).await;
             if is_serving {
-                // Nothing announces that the node has begun to refuse reads.
-                let _ = timeout(REFUSAL_CHECK_EVERY, self.watches.until_leaderless()).await;
+                tokio::select! {
+                    () = self.watches.until_leaderless() => {}
+                    () = self.watches.until_refusing() => {}
+                }
             }
         }
-    }
-
-    async fn refuses_reads(&self) -> bool {
-        self.turn
-            .position(Consistency::Stale, Index(0))
-            .await
-            .is_err_and(|error| matches!(error, StateQueryError::NoLeader))
     }
 
     /// The result of `/health`. Liveness probes ask with `serializable=true`.

@@ -65,6 +65,16 @@ pub struct Watches {
     own_load: Arc<LoadCounter>,
 }
 
+/// What a stale read shows about the node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Condition {
+    Serving,
+    Busy,
+    Leaderless,
+    Refusing,
+    Stopping,
+}
+
 struct Hub {
     watchers: Watchers,
     /// Notified when there are messages for a stream.
@@ -133,18 +143,32 @@ impl Watches {
                 self.first_listener.notified().await;
             }
             check.tick().await;
-            let position = self.turn.position(Consistency::Stale, Index(0)).await;
-            // A stale read needs no leader, so this error means that the node serves no keys.
-            let is_refused = matches!(position, Err(StateQueryError::NoLeader));
+            let condition = self.check_node().await;
+            if condition == Condition::Stopping {
+                return;
+            }
+            let is_refused = condition == Condition::Refusing;
             refused_since = is_refused.then(|| refused_since.unwrap_or_else(tokio::time::Instant::now));
             let is_refusing = refused_since.is_some_and(|since| since.elapsed() >= REFUSAL_MAX);
             self.is_refusing.send_if_modified(|known| core::mem::replace(known, is_refusing) != is_refusing);
-            match position {
-                Ok(view) => self.note_leader(view.is_leaderless),
-                Err(StateQueryError::Stopping) => return,
-                // The next check comes soon.
-                Err(_) => {}
+        }
+    }
+
+    /// Whether the node has a leader and serves keys now. A busy node counts as serving.
+    pub async fn is_serving(&self) -> bool {
+        matches!(self.check_node().await, Condition::Serving | Condition::Busy)
+    }
+
+    async fn check_node(&self) -> Condition {
+        match self.turn.position(Consistency::Stale, Index(0)).await {
+            Ok(view) => {
+                self.note_leader(view.is_leaderless);
+                if view.is_leaderless { Condition::Leaderless } else { Condition::Serving }
             }
+            // A stale read needs no leader, so this error means that the node serves no keys.
+            Err(StateQueryError::NoLeader) => Condition::Refusing,
+            Err(StateQueryError::Stopping) => Condition::Stopping,
+            Err(_) => Condition::Busy,
         }
     }
 

@@ -216,6 +216,11 @@ impl Archive {
         &self.folder.name.cluster
     }
 
+    /// Whether a restore would consider this folder. A new head names its first snapshot a moment after the upload.
+    pub fn has_data(&self) -> Result<bool, Failure> {
+        Ok(self.folder.facts().map_err(unusable)?.has_data)
+    }
+
     /// Fails unless a restore from the address of the store would choose this folder.
     pub fn check_chosen(&self) -> Result<(), Failure> {
         let folders = self.access.folders().map_err(unusable)?;

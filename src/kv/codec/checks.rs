@@ -7,6 +7,15 @@ use super::messages::message;
 use super::snapshot::Image;
 use super::{Loaded, Settings};
 
+/// Maximum number of recent attempts to repair the state, and likewise the files. A machine that needs more is broken.
+pub const REPAIRS_MAX: usize = 3;
+
+/// Whether a repair still counts and is still reported, which lasts a day. The clock may have been set back since.
+pub fn is_recent_repair(at_ms: u64, now_ms: u64) -> bool {
+    const DAY_MS: u64 = 86_400_000;
+    at_ms.abs_diff(now_ms) < DAY_MS
+}
+
 /// What a node tells its peers about its state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]

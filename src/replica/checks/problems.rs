@@ -3,10 +3,11 @@
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::CheckFacts;
 use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_kv::codec::checks::{REPAIRS_MAX, is_recent_repair};
 use raftctl_raft::{Core, Time};
 
 use super::Checks;
-use super::repair::{ATTEMPTS_MAX, DAY_MS, Stage, Wrong};
+use super::repair::{Stage, Wrong};
 
 /// Number of intervals in which a majority usually decides about a difference.
 const DECISION_INTERVALS: u32 = 3;
@@ -51,9 +52,9 @@ impl Checks {
             Stage::Resting(_) => format!("it could not get the state of another node: {failure}"),
             Stage::NeedsPeer { .. } => format!("no majority offers a state, and it cannot rebuild its own: {failure}"),
             Stage::Exhausted if !failure.is_empty() => {
-                format!("the last of {ATTEMPTS_MAX} repairs within a day has failed: {failure}")
+                format!("the last of {REPAIRS_MAX} repairs within a day has failed: {failure}")
             }
-            Stage::Exhausted => format!("it has already tried {ATTEMPTS_MAX} repairs within a day"),
+            Stage::Exhausted => format!("it has already tried {REPAIRS_MAX} repairs within a day"),
             Stage::Reproduced => format!("{failure}, so the cause is a bug"),
             Stage::Forbidden => "`on_corruption: refuse` forbids a repair".to_owned(),
         };
@@ -78,7 +79,7 @@ impl Checks {
 
     fn repaired_problem(&self, name: &str) -> Option<Problem> {
         let repair =
-            self.record.repairs.last().filter(|repair| repair.wall_ms.abs_diff(self.schedule.wall_ms) < DAY_MS)?;
+            self.record.repairs.last().filter(|repair| is_recent_repair(repair.wall_ms, self.schedule.wall_ms))?;
         let how = if repair.succeeded { "repaired its state" } else { "restarted after a failed check" };
         let message = format!("{name} has {how}, and may have answered wrongly before: {}", repair.cause);
         let fix = "test the memory of its machine, and save a new backup; this warning ends after a day";

@@ -6,7 +6,7 @@
 use core::mem;
 
 use raftctl_kv::codec::Loaded;
-use raftctl_kv::codec::checks::{Checkpoint, DistrustedRange, RecordedRepair};
+use raftctl_kv::codec::checks::{Checkpoint, DistrustedRange, REPAIRS_MAX, RecordedRepair, is_recent_repair};
 use raftctl_kv::state_machine::{Damage, StateMachine};
 use raftctl_raft::quorum::reached;
 use raftctl_raft::{Core, Index, NodeId, Time};
@@ -16,9 +16,6 @@ use super::jobs::{Rebuild, RebuildError, StateFetch, Task};
 use super::{Checks, Turn};
 use crate::state::State;
 
-/// Maximum number of attempts within a day. A machine that needs more is broken.
-pub(super) const ATTEMPTS_MAX: usize = 3;
-pub(super) const DAY_MS: u64 = 24 * 3_600_000;
 /// Number of attempts, and of distrusted ranges, that stay on record.
 const RECORDED_MAX: usize = 32;
 /// Number of intervals between a failed attempt and the next one.
@@ -169,7 +166,7 @@ impl Checks {
     }
 
     fn has_attempts_left(&self, wall_ms: u64) -> bool {
-        self.record.repairs.iter().filter(|repair| repair.wall_ms.abs_diff(wall_ms) < DAY_MS).count() < ATTEMPTS_MAX
+        self.record.repairs.iter().filter(|repair| is_recent_repair(repair.wall_ms, wall_ms)).count() < REPAIRS_MAX
     }
 
     fn begin_attempt(&mut self, turn: &mut Turn<'_>) -> Stage {

@@ -1,5 +1,6 @@
 //! Decides when a node checks its files, and what it does about damage. Pure.
 
+use raftctl_kv::codec::checks::{REPAIRS_MAX, is_recent_repair};
 use raftctl_raft::{Index, LogId};
 use serde::{Deserialize, Serialize};
 
@@ -9,9 +10,6 @@ const DAY_MS: u64 = 86_400_000;
 
 /// Time from the first start of a node to its first check.
 const FIRST_CHECK_MS: u64 = 60_000;
-
-/// Maximum number of repairs in a day. A disk that needs more is failing.
-const REPAIRS_MAX: usize = 3;
 
 /// `data/file-check.json`. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,7 +98,7 @@ impl Schedule {
 
     /// Number of the repairs that have begun within the last day.
     pub fn recent_attempts(&self, now_ms: u64) -> usize {
-        self.attempts_ms.iter().filter(|at_ms| at_ms.abs_diff(now_ms) < DAY_MS).count()
+        self.attempts_ms.iter().filter(|at_ms| is_recent_repair(**at_ms, now_ms)).count()
     }
 
     pub fn note_passed(&mut self, now_ms: u64) {
@@ -122,7 +120,7 @@ impl Schedule {
 
     /// The damage that was repaired within the last day.
     pub fn recent_repair(&self, now_ms: u64) -> Option<&str> {
-        self.repaired.as_ref().filter(|(at_ms, _)| at_ms.abs_diff(now_ms) < DAY_MS).map(|(_, damage)| damage.as_str())
+        self.repaired.as_ref().filter(|(at_ms, _)| is_recent_repair(*at_ms, now_ms)).map(|(_, damage)| damage.as_str())
     }
 
     /// Plans the repair of these files, and counts it. `of_node` is what the state of the node has against it.
@@ -154,7 +152,7 @@ impl Schedule {
             return Err(Obstacle::Refused);
         }
         of_node.map_or(Ok(()), Err)?;
-        self.attempts_ms.retain(|at_ms| at_ms.abs_diff(now_ms) < DAY_MS);
+        self.attempts_ms.retain(|at_ms| is_recent_repair(*at_ms, now_ms));
         if self.attempts_ms.len() >= REPAIRS_MAX {
             return Err(Obstacle::TooMany);
         }

@@ -229,7 +229,7 @@ fn generations_of_the_previous_release_lead_to_those_with_marks() {
         shell.ok("endpoint=$(raftctl status | grep -om1 '127.0.0.1:[0-9]*')");
         shell.ok("raftctl submit incr count --identity app --endpoint $endpoint");
         assert_eq!(shell.ok("raftctl get count"), generation);
-        wait_until("a restore would choose it", || shell.run("raftctl snapshot check f.yaml").1 == 0);
+        shell.ok("raftctl snapshot check f.yaml");
         shell.ok("raftctl cluster down && rm -r $RAFTCTL_HOME/demo");
     }
     assert_eq!(shell.ok("$old snapshot list f.yaml | grep -c successor"), "3");

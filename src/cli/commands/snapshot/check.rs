@@ -54,7 +54,7 @@ pub(super) fn run(context: &Context, arguments: &CheckArgs) -> Result<Exit, Fail
             .fix(("see what the leader reports: ", raftctl("status").with(format_args!("--cluster {cluster}")))));
     }
     let (found, bytes) = verify(context, &archive)?;
-    wait_until_chosen(&archive)?;
+    archive.check_chosen()?;
     let loaded = &found.state.loaded;
     let (restored, keys) = (loaded.meta.last.index, loaded.image.map().len());
     if context.printer.is_table() {
@@ -80,24 +80,11 @@ fn last_entry(context: &Context) -> Result<(ClusterId, Index), Failure> {
     })
 }
 
-/// The head of a new archive names its first snapshot a moment after the upload, and only then can a restore choose it.
-fn wait_until_chosen(archive: &Archive) -> Result<(), Failure> {
-    const HEAD_DELAY_MAX: Duration = Duration::from_secs(3);
-    let deadline = Instant::now() + HEAD_DELAY_MAX;
-    loop {
-        let chosen = archive.check_chosen();
-        if chosen.is_ok() || Instant::now() >= deadline {
-            return chosen;
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-}
-
-/// Returns the last entry that the archive can restore.
+/// Waits for the entry, and for the head of a new archive. Returns the last entry that the archive can restore.
 fn wait_for(archive: &Archive, wanted: Index, deadline: Instant) -> Result<u64, Failure> {
     loop {
         let reached = archive.reader()?.spans().last().map_or(0, |span| span.last);
-        if reached >= wanted.0 || Instant::now() >= deadline {
+        if reached >= wanted.0 && archive.has_data()? || Instant::now() >= deadline {
             return Ok(reached);
         }
         std::thread::sleep(POLL_INTERVAL);

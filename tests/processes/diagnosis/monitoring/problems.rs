@@ -96,7 +96,7 @@ impl Cluster {
         let folder = format!("$RAFTCTL_HOME/{}", self.name);
         self.ok(&format!("raftctl snapshot check c.yaml; raftctl cluster down; cp -a {folder} image"));
         self.ok("raftctl cluster up -d c.yaml --fresh --restore store --yes; raftctl put a 1");
-        wait_until("a restore would choose the successor", || self.run("raftctl snapshot check c.yaml").exit == 0);
+        self.ok("raftctl snapshot check c.yaml");
         self.ok(&format!("raftctl cluster down; rm -r {folder}; mv image {folder}; raftctl cluster up -d c.yaml"));
     }
 
