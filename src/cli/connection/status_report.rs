@@ -14,8 +14,9 @@ use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
 use raftctl_cluster::lost::{self, LostNode};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
-use raftctl_diagnostic::advice::Wording;
+use raftctl_diagnostic::advice::{CommandLine, Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
@@ -24,8 +25,8 @@ use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
 use crate::connection::{admin, remote};
-use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
+use crate::targets::{disk_status, saved_contexts};
 use crate::terminal::output::{Cell, Table};
 use crate::text::builds::Build;
 
@@ -137,6 +138,7 @@ pub async fn watch(
     let mut admin = admin::of_cluster(context, target.cluster.clone(), client);
     let wanted = wanted.map(State::from);
     let mut report = if checks_health { admin.watch_for_check(wanted).await } else { admin.watch(wanted, false).await };
+    name_cluster_file(context, &mut report, target);
     let Some(cluster) = &target.cluster else { return report };
     if !report.any_reachable() {
         report = admin.report_with(with_disks(context, cluster), ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
@@ -145,9 +147,6 @@ pub async fn watch(
 
     if report.members.iter().any(|member| !member.reachable) {
         selection::readable_nodes(cluster).iter().for_each(|node| explain_failure(context, &mut report, cluster, node));
-    }
-    if report.checks.values().any(|checks| checks.needs_replacement) {
-        selection::readable_nodes(cluster).iter().for_each(|node| name_cluster_file(context, &mut report, node));
     }
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
@@ -190,15 +189,25 @@ fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &Loca
 }
 
 /// Completes the advice of a node that asks for its replacement, because a node does not know the cluster file.
-fn name_cluster_file(context: &Context, report: &mut ClusterReport, node: &LocalNode) {
+fn name_cluster_file(context: &Context, report: &mut ClusterReport, target: &Target) {
     const REPLACE: &str = "then replace the node: ";
-    for problem in report.view.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name)) {
+    for problem in &mut report.view.problems {
         if let Some((first_step, _)) = problem.fix.split_once(REPLACE)
-            && let Some(command) = replacing_command(&LostNode::with_damaged_data(node))
+            && let Some(command) = problem.node.as_ref().and_then(|node| command_to_replace(context, target, node))
         {
             problem.fix = context.printer.lines().wording().of((format!("{first_step}{REPLACE}"), command));
         }
     }
+}
+
+fn command_to_replace(context: &Context, target: &Target, name: &str) -> Option<CommandLine> {
+    if let Some(cluster) = &target.cluster {
+        let node = selection::readable_nodes(cluster).into_iter().find(|node| node.name == name)?;
+        return replacing_command(&LostNode::with_damaged_data(&node));
+    }
+    let home = saved_contexts::home(&context.environment).ok()?;
+    let saved = saved_contexts::find(&home, target.name.as_ref()?).ok()??;
+    Some(raftctl("cluster up").with(quoted_path(&saved.cluster_file()?)).with("--cluster").with(&saved.name))
 }
 
 /// The local facts, with data from the disks of stopped nodes.

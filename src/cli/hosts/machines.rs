@@ -82,11 +82,26 @@ impl<'a> HostMachines<'a> {
         self.hosts.fleet()
     }
 
+    fn remember_file(&self) -> Result<(), Failure> {
+        let description = match &self.hosts.goal {
+            Goal::File(goal) => &goal.description,
+            Goal::Recovered(description) => &**description,
+            _ => return Ok(()),
+        };
+        let saved = saved_context(self.context, &self.cluster.name)?;
+        saved.map_or(Ok(()), |saved| saved.set_cluster_file(description.file.as_deref()))
+    }
+
     /// Reaches the goal. Returns the last round, and all actions.
     pub fn run(&self) -> Result<(Round, Vec<Action>), Failure> {
         let mut driver = Driver::new(self.hosts.goal.clone());
         match driver.reach(&self.backend()) {
-            Ok(round) => Ok((round, driver.done)),
+            Ok(round) => {
+                if let Err(failure) = self.remember_file() {
+                    self.context.printer.alert(format_args!("the path of the cluster file was not saved: {failure}"));
+                }
+                Ok((round, driver.done))
+            }
             Err(halt) => {
                 if matches!(halt, Halt::Failed { .. } | Halt::RolledBack { .. })
                     && wording::names_binaries(&self.hosts.goal)

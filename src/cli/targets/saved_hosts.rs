@@ -3,10 +3,11 @@
 //! ```text
 //! NAME/members.yaml    the addresses that the members had at the last command
 //! NAME/hosts.yaml      the hosts, if `cluster up` manages the cluster over SSH
+//! NAME/applied.yaml    the path of the cluster file that this machine has last applied to them
 //! ```
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use raftctl_cluster::place::is_scratch;
 use raftctl_diagnostic::Failure;
@@ -19,6 +20,7 @@ use crate::targets::saved_contexts::{CONTEXT_FILE, IDENTITY_DIRECTORY, SavedCont
 
 const MEMBERS_FILE: &str = "members.yaml";
 const HOSTS_FILE: &str = "hosts.yaml";
+const APPLIED_FILE: &str = "applied.yaml";
 
 impl SavedContext {
     pub(crate) fn directory(&self) -> PathBuf {
@@ -27,7 +29,7 @@ impl SavedContext {
 
     /// The names in its directory that raftctl has not created, such as a backup.
     pub(crate) fn files_of_others(&self) -> Vec<String> {
-        let own = [CONTEXT_FILE, IDENTITY_DIRECTORY, MEMBERS_FILE, HOSTS_FILE];
+        let own = [CONTEXT_FILE, IDENTITY_DIRECTORY, MEMBERS_FILE, HOSTS_FILE, APPLIED_FILE];
         let entries = std::fs::read_dir(self.directory()).into_iter().flatten().flatten();
         let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
         names.filter(|name| !is_scratch(name) && !own.contains(&name.as_str())).collect()
@@ -44,6 +46,18 @@ impl SavedContext {
 
     pub(crate) fn set_hosts(&self, hosts: &[SavedHost]) -> Result<(), Failure> {
         self.write(HOSTS_FILE, hosts)
+    }
+
+    /// The cluster file that this machine has last applied, if it is still there. It only completes advice.
+    pub(crate) fn cluster_file(&self) -> Option<PathBuf> {
+        self.read::<PathBuf>(APPLIED_FILE).ok()?.pop().filter(|file| file.is_file())
+    }
+
+    /// A file without a lasting path, such as a pipe, makes the context forget the earlier one.
+    pub(crate) fn set_cluster_file(&self, file: Option<&Path>) -> Result<(), Failure> {
+        let file = file.filter(|file| file.is_file() && !file.starts_with("/dev"));
+        let path = file.and_then(|file| std::path::absolute(file).ok());
+        self.write(APPLIED_FILE, path.as_deref().and_then(Path::to_str).as_slice())
     }
 
     /// The endpoints that the user has given, then the last known addresses of the members.

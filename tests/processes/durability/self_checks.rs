@@ -6,6 +6,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use crate::applications::etcd::served_at;
@@ -138,12 +139,47 @@ fn a_node_that_may_not_repair_itself_is_replaced() {
     home.ok(&[&["cluster", "up", "-d", "--name", "bank", "--yes"][..], &settings[..]].concat());
     home.ok(&["put", "filler", &"y".repeat(8_192)]);
     let mut watch = open_watch(&home, "n2");
+    let mut health = watch_health(&home, "n2");
+    assert!(is_serving(&mut health));
     damage_memory(&home, "n2");
     check_until(&home, "n2", "replace the node");
+    assert_advice_names_the_file_on_another_machine(&home);
+    assert!(!is_serving(&mut health));
+    health.kill().and_then(|()| health.wait()).unwrap();
     let mut end = String::new();
     watch.read_to_string(&mut end).expect("the watch ends");
     assert!(end.contains("stopped"), "{end}");
     home.ok(&["cluster", "up", "-d", "--yes"]);
     assert!(node_dir(&home, "n2.id2").exists());
     assert_eq!(home.ok(&["get", "account", "--node", "n2"]).stdout.trim(), RIGHT);
+}
+
+/// Calls gRPC's `Health/Watch` with an empty message.
+fn watch_health(home: &Home, node: &str) -> Child {
+    let mut curl = Command::new("curl");
+    curl.args(["-sN", "-m", "90", "--noproxy", "*", "--http2-prior-knowledge", "--data-binary", "@-"]);
+    curl.args(["-H", "content-type: application/grpc"]);
+    curl.arg(format!("http://{}/grpc.health.v1.Health/Watch", served_at(&node_dir(home, node))));
+    let mut call = curl.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    call.stdin.take().unwrap().write_all(&[0; 5]).unwrap();
+    call
+}
+
+/// Reads the next message of that call. Its last byte is the status.
+fn is_serving(health: &mut Child) -> bool {
+    let mut message = [0; 7];
+    health.stdout.as_mut().unwrap().read_exact(&mut message).unwrap();
+    message[6] == 1
+}
+
+fn assert_advice_names_the_file_on_another_machine(home: &Home) {
+    let laptop = Home::new();
+    let mut shell = laptop.reader();
+    let address = home.json(&["status"])["members"][0]["address"].take();
+    let identity = home.0.path().join("bank/client");
+    shell.ok(&format!("raftctl context add bank --endpoint {address} --identity '{}'", identity.display()));
+    // `cluster up` leaves this in the context of a cluster on hosts.
+    shell.ok(r#"touch bank.yaml; echo "- $PWD/bank.yaml" >"$RAFTCTL_HOME/.contexts/bank/applied.yaml""#);
+    let status = shell.ok("raftctl status --cluster bank");
+    assert!(status.contains("/bank.yaml --cluster bank") && !status.contains("FILE"), "{status}");
 }

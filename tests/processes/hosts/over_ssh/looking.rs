@@ -30,6 +30,7 @@ pub fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand(m
     let before = machines.run("cluster diff prod.yaml");
     assert!(before.exit == 5 && before.stdout.contains("would create and start n1"), "{before:?}");
     machines.ok("cluster up prod.yaml");
+    assert_has(&fs::read_to_string(machines.path("ann/.contexts/prod/applied.yaml")).unwrap(), &["- /", "/prod.yaml"]);
     machines.ok("cluster diff prod.yaml");
     machines.ok("config set limits.max_value_size=1KiB --cluster prod");
     let result: Value = serde_json::from_str(&machines.ok("cluster up prod.yaml -o json").stdout).unwrap();
