@@ -94,8 +94,6 @@ def finish_rotation(life: Life, random: Random) -> None:
     life.operator.insist("raftctl cert rotate --ca --finish --yes")
     life.clients.withdrawn += [Withdrawn(identity, "its CA was replaced") for identity in life.of_old_ca]
     life.of_old_ca = []
-    # No node knows which `ca.pem` these have. So the manual promises that an old one fails at once.
-    life.clients.warned |= {client.name for client in life.clients.of_kind(Kind.COMPANY)}
 
 
 def theft(life: Life, random: Random) -> None:
@@ -155,7 +153,7 @@ def shut_down(life: Life, random: Random) -> None:
     """The cluster is off for a while. No check can announce what expires meanwhile."""
     life.operator.insist("raftctl cluster down")
     # The longest pause lets the CA expire during the next months.
-    until_end_of_ca = int(life.clients.days_left(Path("clients/jobs/ca.pem")))
+    until_end_of_ca = min(int(life.clients.days_left(client.identity / "ca.pem")) for client in life.clients.current)
     days = max(2, min(random.choice([2, 25, 100, 420, 3650]), until_end_of_ca - 45))
     life.terminal.note(f"{days} days pass")
     life.calendar.advance(days)

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
-use crate::common::{Home, Ran, copy, free_address, raftctl, wait_for, wait_until};
+use crate::common::{Home, Ran, copy, found_cluster, free_address, raftctl, wait_for, wait_until};
 
 const WRITES: usize = 30;
 
@@ -124,6 +124,22 @@ fn cluster_start_reports_that_an_outdated_copy_ended_and_why() {
     std::fs::rename(&image, &place).expect("it is on the same disk");
     let refused = home.run(&["cluster", "start", &node]);
     assert!(refused.exit == 1 && refused.stderr.contains("E0212") && refused.stderr.contains("E0611"), "{refused:?}");
+
+    std::fs::create_dir(place.with_extension("lost")).expect("the home is writable");
+    let status = home.json(&["status"]).to_string();
+    for advice in [refused.stderr, status] {
+        assert!(advice.contains(&format!("{node}.lost-2; raftctl cluster up -d")), "{advice}");
+    }
+}
+
+#[test]
+fn a_survivor_is_scanned_by_the_bare_name_of_its_directory() {
+    let lost = Home::new();
+    found_cluster(lost.0.path(), "demo", 1, 1);
+    let empty = Home::new();
+    let mut scan = raftctl(empty.0.path(), &["recover", "scan", "n1"]);
+    let output = scan.current_dir(lost.0.path().join("demo/nodes")).output().expect("raftctl runs");
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[test]
