@@ -49,6 +49,8 @@ def edit_node_setting(life: Life, random: Random) -> None:
 
 
 def add_client(life: Life, random: Random) -> None:
+    # No check announces the end of a CA that has no client.
+    life.clients.replace_company_ca_if_due()
     client = life.clients.declare(f"app{random.randrange(10**6)}", random.choice(list(Kind)))
     life.bed.apply()
     life.clients.issue(client)
@@ -158,8 +160,7 @@ def shut_down(life: Life, random: Random) -> None:
     life.terminal.note(f"{days} days pass")
     life.calendar.advance(days)
     life.operator.insist("raftctl cluster start")
-    if life.clients.days_left(Path("company.pem")) <= NOTICE_DAYS:
-        life.clients.replace_company_ca()
+    life.clients.replace_company_ca_if_due()
     for client in life.clients.current:
         if life.clients.days_left(client.identity / "cert.pem") <= NOTICE_DAYS:
             life.clients.issue(client)

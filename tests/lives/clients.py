@@ -89,6 +89,10 @@ class Clients:
             self.withdrawn.append(Withdrawn(self.copy(client), "its CA was removed from client_ca"))
             self.issue(client)
 
+    def replace_company_ca_if_due(self) -> None:
+        if self.days_left(Path("company.pem")) <= NOTICE_DAYS:
+            self.replace_company_ca()
+
     def issue(self, client: Client) -> None:
         identity = client.identity
         if client.kind == Kind.COMPANY:
