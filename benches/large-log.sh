@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes a log of 10,000,000 entries by writing them to one node, and reads it with the offline commands: time, rate and
-# the most memory that each had resident.
+# Makes a log of 10,000,000 entries by writing them to one node, and reads it with the offline commands: time, rate,
+# the most memory that each had resident, and time and CPU time as multiples of `log verify`. Medians of three rounds.
 #
 #   benches/large-log.sh [-n ENTRIES] [-b VALUE_BYTES] [DIRECTORY]     keeps the data in DIRECTORY if there is one
 set -euo pipefail
@@ -22,25 +22,36 @@ data=$RAFTCTL_HOME/bench/nodes/n1/data
 bytes=$(du -sb "$data/log" | cut -f1)
 echo "$entries entries, $bytes bytes of segments"
 
-measure() { # LABEL COMMAND…
-    local label=$1 began resident=0 now pid
-    shift
-    began=$(date +%s%N)
-    "$@" >/dev/null 2>&1 &
-    pid=$!
-    while kill -0 $pid 2>/dev/null; do
-        now=$(awk '/^VmHWM:/ {print $2}' "/proc/$pid/status" 2>/dev/null || true)
-        resident=${now:-$resident}
-        sleep 0.05 # between two looks at its memory
-    done
-    wait $pid
-    awk -v label="$label" -v ns=$(($(date +%s%N) - began)) -v bytes="$bytes" -v kb="$resident" \
-        'BEGIN {printf "%-22s %6.2f s  %6.0f MB/s  %4.0f MiB resident\n", label, ns / 1e9, bytes * 1e3 / ns, kb / 1024}'
+# Appends "SECONDS CPU_SECONDS RESIDENT_KIB" to the results of the label.
+measure() { # LABEL ARGUMENT…
+    local results=$RAFTCTL_HOME/$1.results
+    [[ -e $results ]] || labels+=("$1")
+    python3 - "$raftctl" log "${@:2}" >>"$results" <<'END'
+import resource, subprocess, sys, time
+began = time.monotonic()
+subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+used = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(time.monotonic() - began, used.ru_utime + used.ru_stime, used.ru_maxrss)
+END
 }
-measure 'log verify' "$raftctl" log verify "$data"
-measure 'log show --key' "$raftctl" log show "$data" --key no-such-key
-measure 'log stat' "$raftctl" log stat "$data"
-measure 'log show --index, last' "$raftctl" log show "$data" --index "$entries..$entries"
+medians() { for column in 1 2 3; do cut -d' ' -f$column "$RAFTCTL_HOME/$1.results" | middle; done | xargs; }
+
+labels=()
+for _ in 1 2 3; do
+    measure 'log verify' verify "$data"
+    measure 'log show' show "$data"
+    measure 'log show -o json' show "$data" -o json
+    measure 'log show --csv' show "$data" --csv
+    measure 'log export' export "$data"
+    measure 'log show --key' show "$data" --key no-such-key
+    measure 'log stat' stat "$data"
+    measure 'log show --index, last' show "$data" --index "$entries..$entries"
+done
+for label in "${labels[@]}"; do
+    echo "$(medians "$label") $(medians 'log verify')" | awk -v label="$label" -v bytes="$bytes" '{
+        printf "%-22s %6.2f s  %6.0f MB/s  %4.0f MiB resident  %4.1f × verify  %4.1f × its CPU time\n",
+            label, $1, bytes / 1e6 / $1, $3 / 1024, $1 / $4, $2 / $5}'
+done
 if [[ -n ${1:-} ]]; then
     cp -a "$RAFTCTL_HOME/bench/nodes/n1" "$1"
     echo "kept in $1"

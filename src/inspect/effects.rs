@@ -16,7 +16,7 @@ use raftctl_storage::snapshot_file::stated_image_bytes;
 use super::log::{SnapshotName, Source, StoredEntry};
 use super::replay::{Begin, Replay, Step};
 
-/// Largest state that is built to find effects. A listing often runs beside a node, and must not take its memory.
+/// Largest state that `Effects::of` builds. A listing often runs beside a node, and must not take its memory.
 pub const STATE_BYTES_MAX: u64 = 32 * 1024 * 1024;
 
 /// Maximum number of effects that are remembered for a reader that goes backwards.
@@ -36,16 +36,27 @@ pub enum Effect {
     Refused(String),
 }
 
+/// Why the effect of a write is not known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Unknown {
+    /// The files do not lead to the state before the write.
+    StateMissing,
+    /// That state, or one on the way to it, is larger than the limit.
+    StateTooLarge,
+}
+
 /// Finds the effects of entries in one log, in any order. It replays only as much as it is asked for.
 pub struct Effects {
     source: Source,
+    state_bytes_max: u64,
     replay: Option<Replay<'static>>,
     /// The last entry before those whose effects are remembered.
     known_after: Index,
     /// The effects up to the position of the replay, except for accepted writes.
     unusual: BTreeMap<Index, Effect>,
     /// Entries that a replay has failed to reach, so that it is not tried again for each of them.
-    unreachable: Option<RangeInclusive<Index>>,
+    unreachable: Option<(RangeInclusive<Index>, Unknown)>,
     /// The snapshots beside the log, the newest first.
     snapshots: Vec<SnapshotName>,
 }
@@ -151,62 +162,87 @@ fn rejected(because: &Rejection) -> Effect {
 
 impl Effects {
     pub fn of(source: &Source) -> Effects {
+        Effects::within(source, STATE_BYTES_MAX)
+    }
+
+    /// `of` with another limit for the size of the state.
+    pub fn within(source: &Source, state_bytes_max: u64) -> Effects {
         // Without the real values, conditions would come out wrong.
-        let unreachable = source.is_redacted().then_some(Index(0)..=Index(u64::MAX));
+        let unreachable = source.is_redacted().then_some((Index(0)..=Index(u64::MAX), Unknown::StateMissing));
         let (unusual, snapshots) = (BTreeMap::new(), Vec::new());
-        Effects { source: source.clone(), replay: None, known_after: Index(0), unusual, unreachable, snapshots }
+        Effects {
+            source: source.clone(),
+            state_bytes_max,
+            replay: None,
+            known_after: Index(0),
+            unusual,
+            unreachable,
+            snapshots,
+        }
     }
 
     /// The effect of the write at this index. None if the files do not lead to the state before it, or if that state is
-    /// larger than `STATE_BYTES_MAX`.
+    /// larger than the limit.
     pub fn at(&mut self, index: Index) -> Option<Effect> {
-        if self.unreachable.as_ref().is_some_and(|entries| entries.contains(&index)) {
-            return None;
-        }
-        if self.reach(index).is_none() {
-            let reached = self.replay.take().map_or(self.base_of(index), |replay| replay.at().index);
-            let next_base = self.snapshots.iter().map(|file| file.last.index).filter(|last| *last >= index).min();
-            self.unreachable = Some(reached.next().min(index)..=next_base.unwrap_or(Index(u64::MAX)));
-            return None;
-        }
-        Some(self.unusual.get(&index).cloned().unwrap_or(Effect::Accepted))
+        self.find(index).ok()
     }
 
-    fn reach(&mut self, index: Index) -> Option<()> {
+    /// The effect of the write at this index.
+    ///
+    /// # Errors
+    /// The state before it is missing or too large.
+    pub fn find(&mut self, index: Index) -> Result<Effect, Unknown> {
+        if let Some((entries, reason)) = &self.unreachable
+            && entries.contains(&index)
+        {
+            return Err(*reason);
+        }
+        if let Err(reason) = self.reach(index) {
+            let reached = self.replay.take().map_or(self.base_of(index), |replay| replay.at().index);
+            let next_base = self.snapshots.iter().map(|file| file.last.index).filter(|last| *last >= index).min();
+            self.unreachable = Some((reached.next().min(index)..=next_base.unwrap_or(Index(u64::MAX)), reason));
+            return Err(reason);
+        }
+        Ok(self.unusual.get(&index).cloned().unwrap_or(Effect::Accepted))
+    }
+
+    fn reach(&mut self, index: Index) -> Result<(), Unknown> {
         let is_near = self.replay.as_ref().is_some_and(|replay| replay.at().index >= self.base_of(index));
         if !is_near || index <= self.known_after {
             self.begin_before(index)?;
         }
-        let replay = self.replay.as_mut()?;
+        let replay = self.replay.as_mut().ok_or(Unknown::StateMissing)?;
         while replay.at().index < index {
-            if replay.machine().bytes() > STATE_BYTES_MAX {
-                return None;
+            if replay.machine().bytes() > self.state_bytes_max {
+                return Err(Unknown::StateTooLarge);
             }
-            let step = match replay.step().ok()? {
-                Some(step) => step,
-                None => replay.refresh().ok().and_then(|()| replay.step().ok()?)?,
-            };
+            let step = next_step(replay).ok_or(Unknown::StateMissing)?;
             if let Some(effect) = Effect::of(&step, replay.machine()).filter(|effect| *effect != Effect::Accepted) {
                 self.unusual.insert(step.entry.header.id.index, effect);
             }
-            if self.unusual.len() > REMEMBERED_MAX {
-                self.known_after = self.unusual.pop_first()?.0;
+            if self.unusual.len() > REMEMBERED_MAX
+                && let Some((oldest, _)) = self.unusual.pop_first()
+            {
+                self.known_after = oldest;
             }
         }
-        Some(())
+        Ok(())
     }
 
-    fn begin_before(&mut self, index: Index) -> Option<()> {
+    fn begin_before(&mut self, index: Index) -> Result<(), Unknown> {
         (self.replay, self.unusual, self.snapshots) = (None, BTreeMap::new(), self.source.snapshots());
         if let Some(snapshot) = self.snapshot_before(index) {
-            let file = self.source.disk().open(&snapshot.path).ok()?;
+            let file = self.source.disk().open(&snapshot.path).map_err(|_| Unknown::StateMissing)?;
             let bytes = if self.source.is_of_etcd() { file.length_bytes() } else { stated_image_bytes(file.as_ref()) };
-            bytes.ok().filter(|bytes| *bytes <= STATE_BYTES_MAX)?;
+            if bytes.map_err(|_| Unknown::StateMissing)? > self.state_bytes_max {
+                return Err(Unknown::StateTooLarge);
+            }
         }
-        let replay = Replay::open(&self.source, Begin::Near(index.prev()), &|_| {}).ok()?;
+        let replay =
+            Replay::open(&self.source, Begin::Near(index.prev()), &|_| {}).map_err(|_| Unknown::StateMissing)?;
         self.known_after = replay.at().index;
         self.replay = Some(replay);
-        Some(())
+        Ok(())
     }
 
     fn snapshot_before(&self, index: Index) -> Option<&SnapshotName> {
@@ -217,4 +253,9 @@ impl Effects {
     fn base_of(&self, index: Index) -> Index {
         self.snapshot_before(index).map_or(Index(0), |snapshot| snapshot.last.index)
     }
+}
+
+/// Applies the next entry, even if a running node has only just added it.
+fn next_step(replay: &mut Replay<'_>) -> Option<Step> {
+    replay.step().ok()?.or_else(|| replay.refresh().ok().and_then(|()| replay.step().ok()?))
 }

@@ -1,10 +1,12 @@
 //! One log entry as people and scripts see it.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use jiff::fmt::temporal::DateTimePrinter;
 use raftctl_kv::codec::entry::{decode_command, decode_write, user_of};
 use raftctl_kv::codec::{Entry, Kind, RecordHeader, decode_entry};
 use raftctl_kv::state_machine::{
@@ -15,7 +17,7 @@ use serde::Serialize;
 
 use super::etcd_member::{is_of_etcd, note_in};
 use super::requests;
-use super::text::printable;
+use super::text::{as_printable, printable};
 
 /// `raftctl.entry/v1`. What does not apply or is not known is null.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -108,7 +110,6 @@ impl EntryView {
     pub fn new(header: &RecordHeader, payload: &[u8], place: Place<'_>, shorten: bool) -> EntryView {
         let entry = decode_entry(header.kind, payload);
         let says = text_of(header, payload, &entry, Style::json(shorten));
-        let is_note = note_in(header, payload).is_some();
         let tag = session_in(header, payload);
         let (mut command, mut transaction, mut config) = (None, None, None);
         match entry {
@@ -123,7 +124,7 @@ impl EntryView {
             index: header.id.index.0,
             term: header.id.term.0,
             time: time_text(header.wall_ms),
-            kind: if is_note { "note" } else { header.kind.word() },
+            kind: kind_word(header, payload),
             says,
             command,
             transaction,
@@ -137,10 +138,14 @@ impl EntryView {
     }
 }
 
+pub(super) fn kind_word(header: &RecordHeader, payload: &[u8]) -> &'static str {
+    if note_in(header, payload).is_some() { "note" } else { header.kind.word() }
+}
+
 /// Milliseconds since 1970 as RFC 3339 UTC with milliseconds; none if they are too many for a date.
 pub fn time_text(wall_ms: u64) -> Option<String> {
     let time = jiff::Timestamp::from_millisecond(i64::try_from(wall_ms).ok()?).ok()?;
-    Some(format!("{time:.3}"))
+    Some(DateTimePrinter::new().precision(Some(3)).timestamp_to_string(&time))
 }
 
 /// How an entry is put into words.
@@ -261,18 +266,16 @@ fn describe_step(step: &Step, style: Style) -> String {
     }
 }
 
-pub(super) fn show(bytes: &[u8], style: Style) -> String {
-    match bytes.is_empty() {
-        true => "\"\"".to_owned(),
-        false => printable(bytes, style.shorten),
-    }
+pub(super) fn show(bytes: &[u8], style: Style) -> Cow<'_, str> {
+    if bytes.is_empty() { "\"\"".into() } else { as_printable(bytes, style.shorten) }
 }
 
 fn describe_command(command: &Command, style: Style) -> String {
-    let show = |bytes: &[u8]| show(bytes, style);
+    let show = |bytes| show(bytes, style);
     let key = show(&command.key);
     match &command.operation {
-        Operation::Put { value } => format!("put {key} = {}", show(value)),
+        // Most entries are puts, and `format!` would grow its text in several steps.
+        Operation::Put { value } => ["put ", &key, " = ", &show(value)].concat(),
         Operation::Delete => format!("delete {key}"),
         Operation::Append { value } => format!("append {key} += {}", show(value)),
         Operation::Incr { by } => format!("incr {key} by {by}"),
@@ -286,6 +289,13 @@ fn describe_command(command: &Command, style: Style) -> String {
         }
         Operation::Lease { ttl_ms: 0 } => format!("lease {key} without a TTL"),
         Operation::Lease { ttl_ms } => format!("lease {key} for {ttl_ms} ms"),
+    }
+}
+
+fn field_text(bytes: &[u8], base64: bool) -> String {
+    match std::str::from_utf8(bytes) {
+        Ok(text) if !base64 => text.to_owned(),
+        _ => STANDARD.encode(bytes),
     }
 }
 
@@ -305,10 +315,7 @@ impl CommandView {
         };
         let parts = [Some(&command.key), value, old];
         let base64 = parts.iter().flatten().any(|part| std::str::from_utf8(part).is_err());
-        let text = |bytes: &Vec<u8>| match base64 {
-            true => STANDARD.encode(bytes),
-            false => String::from_utf8_lossy(bytes).into_owned(),
-        };
+        let text = |bytes: &Vec<u8>| field_text(bytes, base64);
         CommandView {
             op,
             key: text(&command.key),
@@ -356,10 +363,7 @@ impl ConditionView {
             Test::Revision(_) | Test::Version(_) | Test::Exists(_) => None,
         };
         let base64 = [Some(&condition.key), value].iter().flatten().any(|part| std::str::from_utf8(part).is_err());
-        let text = |bytes: &Vec<u8>| match base64 {
-            true => STANDARD.encode(bytes),
-            false => String::from_utf8_lossy(bytes).into_owned(),
-        };
+        let text = |bytes: &Vec<u8>| field_text(bytes, base64);
         let (revision, version, exists) = match condition.test {
             Test::Value(_) => (None, None, None),
             Test::Revision(revision) => (Some(revision), None, None),

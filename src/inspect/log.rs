@@ -451,7 +451,8 @@ impl StoredEntry {
 
     /// The entry as `raftctl log show -o json` prints it; `shorten` cuts long keys and values in its line of text.
     pub fn view(&self, node: Option<&str>, shorten: bool) -> EntryView {
-        let file = self.file.display().to_string();
+        // The strict conversion is several times as fast.
+        let file = self.file.to_str().map_or_else(|| self.file.to_string_lossy(), Into::into);
         EntryView::new(&self.header, &self.payload, Place { node, file: &file, offset: self.offset }, shorten)
     }
 

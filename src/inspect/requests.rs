@@ -140,7 +140,7 @@ fn describe_compare(compare: &Compare, style: Style) -> String {
         CompareTo::Version(number) => ("version", number.to_string()),
         CompareTo::Created(revision) => ("creation revision", revision.to_string()),
         CompareTo::Modified(revision) => ("revision", revision.to_string()),
-        CompareTo::Value(value) => ("value", show(value, style)),
+        CompareTo::Value(value) => ("value", show(value, style).into_owned()),
         CompareTo::Lease(id) => ("lease", lease_hex(*id)),
         _ => ("something", UNKNOWN.to_owned()),
     };
@@ -179,7 +179,7 @@ fn describe_step(step: &TxnStep, style: Style) -> String {
 
 /// `colour`, `a..b` without `b` itself, `a..` for all keys from `a` on; for people also `a/ (prefix)`.
 fn describe_keys(keys: &KeyRange, style: Style) -> String {
-    let first = show(&keys.key, style);
+    let first = show(&keys.key, style).into_owned();
     match &keys.range_end[..] {
         [] => first,
         _ if style.form != Form::Json && *keys == KeyRange::prefix("") => "(all keys)".to_owned(),

@@ -1,5 +1,7 @@
 //! Users' bytes as text that is safe to print in one line of a terminal.
 
+use std::borrow::Cow;
+
 use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
@@ -14,6 +16,60 @@ const JOINER: char = '\u{200d}';
 
 /// Bytes as text for one line of a terminal, with everything unprintable escaped. Cut only if `shorten` is set.
 pub fn printable(bytes: &[u8], shorten: bool) -> String {
+    as_printable(bytes, shorten).into_owned()
+}
+
+/// `printable` without a copy of plain text. Splitting text into graphemes is slow, and only cuts and joiners need it.
+pub(super) fn as_printable(bytes: &[u8], shorten: bool) -> Cow<'_, str> {
+    let examined = if shorten { &bytes[..bytes.len().min(PREVIEW_CHARACTERS + 1)] } else { bytes };
+    match plain_ascii(examined) {
+        Some(text) if shorten && text.len() > PREVIEW_CHARACTERS => cut(&text[..PREVIEW_CHARACTERS], bytes).into(),
+        Some(text) => text.into(),
+        None if shorten => by_graphemes(bytes, true).into(),
+        None => escaped(bytes).into(),
+    }
+}
+
+/// The bytes as text, if each is a character that is printed as it is.
+fn plain_ascii(bytes: &[u8]) -> Option<&str> {
+    let needs_care = has_byte(bytes, |byte| !matches!(byte, b' '..=b'~') || byte == b'\\');
+    if needs_care { None } else { std::str::from_utf8(bytes).ok() }
+}
+
+/// Whether a text has a control character of ASCII, such as the one that begins a colour.
+#[doc(hidden)]
+pub fn has_ascii_control(text: &str) -> bool {
+    has_byte(text.as_bytes(), |byte| byte.is_ascii_control())
+}
+
+/// Whether a text has a quote, or a character at which a spreadsheet may end a cell.
+#[doc(hidden)]
+pub fn has_csv_punctuation(text: &str) -> bool {
+    has_byte(text.as_bytes(), |byte| (byte < b' ') | (byte == b'"') | (byte == b',') | (byte == b';'))
+}
+
+/// Unlike `any`, this does not stop early, so the compiler can test many bytes at once.
+fn has_byte(bytes: &[u8], is_wanted: impl Fn(u8) -> bool) -> bool {
+    bytes.iter().fold(false, |found, byte| found | is_wanted(*byte))
+}
+
+fn cut(start: &str, whole: &[u8]) -> String {
+    [start, "… (", &whole.len().to_string(), " bytes)"].concat()
+}
+
+fn escaped(bytes: &[u8]) -> String {
+    let mut out = String::with_capacity(bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        if chunk.valid().contains(JOINER) {
+            return by_graphemes(bytes, false);
+        }
+        push_piece(chunk.valid().as_bytes(), &mut out);
+        push_piece(chunk.invalid(), &mut out);
+    }
+    out
+}
+
+fn by_graphemes(bytes: &[u8], shorten: bool) -> String {
     let mut out = String::new();
     let mut columns = 0;
     for chunk in bytes.utf8_chunks() {
@@ -26,9 +82,7 @@ pub fn printable(bytes: &[u8], shorten: bool) -> String {
             }
             columns += out[end..].width();
             if columns > PREVIEW_CHARACTERS || out.len() > PREVIEW_BYTES_MAX {
-                out.truncate(end);
-                out.push_str(&format!("… ({} bytes)", bytes.len()));
-                return out;
+                return cut(&out[..end], bytes);
             }
         }
     }
@@ -47,10 +101,10 @@ pub fn start_within(text: &str, columns: usize) -> &str {
     text
 }
 
-/// Appends one character as readers see it (a grapheme), or a byte that is not text.
+/// Appends text, or bytes that are not text. Text with a joiner must be one character as readers see it (a grapheme).
 fn push_piece(piece: &[u8], out: &mut String) {
     let Ok(text) = std::str::from_utf8(piece) else {
-        return out.extend(piece.iter().map(|byte| format!("\\x{byte:02x}")));
+        return out.extend(piece.escape_ascii().map(char::from));
     };
     let mut characters = text.chars().peekable();
     while let Some(character) = characters.next() {
@@ -106,5 +160,20 @@ mod tests {
         }
         assert_eq!(printable("a\u{200d}b👩\u{200d}".as_bytes(), false), "a\\u{200d}b👩\\u{200d}");
         assert_eq!(printable("e\u{200d}\u{301}".as_bytes(), false), "e\\u{200d}\u{301}");
+    }
+
+    #[test]
+    fn the_quick_ways_give_the_same_text_as_graphemes() {
+        let texts = ["", "1", " ", "~", "\\", "\r", "\n", "\x7f", "値", "👩", "\u{301}", "\u{200d}", "\u{fe0f}"];
+        let pieces: Vec<&[u8]> = texts.iter().map(|text| text.as_bytes()).chain([&b"\xff"[..], b"\xe2\x80"]).collect();
+        for length in [0, 58, 59, 60, 61] {
+            for (first, second) in pieces.iter().flat_map(|first| pieces.iter().map(move |second| (first, second))) {
+                let bytes = ["x".repeat(length).as_bytes(), first, second, first].concat();
+                for shorten in [false, true] {
+                    assert_eq!(printable(&bytes, shorten), by_graphemes(&bytes, shorten), "{bytes:?}");
+                }
+            }
+        }
+        assert!(matches!(as_printable(b"plain text", false), Cow::Borrowed(_)));
     }
 }

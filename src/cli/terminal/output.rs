@@ -17,8 +17,9 @@ use anstream::adapter::strip_str;
 use anstyle::Style;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Circumstance, Failure};
+use raftctl_inspect::lines::Tagged;
+use raftctl_inspect::text::has_ascii_control;
 use raftctl_kv::codec::text::json::in_one_line;
-use serde::Serialize;
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::base::arguments::{ColorWhen, OutputFormat, SpanEnd};
@@ -191,7 +192,14 @@ impl Printer {
     pub fn line_with(&self, front: &str, text: &str) -> Result<(), Failure> {
         match self.stdout_is_terminal.then(terminal_width).flatten() {
             Some(room) => self.line(folded(front, text, room)),
-            None => self.line(format_args!("{front}{text}")),
+            None if has_ascii_control(front) || has_ascii_control(text) => self.line(format_args!("{front}{text}")),
+            // There are no colours to remove.
+            None => {
+                let mut stdout = self.lock();
+                stdout.write_all(front.as_bytes())?;
+                stdout.write_all(text.as_bytes())?;
+                Ok(stdout.write_all(b"\n")?)
+            }
         }
     }
 
@@ -377,13 +385,6 @@ pub(crate) fn terminal_width() -> Option<usize> {
 pub(crate) fn terminal_size() -> Option<(usize, usize)> {
     let size = rustix::termios::tcgetwinsize(io::stdout()).ok()?;
     Some((usize::from(size.ws_col), usize::from(size.ws_row))).filter(|(width, height)| width * height > 0)
-}
-
-#[derive(Serialize)]
-struct Tagged<'a> {
-    schema: &'static str,
-    #[serde(flatten)]
-    value: &'a dyn erased_serde::Serialize,
 }
 
 /// Rows with headings. Each column is as wide as its widest cell, and all cells are printed completely.
@@ -598,6 +599,7 @@ fn folded(front: &str, text: &str, room: usize) -> String {
 #[cfg(test)]
 mod tests {
     use raftctl_diagnostic::Code;
+    use serde::Serialize;
 
     use super::*;
     use crate::Context;

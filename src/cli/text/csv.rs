@@ -2,6 +2,8 @@
 //!
 //! A spreadsheet computes `=1+1` and turns `01234` into 1234, even in double quotes. After an apostrophe, both stay text.
 
+use raftctl_inspect::text::has_csv_punctuation;
+
 const ESCAPE: char = '\'';
 
 /// Spreadsheets may split a line at these as well as at commas.
@@ -43,6 +45,15 @@ pub fn cell(text: &str, escape: Escape) -> String {
         format!("\"{}\"", text.replace('"', "\"\""))
     } else {
         text
+    }
+}
+
+/// Appends `cell(text, Escape::Formulas)`. Most texts stay as they are, and one pass finds that out.
+pub fn push_cell(text: &str, line: &mut String) {
+    if has_csv_punctuation(text) || is_formula(text) {
+        line.push_str(&cell(text, Escape::Formulas));
+    } else {
+        line.push_str(text);
     }
 }
 
@@ -153,5 +164,16 @@ mod tests {
         }
         assert_eq!(cell("a;=1\n@F(1)\n- b", Escape::Formulas), "\"a;'=1\n'@F(1)\n- b\"");
         assert_eq!(cells("a;b"), ["a;b", "\"a;b\""]);
+    }
+
+    #[test]
+    fn an_appended_cell_is_escaped_like_any_other() {
+        for sign in ('\0'..='\u{a0}').chain(['＝']) {
+            for text in [format!("{sign}a"), format!("{sign}=1"), format!("a{sign}=1")] {
+                let mut line = String::new();
+                push_cell(&text, &mut line);
+                assert_eq!(line, cell(&text, Escape::Formulas));
+            }
+        }
     }
 }

@@ -68,3 +68,29 @@ fn a_followed_log_shows_the_outcomes_of_new_writes() {
     assert!(lines.any(|line| line.ends_with("[refused: the value is not a number]")));
     assert!(follower.wait().expect("it ends").success());
 }
+
+#[test]
+fn a_large_state_has_outcomes_in_a_short_listing_and_one_warning_in_a_long_one() {
+    let home = Home::alone(&[]);
+    let mut shell = home.reader();
+    let fill = "raftctl bench --mix put --distribution sequential --connections 1";
+    shell.ok(&format!("{fill} --in-flight 2 --keys 70 --count 70 --value-size 500000"));
+    // The first round replays the large values, and the second one finds them in a snapshot.
+    for key in ["first", "second"] {
+        let first = home.json(&["put", key, "text"])["revision"].as_u64().expect("it is a number");
+        shell.ok(&format!("{fill} --in-flight 100 --keys 1 --count 1000 --value-size 1"));
+        home.run(&["incr", key]);
+        assert_eq!(outcomes(&home, &["n1", "--tail", "2"]), ["accepted", "refused"]);
+        assert_eq!(outcomes(&home, &["n1", "--key", key, "--reverse"]), ["refused", "accepted"]);
+
+        let range = format!("{first}..");
+        assert_eq!(outcomes(&home, &["n1", "--index", &range]).last(), Some(&Value::Null));
+        let long = home.ok(&["log", "show", "n1", "--index", &range, "--quiet"]);
+        assert!(long.stdout.contains(&format!("incr {key} by 1")) && !long.stdout.contains("unknown"));
+        assert_eq!(long.stderr.matches("outcomes are not computed").count(), 1, "{}", long.stderr);
+        assert!(long.stderr.contains("select at most 1000 entries"), "{}", long.stderr);
+        if key == "first" {
+            shell.ok("raftctl snapshot save x");
+        }
+    }
+}

@@ -1,6 +1,5 @@
 //! Describes the call in an entry: as JSON, with its answer if the newest snapshot has kept it.
 
-use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
@@ -56,10 +55,10 @@ impl Call {
     }
 
     /// `call {"open":"ann","with":100} → 100`
-    pub(super) fn text<'a>(&self, entry: &'a EntryView, shorten: bool) -> Cow<'a, str> {
+    pub(super) fn text(&self, request: String, shorten: bool) -> String {
         match &self.answer {
-            Some(answer) => Cow::Owned(format!("{} → {}", entry.says, preview(&answer_text(answer), shorten))),
-            None => Cow::Borrowed(&entry.says),
+            Some(answer) => format!("{request} → {}", preview(&answer_text(answer), shorten)),
+            None => request,
         }
     }
 }

@@ -5,10 +5,9 @@ use std::ffi::OsString;
 use raftctl_cluster::quoting::path_argument;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_inspect::export::{
-    END_SCHEMA, ENTRY_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, ExportedEntry, hexadecimal,
-};
+use raftctl_inspect::export::{END_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, hexadecimal};
 use raftctl_inspect::filter::Filter;
+use raftctl_inspect::lines;
 use raftctl_inspect::log::{Source, StoredEntry, watch};
 use raftctl_kv::codec::record::LINK_ORIGIN;
 use raftctl_raft::{ClusterId, Index, LogId, NodeId};
@@ -150,7 +149,7 @@ impl<'a> Export<'a> {
             self.begin()?;
         }
         self.entries += 1;
-        self.context.printer.item(ENTRY_SCHEMA, &ExportedEntry::new(entry))
+        self.context.printer.bytes(&lines::exported(entry))
     }
 
     fn end(&mut self, complete: bool) -> Result<(), Failure> {

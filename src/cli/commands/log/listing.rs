@@ -5,11 +5,13 @@
 //! one segment, up to a maximum. Segments without a wanted entry are read only to find the outcomes of later writes.
 
 use std::cell::Cell;
+use std::collections::VecDeque;
 
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::configs::ConfigChanges;
 use raftctl_inspect::entry::{EntryView, attaches_lease, author_of};
 use raftctl_inspect::filter::Filter;
+use raftctl_inspect::lines::{self, ENTRY_SCHEMA, USUAL_LINE_BYTES};
 use raftctl_inspect::log::{Source, StoredEntry, read_entry, watch};
 use raftctl_kv::codec::{Kind, RecordHeader};
 use raftctl_raft::{Index, LogId};
@@ -19,26 +21,37 @@ use raftctl_storage::reader::{Damage, Item};
 use super::bookkeeping::Bookkeeping;
 use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
-use super::outcomes::Outcomes;
+use super::outcomes::{Outcome, Outcomes, SHORT_LISTING_MAX};
 use crate::Context;
+use crate::base::arguments::OutputFormat;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
-use crate::text::csv::{self, Escape};
+use crate::text::csv::push_cell;
 
 /// Maximum number of offsets that one pass over a segment keeps. A segment with more wanted entries takes several
 /// passes when the newest are printed first.
 const PLACES_MAX: usize = 500_000;
 
+/// The same for the payloads of entries that cannot be read again at an offset.
+const KEPT_BYTES_MAX: usize = 128 << 20;
+
 const CSV_HEADING: &str =
     "node,index,term,time,kind,says,op,key,value,base64,session,serial,payload_bytes,file,offset,outcome,author";
 
-const SCHEMA: &str = "raftctl.entry/v1";
+/// What decides the length of a listing, besides its filter.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Length {
+    pub(super) entries_max: Option<u64>,
+    /// Whether it also has the entries that are yet to be written.
+    pub(super) follows: bool,
+}
 
 /// The wanted entries, and how to print them.
 pub(super) struct Show<'a> {
     pub(super) context: &'a Context,
     pub(super) source: &'a Source,
     pub(super) filter: Filter,
+    length: Length,
     progress: &'a Progress,
     csv: bool,
     shorten: bool,
@@ -66,7 +79,27 @@ pub(super) struct Found {
 enum Place {
     /// In the file that was read.
     Offset(u64),
-    Entry(StoredEntry),
+    Entry(Box<StoredEntry>),
+}
+
+/// The last places of a pass, the oldest first.
+#[derive(Default)]
+struct LastPlaces {
+    places: VecDeque<Place>,
+    kept_bytes: usize,
+}
+
+impl LastPlaces {
+    fn push(&mut self, place: Place, places_max: usize) {
+        let bytes_of = |place: &Place| if let Place::Entry(entry) = place { entry.payload.len() } else { 0 };
+        self.kept_bytes += bytes_of(&place);
+        while (self.places.len() >= places_max || self.kept_bytes > KEPT_BYTES_MAX)
+            && let Some(oldest) = self.places.pop_front()
+        {
+            self.kept_bytes -= bytes_of(&oldest);
+        }
+        self.places.push_back(place);
+    }
 }
 
 /// The entries of one segment, or all from `first` on.
@@ -85,21 +118,24 @@ impl<'a> Show<'a> {
     pub(super) fn new(
         context: &'a Context,
         filter: Filter,
+        length: Length,
         csv: bool,
         source: &'a Source,
         progress: &'a Progress,
     ) -> Show<'a> {
-        let shorten = context.printer.is_table() && context.printer.stdout_is_terminal() && !csv;
+        let is_table = context.printer.is_table() && !csv;
+        let shorten = is_table && context.printer.stdout_is_terminal();
         Show {
             context,
             source,
             filter,
+            length,
             progress,
             csv,
             shorten,
             configs: ConfigChanges::of(source),
             answers: KeptAnswers::of(source),
-            outcomes: Outcomes::new(source),
+            outcomes: Outcomes::new(context, source, is_table),
             hides_lease: Cell::new(false),
         }
     }
@@ -111,9 +147,7 @@ impl<'a> Show<'a> {
     pub(super) fn heading(&self) -> Result<(), Failure> {
         match (self.csv, self.is_table()) {
             (true, _) => self.context.printer.line(CSV_HEADING),
-            (false, true) => {
-                self.context.printer.line_with(&front("INDEX", "TERM", "TIME", "AUTHOR", "KIND"), "CONTENT")
-            }
+            (false, true) => self.context.printer.line_with(&lines::headings(), "CONTENT"),
             (false, false) => Ok(()),
         }
     }
@@ -224,7 +258,7 @@ impl<'a> Show<'a> {
     /// number of the first entry that was printed.
     fn segment_backwards(&self, segment: Span, end: u64, limit: u64, found: &mut Found) -> Result<u64, Failure> {
         let keep = usize::try_from(limit - found.shown).unwrap_or(PLACES_MAX).min(PLACES_MAX);
-        let mut places = std::collections::VecDeque::new();
+        let mut last = LastPlaces::default();
         // Only a walk can translate the entries of etcd and of an export.
         let is_kept = self.source.is_of_etcd() || self.source.is_export();
         let mut file = None;
@@ -235,11 +269,8 @@ impl<'a> Show<'a> {
                 return Ok(false);
             }
             met = number + 1;
-            if places.len() == keep {
-                places.pop_front();
-            }
             file.get_or_insert(entry.file.clone());
-            places.push_back(if is_kept { Place::Entry(entry) } else { Place::Offset(entry.offset) });
+            last.push(if is_kept { Place::Entry(Box::new(entry)) } else { Place::Offset(entry.offset) }, keep);
             Ok(true)
         })?;
         let Some(path) = file else { return Ok(0) };
@@ -247,6 +278,7 @@ impl<'a> Show<'a> {
             Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(&error)
         };
         let opened = self.source.disk().open(&path).map_err(unreadable)?;
+        let places = last.places;
         for place in places.iter().rev() {
             match place {
                 Place::Entry(entry) => self.entry(entry)?,
@@ -321,46 +353,64 @@ impl<'a> Show<'a> {
         self.filter.wants(header, payload)
     }
 
+    /// Whether the listing has at most `SHORT_LISTING_MAX` entries.
+    fn is_short(&self) -> bool {
+        if self.length.entries_max.is_some_and(|count| count <= SHORT_LISTING_MAX) {
+            return true;
+        }
+        // The listing itself reports what cannot be read.
+        !self.length.follows
+            && self.source.walk().is_ok_and(|walk| {
+                let records = walk.starting_at(self.filter.first()).filter_map(|item| match item {
+                    Item::Record { header, payload, .. } => Some((header, payload)),
+                    _ => None,
+                });
+                let in_range = records.take_while(|(header, _)| !self.filter.is_behind(header));
+                in_range
+                    .filter(|(header, payload)| self.wants(header, payload))
+                    .nth(SHORT_LISTING_MAX as usize)
+                    .is_none()
+            })
+    }
+
     pub(super) fn entry(&self, entry: &StoredEntry) -> Result<(), Failure> {
         let printer = &self.context.printer;
-        let view = entry.view(self.source.node.as_deref(), self.shorten);
-        let outcome = self.outcomes.of(self.context, entry);
+        let view = || entry.view(self.source.node.as_deref(), false);
+        let author = || author_of(entry.header.kind, &entry.payload);
+        let outcome = self.outcomes.of(entry, || self.is_short());
         if (self.filter.key.is_some() || self.filter.prefix.is_some())
             && attaches_lease(entry.header.kind, &entry.payload)
         {
             self.hides_lease.set(true);
         }
-        let author = author_of(entry.header.kind, &entry.payload);
         if self.csv {
             self.clear_progress();
-            let author = csv_cell(author.as_deref().unwrap_or_default());
-            return printer.data_line(format!("{},{},{author}", csv_line(&view), outcome.word().unwrap_or_default()));
+            return printer.bytes(csv_line(&view(), &outcome, author().as_deref()).as_bytes());
         }
         let call = self.answers.call(entry);
         let change = (entry.header.kind == Kind::Config).then(|| self.configs.at(entry.header.id));
         // Outcomes, answers and configurations may take a replay, during which the bar appears again.
         self.clear_progress();
         if !printer.is_table() {
+            let view = view();
             return match (&call, &change) {
-                (Some(call), _) => printer.item(SCHEMA, &outcome.with(call.with_entry(&view), author)),
-                (_, Some(change)) => printer.item(SCHEMA, &outcome.with(EntryWithChanges::new(&view, change), author)),
-                (None, None) => printer.item(SCHEMA, &outcome.with(&view, author)),
+                (Some(call), _) => printer.item(ENTRY_SCHEMA, &outcome.with(call.with_entry(&view), author())),
+                (_, Some(change)) => {
+                    printer.item(ENTRY_SCHEMA, &outcome.with(EntryWithChanges::new(&view, change), author()))
+                }
+                _ if printer.format() == OutputFormat::Json => {
+                    printer.bytes(&lines::json(&outcome.with(&view, author())))
+                }
+                _ => printer.item(ENTRY_SCHEMA, &outcome.with(&view, author())),
             };
         }
-        let says = match &call {
-            Some(call) => call.text(&view, self.shorten),
-            // Most entries are simple commands, which have only one wording.
-            None if view.command.is_some() => view.says.as_str().into(),
-            None => {
-                let mut parts = vec![entry.text_beside_kind(self.shorten)];
-                parts.extend(change.iter().flat_map(changes));
-                parts.join("; ").into()
-            }
+        let text = entry.text_beside_kind(self.shorten);
+        let content = match (&call, &change) {
+            (Some(call), _) => call.text(text, self.shorten),
+            (_, Some(change)) => [vec![text], changes(change)].concat().join("; "),
+            (None, None) => text,
         };
-        let time = view.time.as_deref().unwrap_or("–");
-        let author = author.as_deref().unwrap_or("–");
-        let front = front(&view.index.to_string(), &view.term.to_string(), time, author, view.kind);
-        printer.line_with(&front, &outcome.mark(says))
+        printer.line_with(&lines::columns(entry), &outcome.mark(content))
     }
 
     /// Prints an event in the log's files that is no entry. With comma-separated values it is a note on stderr.
@@ -380,37 +430,49 @@ impl<'a> Show<'a> {
     }
 }
 
-/// Columns wide enough for most logs. Lines are printed as they are read, so the widest cell is not known.
-fn front(index: &str, term: &str, time: &str, author: &str, kind: &str) -> String {
-    format!("{index:>8}  {term:>5}  {time:<24}  {author:<8}  {kind:<7}  ")
-}
-
-fn csv_line(view: &EntryView) -> String {
+/// The cells of `CSV_HEADING`, with the end of the line.
+fn csv_line(view: &EntryView, outcome: &Outcome, author: Option<&str>) -> String {
     let command = view.command.as_ref();
-    let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
-    let text = |text: Option<&String>| csv_cell(text.map_or("", String::as_str));
-    [
-        text(view.node.as_ref()),
-        view.index.to_string(),
-        view.term.to_string(),
-        view.time.clone().unwrap_or_default(),
-        view.kind.to_owned(),
-        csv_cell(&view.says),
-        command.map_or(if view.transaction.is_some() { "txn" } else { "" }, |command| command.op).to_owned(),
-        text(command.map(|command| &command.key)),
-        text(command.and_then(|command| command.value.as_ref())),
-        command.map(|command| command.base64.to_string()).unwrap_or_default(),
-        view.session.clone().unwrap_or_default(),
-        number(view.serial),
-        view.payload_bytes.to_string(),
-        csv_cell(&view.file),
-        view.offset.to_string(),
-    ]
-    .join(",")
+    let mut line = CsvLine(String::with_capacity(USUAL_LINE_BYTES));
+    line.text(view.node.as_deref().unwrap_or_default());
+    line.plain(&view.index.to_string());
+    line.plain(&view.term.to_string());
+    line.plain(view.time.as_deref().unwrap_or_default());
+    line.plain(view.kind);
+    line.text(&view.says);
+    line.plain(command.map_or(if view.transaction.is_some() { "txn" } else { "" }, |command| command.op));
+    line.text(command.map_or("", |command| &command.key));
+    line.text(command.and_then(|command| command.value.as_deref()).unwrap_or_default());
+    line.plain(command.map_or("", |command| if command.base64 { "true" } else { "false" }));
+    line.plain(view.session.as_deref().unwrap_or_default());
+    line.plain(&view.serial.map(|serial| serial.to_string()).unwrap_or_default());
+    line.plain(&view.payload_bytes.to_string());
+    line.text(&view.file);
+    line.plain(&view.offset.to_string());
+    line.plain(outcome.word().unwrap_or_default());
+    line.text(author.unwrap_or_default());
+    line.finish()
 }
 
-fn csv_cell(text: &str) -> String {
-    csv::cell(text, Escape::Formulas)
+/// Cells with a comma after each.
+struct CsvLine(String);
+
+impl CsvLine {
+    /// Appends a number, or a word that needs no escapes.
+    fn plain(&mut self, cell: &str) {
+        self.0.push_str(cell);
+        self.0.push(',');
+    }
+
+    fn text(&mut self, text: &str) {
+        push_cell(text, &mut self.0);
+        self.0.push(',');
+    }
+
+    fn finish(mut self) -> String {
+        self.0.pop();
+        self.0 + "\n"
+    }
 }
 
 #[cfg(test)]
@@ -426,7 +488,7 @@ mod tests {
         log.append(5, 1);
         let context = Context::new(GlobalArguments::default(), Environment::default());
         let (source, progress) = (Source::at(folder.path()), Progress::new(&context, "reading", 0));
-        test(&Show::new(&context, Filter::default(), false, &source, &progress), &mut log);
+        test(&Show::new(&context, Filter::default(), Length::default(), false, &source, &progress), &mut log);
     }
 
     #[test]
@@ -448,6 +510,19 @@ mod tests {
             let span = Span { first, last: None, reads_to_end: false };
             assert_eq!(show.end_of(span, total, 3).unwrap().shown, 3);
             assert_eq!(show.end_of(Span { reads_to_end: true, ..span }, total, 3).unwrap().shown, 3 + 8);
+        });
+    }
+
+    #[test]
+    fn reading_backwards_keeps_fewer_entries_if_they_are_large() {
+        with_log(|show, _| {
+            let first = show.source.entries().unwrap().next().unwrap().unwrap();
+            let large = StoredEntry { payload: vec![0; KEPT_BYTES_MAX / 100].into(), ..first };
+            for (places_max, kept) in [(PLACES_MAX, 100), (3, 3)] {
+                let mut last = LastPlaces::default();
+                (0..200).for_each(|_| last.push(Place::Entry(Box::new(large.clone())), places_max));
+                assert_eq!(last.places.len(), kept);
+            }
         });
     }
 }

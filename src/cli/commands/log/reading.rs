@@ -50,17 +50,12 @@ impl<'a> Reading<'a> {
     }
 
     pub(super) fn each(context: &'a Context, sources: &[Source]) -> Result<Vec<Self>, Failure> {
-        sources
-            .iter()
-            .map(|source| Reading::beside(context, source, &log_source::logs_beside(context, source)))
-            .collect()
+        let mut known = KnownExtents::default();
+        sources.iter().map(|source| known.reading(context, source, &log_source::logs_beside(context, source))).collect()
     }
 
     fn beside(context: &'a Context, source: &Source, others: &[Source]) -> Result<Self, Failure> {
-        // The others come first, so that a running node has had time to get their entries.
-        let others = extents(context, others);
-        let own = Extent::of(source).map_err(|error| walk_failure(source, &error))?;
-        Ok(Reading { context, own, others })
+        KnownExtents::default().reading(context, source, others)
     }
 
     fn chosen(context: &'a Context, wanted: &Filter) -> Result<Self, Failure> {
@@ -74,7 +69,7 @@ impl<'a> Reading<'a> {
     }
 
     fn best_of(context: &'a Context, sources: &[Source], wanted: &Filter) -> Result<Self, Failure> {
-        let others = extents(context, sources);
+        let others = KnownExtents::default().of(context, sources);
         let newest = others.iter().map(|log| log.last).max();
         let read_again = |log: &Extent| if Some(log.last) < newest { Extent::of(&log.source).ok() } else { None };
         let current: Vec<Extent> = others.iter().map(|log| read_again(log).unwrap_or_else(|| log.clone())).collect();
@@ -156,13 +151,69 @@ fn on_log(name: String) -> Advice {
     same_command().omit("source").omit("sources").with_arguments([name]).into()
 }
 
-fn extents(context: &Context, sources: &[Source]) -> Vec<Extent> {
-    let mut extents = Vec::new();
-    for source in sources {
-        match Extent::of(source) {
-            Ok(extent) => extents.push(extent),
-            Err(error) => context.printer.alert(format_args!("not compared with {}: {error}", source.name())),
+/// The extents that were read so far; none for an unreadable log. Each takes a pass over a segment, and every log of a
+/// cluster is compared with all others.
+#[derive(Default)]
+struct KnownExtents(Vec<(Source, Option<Extent>)>);
+
+impl KnownExtents {
+    fn reading<'a>(
+        &mut self,
+        context: &'a Context,
+        source: &Source,
+        others: &[Source],
+    ) -> Result<Reading<'a>, Failure> {
+        // A log that is behind is read after the others, so that a running node has had time to get their entries.
+        let others = self.of(context, others);
+        if let Some(Some(own)) = self.find(source)
+            && others.iter().all(|other| other.last <= own.last)
+        {
+            return Ok(Reading { context, own: own.clone(), others });
         }
+        let own = Extent::of(source).map_err(|error| walk_failure(source, &error))?;
+        self.0.push((source.clone(), Some(own.clone())));
+        Ok(Reading { context, own, others })
     }
-    extents
+
+    fn of(&mut self, context: &Context, sources: &[Source]) -> Vec<Extent> {
+        for source in sources {
+            if self.find(source).is_none() {
+                let extent = Extent::of(source);
+                if let Err(error) = &extent {
+                    context.printer.alert(format_args!("not compared with {}: {error}", source.name()));
+                }
+                self.0.push((source.clone(), extent.ok()));
+            }
+        }
+        sources.iter().filter_map(|source| self.find(source)?.clone()).collect()
+    }
+
+    fn find(&self, source: &Source) -> Option<&Option<Extent>> {
+        self.0.iter().find(|(known, _)| known == source).map(|(_, extent)| extent)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::arguments::{Environment, GlobalArguments};
+    use crate::targets::log_source::growing_log::GrowingLog;
+
+    #[test]
+    fn a_log_is_read_again_only_if_it_was_behind() {
+        let context = Context::new(GlobalArguments::default(), Environment::default());
+        let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let mut logs = folders.each_ref().map(|folder| GrowingLog::new(folder.path()));
+        let sources = folders.each_ref().map(|folder| Source::at(folder.path()));
+        let mut known = KnownExtents::default();
+        let mut ends = |own: usize, other: usize| {
+            let reading = known.reading(&context, &sources[own], &sources[other..=other]).unwrap();
+            (reading.own.last.index.0, reading.others[0].last.index.0)
+        };
+        logs[0].append(1, 1);
+        assert_eq!(ends(0, 1), (2, 1));
+        logs.iter_mut().for_each(|log| log.append(5, 1));
+        assert_eq!(ends(0, 1), (2, 1));
+        assert_eq!(ends(1, 0), (6, 2));
+    }
 }

@@ -11,7 +11,7 @@ use raftctl_kv::codec::Kind;
 use raftctl_kv::codec::settings::parse_size;
 use raftctl_recovery::log_failures::walk_failure;
 
-use super::listing::Show;
+use super::listing::{Length, Show};
 use super::reading::Reading;
 use super::{follow, remote};
 use crate::Context;
@@ -136,7 +136,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         let source = reading.source();
         let progress =
             Progress::new(context, format!("reading {}", source.name()), source.length_bytes()).beside_stream(context);
-        let show = Show::new(context, wanted.clone(), arguments.csv, source, &progress);
+        let show = Show::new(context, wanted.clone(), length(&arguments), arguments.csv, source, &progress);
         progress.clear();
         if show.is_table() && sources.len() > 1 {
             context.printer.line(format_args!("{}:", source.name()))?;
@@ -173,6 +173,11 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         damage.extend(source.confirm(found.damage).map_err(|error| walk_failure(source, &error))?);
     }
     damage_failure(context, &damage)
+}
+
+fn length(arguments: &Args) -> Length {
+    let tail = arguments.tail.filter(|_| !arguments.follow);
+    Length { entries_max: arguments.limit.or(tail), follows: arguments.follow }
 }
 
 /// Only the plain listing is folded. Whoever selects entries gets each of them.
