@@ -125,8 +125,6 @@ class HostsBed(Bed):
         self.operator.repairs.insert(0, self.finish_upgrade)
 
     def finish_upgrade(self) -> None:
-        if not self.is_upgrade_open:
-            return
         self.is_upgrade_open = False
         self.operator.settle()
         if self.will_roll_back:
@@ -136,8 +134,10 @@ class HostsBed(Bed):
         self.operator.insist(f"{UPGRADE} --finish")
 
     def lose(self, survivors: list[Node], random: Random) -> None:
-        # The upgrade ends with its cluster.
-        self.is_upgrade_open = False
+        if self.is_upgrade_open:
+            # A recovered cluster inherits the open upgrade, and a restored one has the binary of the command.
+            self.operator.repairs.remove(self.finish_upgrade)
+            self.is_upgrade_open = bool(survivors)
         lost = [node for node in self.nodes if node not in survivors]
         for host in sorted(self.hosts - set(map(self.host, survivors))):
             self.give_up(host)
@@ -158,6 +158,8 @@ class HostsBed(Bed):
     def recover(self, survivors: list[Node]) -> str:
         output = self.operator.insist("raftctl recover prod.yaml --yes")
         self.select_context()
+        if self.is_upgrade_open:
+            self.operator.repairs.insert(0, self.finish_upgrade)
         return output.text
 
     def restore(self) -> str:
