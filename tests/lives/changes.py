@@ -129,7 +129,9 @@ def interrupt(life: Life, random: Random) -> None:
 
     def arm() -> None:
         life.is_disturbed = True
-        life.operator.interruption = (0.03 * 100 ** random.random(), random.choice([signal.SIGINT, signal.SIGKILL]))
+        first, last = life.bed.interruption_seconds
+        seconds = first * (last / first) ** random.random()
+        life.operator.interruption = (seconds, random.choice([signal.SIGINT, signal.SIGKILL]))
 
     arm()
     random.choice([scale, replace_node, edit_node_setting])(life, random)

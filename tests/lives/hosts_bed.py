@@ -27,6 +27,7 @@ class HostsBed(Bed):
     store_host = "10.0.0.254"
     # The hosts have the real time.
     lacks = frozenset({"months", "shut-down"})
+    interruption_seconds = (2.0, 40.0)
 
     @staticmethod
     def launcher(directory: Path) -> list[str]:
