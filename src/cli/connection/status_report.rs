@@ -24,6 +24,7 @@ use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 
 use crate::Context;
+use crate::base::arguments::GlobalArguments;
 use crate::connection::{admin, remote};
 use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
 use crate::targets::{disk_status, saved_contexts};
@@ -86,7 +87,10 @@ pub fn wait_for_report(
     done: impl Fn(&ClusterReport) -> bool,
 ) -> Result<ClusterReport, Failure> {
     let deadline = Instant::now() + timeout;
-    ask_cluster(context, cluster, async |admin| Ok(admin.report_until(deadline, &done).await))
+    // The first contact is repeated until the user's time limit, which may be much longer than this wait.
+    let limit = context.global.timeout.map(|limit| limit.min(timeout));
+    let context = context.with(GlobalArguments { timeout: limit, ..context.global.clone() });
+    ask_cluster(&context, cluster, async |admin| Ok(admin.report_until(deadline, &done).await))
 }
 
 /// Runs `ask` with an admin of a local cluster.

@@ -1,6 +1,7 @@
 //! The service of a node, after an operator has changed it or its files.
 
 use std::fs;
+use std::time::Instant;
 
 use super::{UNIT, start_application};
 use crate::common::wait_until;
@@ -49,16 +50,16 @@ pub fn a_unit_that_the_operator_has_edited_is_no_longer_written(machines: &Machi
 
 pub fn files_that_root_has_copied_do_not_make_the_node_run_as_root(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1; chown -R root: /var/lib/raftctl/prod");
-    // The command reports the refusal only after its timeout.
-    machines.fails("cluster start --cluster prod --timeout 15s", &["chown -R raftctl: /var/lib/raftctl/prod"]);
+    let began = Instant::now();
+    machines.fails("cluster start --cluster prod --timeout 120s", &["chown -R raftctl: /var/lib/raftctl/prod"]);
+    assert!(began.elapsed().as_secs() < 120, "the refusal has waited for the time limit");
     machines.on(1, "chown -R raftctl: /var/lib/raftctl/prod");
 }
 
 pub fn a_binary_that_was_copied_over_the_link_of_the_command_is_noticed_and_kept(machines: &Machines) {
     machines.on(1, "systemctl stop raftctl-prod-n1");
     wait_until("no relay runs the file", || machines.ssh(1, "echo >>/usr/local/bin/raftctl").exit == 0);
-    // The command reports the refusal only after its timeout.
-    machines.fails("cluster start --cluster prod --timeout 15s", &["is missing, or was overwritten"]);
+    machines.fails("cluster start --cluster prod", &["is missing, or was overwritten"]);
     machines.on(1, "raftctl version");
 }
 

@@ -32,8 +32,7 @@ pub fn root_reads_no_pipe_and_no_file_of_its_own_for_the_user_of_a_node(machines
         1,
         "cd /var/lib/raftctl/prod && mkfifo keep-logs && ln -s /etc/sudoers superseded && chown -h raftctl superseded",
     );
-    // The command reports the refusal only after its timeout.
-    machines.fails("cluster start n1 --cluster prod --timeout 15s", &["belongs to raftctl, but its target does not"]);
+    machines.fails("cluster start n1 --cluster prod", &["belongs to raftctl, but its target does not"]);
     machines.on(1, "cd /var/lib/raftctl/prod; rm keep-logs superseded");
 }
 
