@@ -172,6 +172,8 @@ pub struct Evidence {
     pub restarts: Option<Vec<NodeRestarts>>,
     /// Names of nodes whose directories are here, and whose processes are in another container or on another machine.
     pub hidden: Vec<String>,
+    /// Names of nodes that `cluster start` reaches over SSH.
+    pub on_hosts: Vec<String>,
     /// A directory on this machine with the key of the CA, quoted for a shell.
     pub ca_directory: Option<String>,
     /// How advice names this cluster.
@@ -677,10 +679,13 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
         let fix = wording.of(("on its machine: ", restart, "; or remove it: ", raftctl("member remove").with(name)));
         return Some(Problem::new(Code::AddressUnreachable.as_str(), Severity::Error, Some(name), message, fix));
     }
+    let is_on_host = evidence.on_hosts.contains(&member.name);
     if !member.reachable && !is_voter(member) && heard_by.is_none() {
         let message = format!("{name} is a learner and does not answer; it cannot become a voter until it does");
         let fix = if member.node_state() == NodeState::Down {
             wording.of(raftctl("cluster start").with(name))
+        } else if is_on_host {
+            wording.of(start_on_host(member))
         } else {
             wording.of(("start it again; only if it is gone for good: ", raftctl("member remove").with(name)))
         };
@@ -697,6 +702,7 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
                     member.address
                 ),
             ),
+            _ if is_on_host => (format!("{name} does not answer"), wording.of(start_on_host(member))),
             _ if member.data_dir.is_none() => (
                 format!("{name} does not answer"),
                 format!("check that it is running, and that firewalls allow UDP traffic to {}", member.address),
@@ -709,6 +715,12 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
         return Some(Problem::new(Code::MemberSilent.as_str(), severity, Some(name), message, fix));
     }
     None
+}
+
+/// The start also reports a host that is down, and a node that is damaged or gone.
+fn start_on_host(member: &MemberView) -> Advice {
+    let firewalls = format!("; if it already runs, check that firewalls allow UDP traffic to {}", member.address);
+    (raftctl("cluster start").with(&member.name), firewalls).into()
 }
 
 fn member(

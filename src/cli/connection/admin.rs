@@ -28,8 +28,17 @@ fn with_facts<'a>(
     client: &'a mut Client,
     cluster: impl Fn() -> Option<LocalCluster> + 'a,
 ) -> Admin<'a> {
-    Admin::of(client, context.global.timeout, |event| admin_events::print(context, event))
-        .with_local_facts(move || local_facts(cluster().as_ref(), context.printer.lines().wording()))
+    Admin::of(client, context.global.timeout, |event| admin_events::print(context, event)).with_local_facts(move || {
+        let mut facts = local_facts(cluster().as_ref(), context.printer.lines().wording());
+        facts.evidence.on_hosts = nodes_on_hosts(context);
+        facts
+    })
+}
+
+/// Only advice depends on these names. Commands that need the hosts report a list that cannot be read.
+fn nodes_on_hosts(context: &Context) -> Vec<String> {
+    let hosts = selection::with_hosts(context).and_then(|(saved, _)| saved.hosts().ok());
+    hosts.into_iter().flatten().map(|host| host.node).collect()
 }
 
 /// `of_cluster` for the selected cluster.

@@ -201,10 +201,14 @@ fn remote_cluster(naming: Naming<'_>) -> Result<Option<(SavedContext, How)>, Fai
 }
 
 /// The selected context, if its nodes are managed over SSH.
-pub(crate) fn on_hosts(context: &Context) -> Result<Option<SavedContext>, Failure> {
+pub(crate) fn with_hosts(context: &Context) -> Option<(SavedContext, How)> {
     // The command reports a choice that is invalid when it selects a local cluster.
-    let selected = remote_cluster(Naming::of(context)).ok().flatten();
-    let Some((saved, how)) = selected.filter(|(saved, _)| saved.has_hosts()) else { return Ok(None) };
+    remote_cluster(Naming::of(context)).ok().flatten().filter(|(saved, _)| saved.has_hosts())
+}
+
+/// `with_hosts` for a command that works on those hosts. It says which cluster it uses.
+pub(crate) fn on_hosts(context: &Context) -> Result<Option<SavedContext>, Failure> {
+    let Some((saved, how)) = with_hosts(context) else { return Ok(None) };
     if how == How::Used {
         context.printer.note(format_args!("using {} ({how})", saved.name));
     }
@@ -214,12 +218,12 @@ pub(crate) fn on_hosts(context: &Context) -> Result<Option<SavedContext>, Failur
 
 /// The selected context, if its nodes are managed over SSH, and its identity has expired or is missing.
 pub(crate) fn with_unusable_identity(context: &Context) -> Option<SavedContext> {
-    let (saved, _) = remote_cluster(Naming::of(context)).ok().flatten()?;
+    let (saved, _) = with_hosts(context)?;
     let is_usable = || {
         let identity = raftctl_transport::identity::Identity::load(&saved.identity);
         identity.is_ok_and(|identity| identity.facts().not_after > jiff::Timestamp::now())
     };
-    (saved.has_hosts() && context.global.identity.is_none() && !is_usable()).then_some(saved)
+    (context.global.identity.is_none() && !is_usable()).then_some(saved)
 }
 
 /// The choice of `context use`.

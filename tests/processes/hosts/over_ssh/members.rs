@@ -17,9 +17,16 @@ pub fn a_wiped_host_gets_a_new_voter_after_a_confirmation(machines: &Machines) {
     assert_eq!((&repaired["cluster_id"], &repaired["voters"]), (&created["cluster_id"], &created["voters"]));
 }
 
+fn wait_for_advice_to_start_n2(machines: &Machines) {
+    wait_until("the status says how to start n2", || {
+        machines.run("status --cluster prod").stdout.contains("try: raftctl cluster start --cluster prod n2;")
+    });
+}
+
 /// Only the node reads its key, so this needs the note that its start leaves.
 pub fn a_node_with_a_damaged_key_is_replaced_and_its_data_is_kept(machines: &Machines) {
     machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/identity/key.pem");
+    wait_for_advice_to_start_n2(machines);
     machines.fails("cluster start n2 --cluster prod", &["E0243", "replace it: raftctl cluster up"]);
     machines.ok("cluster up prod.yaml --yes");
     machines.on(2, "test -s /var/lib/raftctl/prod.*.id*/data/hard_state");
@@ -82,6 +89,7 @@ pub fn questions_and_warnings_say_where_the_data_of_a_node_really_is(machines: &
 
 pub fn a_stopped_learner_is_started_and_promoted_in_one_change(machines: &Machines) {
     machines.ok("cluster stop n2 --cluster prod");
+    wait_for_advice_to_start_n2(machines);
     machines.on(2, "raftctl status 2>&1 | grep 'is a host of prod'");
     machines.write("prod.yaml", &ONE.replace('1', "2"));
     machines.ok("cluster up prod.yaml --yes");
