@@ -165,9 +165,13 @@ class HostsBed(Bed):
 
     def restore(self) -> str:
         fresh = " --fresh" if self.has_context else ""
-        output = self.operator.restore(f"{UP}{fresh} --restore {shlex.quote(self.archive)}")
+        known = self.operator.has_read
+        said = self.operator.restore(f"{UP}{fresh} --restore {shlex.quote(self.archive)}").text
+        if "the backup is not restored again" in said:
+            # The data is that of the interrupted attempt.
+            said = self.operator.has_read.removeprefix(known).removesuffix(said)
         self.select_context()
-        return output.text
+        return said
 
     def bring_back(self) -> str:
         for host in self.lost_hosts:

@@ -38,8 +38,8 @@ impl Words<'_> {
                 "creation-resumed",
                 format!(
                     "continuing the interrupted creation of {cluster}: its data stays as it is, and the backup is not \
-                     restored again\nits nodes get the binary of the first attempt; once this has succeeded, --fresh \
-                     deletes the data"
+                     restored again\nonly the first attempt has said which writes of the old cluster it has\n\
+                     its nodes get the binary of the first attempt; once this has succeeded, --fresh deletes the data"
                 ),
             ),
             Warning::SettingsLost { node, model, settings } => {
