@@ -1,9 +1,11 @@
 """Hosts with systemd and sshd, from tests/beds/hosts. The operator manages them as the manual's pages for SSH say."""
 
+import re
 import shlex
 from pathlib import Path
 from random import Random
 
+from advice import Complaint
 from bed import Bed, Node
 from person import Operator
 
@@ -43,6 +45,16 @@ class HostsBed(Bed):
         self.has_context = False
         self.is_upgrade_open = False
         self.will_roll_back = False
+        operator.manual_steps["E0243"] = self.follow_on_host
+
+    def follow_on_host(self, complaint: Complaint) -> None:
+        """The advice for a node that does not start may have a step on its host, before its command."""
+        login = re.search(r"ops@m\d+", complaint.message)
+        renamed = re.search(r"rename (\S+) on that host", complaint.advice)
+        if login and renamed:
+            self.terminal.prepare(f"ssh {login[0]} sudo mv -T --backup=numbered {renamed[1]} {renamed[1]}-kept")
+        if command := self.operator.command_for(complaint):
+            self.operator.insist(command, depth=2)
 
     def host(self, node: Node) -> str:
         return f"m{node.machine}"

@@ -11,7 +11,7 @@ use raftctl_cluster::atomic_file::write_public;
 use raftctl_cluster::host_record::{HostRecord, unit_name};
 use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 use rustix::process::Signal;
@@ -212,12 +212,7 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
         }
         Failure::new(Code::ServiceFailed, "its node did not start")
             .cause(if lines.is_empty() { otherwise } else { lines.join("\n") })
-            .fix((
-                "fix the cause on that host, and try again\nif its data is damaged, and the others accept writes, replace it: ",
-                raftctl("cluster up").with_cluster_file(),
-                "\nfor other causes: ",
-                raftctl("explain").with(Code::ServiceFailed),
-            ))
+            .fix(advice_after_failed_start(directory, &lines))
     };
     // An earlier agent may have ended between writing the files and this.
     if property(&record.unit, "NeedDaemonReload")? != "no" {
@@ -242,6 +237,24 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
         std::thread::sleep(POLL_INTERVAL);
     }
     bound.iter().try_for_each(|unit| systemctl(&["start", "--no-block", "--", unit]).map(drop))
+}
+
+/// `lines` has the error of the node.
+fn advice_after_failed_start(directory: &Path, lines: &[&str]) -> Advice {
+    let up = raftctl("cluster up").with_cluster_file();
+    let outdated = format!("error[{}]", Code::OutdatedCopy);
+    let first_step = if lines.iter().any(|line| line.starts_with(&outdated)) {
+        // `cluster up` alone would only start this node again.
+        format!(
+            "keep its data, which may have writes that no other node has\n\
+             if no other copy of it runs, and the others accept writes, rename {} on that host\nthen replace it: ",
+            quoted_path(directory)
+        )
+    } else {
+        "fix the cause on that host, and try again\nif its data is damaged, and the others accept writes, replace it: "
+            .to_owned()
+    };
+    (first_step, up, "\nfor other causes: ", raftctl("explain").with(Code::ServiceFailed)).into()
 }
 
 /// The active units that systemd stops with this one: those with `BindsTo=`, and all that need these in turn.

@@ -114,6 +114,7 @@ pub fn the_start_of_an_outdated_copy_is_reported_as_failed(machines: &Machines) 
     machines.on(2, "mv /var/lib/raftctl/prod /var/lib/current; mv /var/lib/copy /var/lib/raftctl/prod");
     machines.fails("cluster start n2 --cluster prod", &["E0243"]);
     assert_has(&machines.ok("cluster logs n2 --cluster prod").stdout, &["E0611"]);
+    machines.fails("cluster start n2 --cluster prod", &["rename /var/lib/raftctl/prod on that host"]);
     // Other checks may fail on a busy machine.
     let report: Value = serde_json::from_str(&machines.run("doctor --cluster prod -o json").stdout).unwrap();
     let is_wrong = |node: &str, check: &str| {
