@@ -36,7 +36,7 @@ pub(crate) struct Background {
 
 impl<T: Send + 'static> Task<T> {
     pub(crate) fn start(work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<Task<T>> {
-        static THREADS: Threads = Threads::new("backup-task", 32);
+        static THREADS: Threads = Threads::new("backup-task", 32).kept();
         let (sender, receiver) = mpsc::channel();
         // Nobody may want the result any more.
         let started = THREADS.call(move || drop(sender.send(work())));

@@ -62,7 +62,7 @@ pub struct ObjectVersion {
 
 /// Does work on files that may take for ever, such as those on a share that has gone away.
 pub async fn on_own_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, StoreError> {
-    static THREADS: Threads = Threads::new("store", 128);
+    static THREADS: Threads = Threads::new("store", 128).kept();
     let outcome = THREADS.call(work).map_err(|error| StoreError::Unusable(error.to_string()))?;
     outcome.await.ok_or_else(|| StoreError::Unusable("a thread panicked".to_owned()))
 }

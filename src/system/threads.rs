@@ -13,6 +13,9 @@ use std::{io, mem, thread};
 /// Time for which a reused thread waits for more work.
 const IDLE_TIME: Duration = Duration::from_secs(10);
 
+/// The same for a kept thread. A node with a backup has work for it more often than that.
+const KEPT_TIME: Duration = Duration::from_mins(5);
+
 /// Niceness of threads that take snapshots: on a busy machine, such a thread gets a tenth of the processor time of one
 /// that serves a client. With less, it might never finish a snapshot while the log grows.
 const NICENESS: i32 = 10;
@@ -58,6 +61,14 @@ impl Threads {
         self
     }
 
+    /// For recurring work with large buffers. glibc gives each new thread one of its many heaps, and keeps freed buffers
+    /// there. So a new thread for each call would, within hours, leave megabytes in every heap.
+    #[must_use]
+    pub const fn kept(mut self) -> Threads {
+        self.idle_time = KEPT_TIME;
+        self
+    }
+
     /// Begins a long computation, which is done in any case. If all threads are busy, it waits for one of them; the
     /// caller limits how much work it leaves waiting. If the system has no thread at all, the work is done here.
     pub fn compute<T: Send + 'static>(&'static self, work: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
@@ -82,6 +93,11 @@ impl Threads {
     pub fn call<T: Send + 'static>(&'static self, work: impl FnOnce() -> T + Send + 'static) -> io::Result<Outcome<T>> {
         let (job, outcome) = job(work);
         let mut state = lock(&self.state);
+        if state.idle > state.waiting.len() {
+            state.waiting.push_back(job);
+            self.has_work.notify_one();
+            return Ok(outcome);
+        }
         if state.running >= self.max {
             return Err(io::Error::other(format!("{} earlier calls have not returned", self.max)));
         }
@@ -204,6 +220,21 @@ mod tests {
             TWO.compute(move || sender.send(round));
             assert_eq!(wait(first), Some(Ok(round)));
         }
+    }
+
+    #[test]
+    fn a_call_takes_an_idle_thread_but_never_waits_for_a_busy_one() {
+        static TWO: Threads = Threads::new("test", 2).kept();
+        let first = wait(TWO.call(|| thread::current().id()).expect("there is a thread"));
+        let began = std::time::Instant::now();
+        while lock(&TWO.state).idle == 0 {
+            assert!(began.elapsed() < LONG, "the thread stays");
+            thread::yield_now();
+        }
+        let (sender, receiver) = channel();
+        let second = TWO.call(move || receiver.recv_timeout(LONG).ok().map(|()| thread::current().id()));
+        TWO.call(move || sender.send(())).expect("there is another thread");
+        assert_eq!(wait(second.expect("a thread is idle")), Some(first));
     }
 
     #[test]
