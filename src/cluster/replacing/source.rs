@@ -58,8 +58,12 @@ impl<'a> Situation<'a> {
         }
         let own_archive = newer.iter().find(|folder| folder.id == survivor.cluster_id);
         let extension = own_archive.filter(|folder| !self.has_more_than(survivor, folder));
+        // Any other folder is a rival and not a newer state, however late its last write was.
         let only = match (&newer[..], family.choice()) {
-            (&[only], _) | (_, Choice::One(only)) if only.problem.is_none() => Some(only),
+            (&[only], _) if only.id == survivor.cluster_id => Some(only),
+            (_, Choice::One(only)) if only.problem.is_none() && !self.precedes(only.id, survivor.cluster_id) => {
+                Some(only)
+            }
             _ => None,
         };
         let chosen = match (&self.evidence.intent.caller, approved) {
@@ -74,6 +78,12 @@ impl<'a> Situation<'a> {
             None if only.is_none() => (own, Some(Danger::SeveralCandidates(ids(&newer)))),
             None => (own, Some(Danger::ArchiveNewer(ids(&newer)))),
         }
+    }
+
+    /// Whether `new` has replaced `old`, and no operator has kept `old` against it since.
+    fn precedes(&self, old: ClusterId, new: ClusterId) -> bool {
+        let marks = |one, other| self.succession_of(one).marks.iter().any(|mark| mark.cluster_id == other);
+        marks(new, old) && !marks(old, new)
     }
 
     /// The sources among which the operator of a pod can choose, each with the word that approves it.

@@ -149,7 +149,7 @@ impl Replacer {
                 ("to continue from the archive, as --restore would: ", prefer("archive"), giving_up()).into()
             }
             (Danger::SeveralCandidates(_), Start::Recovery { .. }) => {
-                ("restore one of these addresses, as in docs/emergencies/restore-a-backup.md", giving_up()).into()
+                ("only if such an archive is the right one, restore its address, as in docs/emergencies/restore-a-backup.md", giving_up()).into()
             }
             (Danger::SeveralCandidates(_) | Danger::FolderUnreadable(_), _) => {
                 ("restore the address of one archive; to compare them: ", raftctl("snapshot list").with("FILE")).into()

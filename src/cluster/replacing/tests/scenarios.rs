@@ -117,7 +117,7 @@ fn a_successor_with_neither_marks_nor_a_snapshot_sees_later_writes() {
         Commit(0, Write),
         Lose(0),
     ];
-    expect_of(Version::UpgradeOpen, Hosts, &steps, Hosts.wants(Recover(1, None)), "refused: ArchiveNewer");
+    expect_of(Version::UpgradeOpen, Hosts, &steps, Hosts.wants(Recover(1, None)), "refused: SeveralCandidates");
 }
 
 #[test]
@@ -153,4 +153,13 @@ fn a_purge_leaves_an_unreadable_archive() {
         Pods.wants(Automatic),
         "refused: FolderUnreadable 0",
     );
+}
+
+#[test]
+fn a_late_write_of_a_predecessor_does_not_make_its_archive_the_newer_one() {
+    let successor = [Pause(0), Insist(RESTORE), Commit(1, Write), Isolate(1, Follower), Lose(1)];
+    let steps = [&successor[..], &[Resume(0), Commit(0, Write), Pause(0)]].concat();
+    for prefers in [None, Some(Preference::Archive)] {
+        expect(&steps, Hosts.wants(Recover(1, prefers)), "refused: SeveralCandidates");
+    }
 }
