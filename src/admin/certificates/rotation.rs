@@ -285,7 +285,7 @@ fn refuse_while_needed(
             Ok(_) => ("still uses a certificate of the old CA", Advice::from(renewal)),
             Err(_) => (
                 "does not answer, and may still use a certificate of the old CA",
-                format!("start {name}, or remove it if it is gone for good").into(),
+                (format!("start {name} as `"), raftctl("status"), "` says, or remove it if it is gone for good").into(),
             ),
         };
         return Err(Failure::new(Code::OldCaNeeded, "the old CA is still needed")

@@ -7,7 +7,7 @@ use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::Observed;
 use raftctl_cluster::plan::finding::Refusal;
-use raftctl_diagnostic::advice::{Advice, SameCommand, same_command};
+use raftctl_diagnostic::advice::{Advice, SameCommand, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 
 use super::request::Request;
@@ -69,7 +69,12 @@ pub(super) fn refuse_existing(
 
 fn backup_for_existing(cluster: &LocalCluster, backup: &Backup) -> Failure {
     let name = &cluster.name;
-    let fix = (as_second(cluster), format!("\nwith --fresh instead, the backup replaces all data of {name}"));
+    let fix = (
+        as_second(cluster),
+        format!("\nwith --fresh instead, the backup replaces all data of {name}"),
+        "\nif an interrupted restore has created it, start it: ",
+        raftctl("cluster start").with("--cluster").with(name),
+    );
     exists(name, &cluster.directory, backup).fix(fix)
 }
 
