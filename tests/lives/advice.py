@@ -48,7 +48,9 @@ def commands_in(advice: str, known: dict[str, str]) -> list[str]:
     for command in COMMAND.findall(LAST_RESORT.sub("", advice)):
         if not command.startswith(("raftctl ", "kubectl ", "mv ")):
             command = f"raftctl {command}"
-        command = " ".join(known.get(word, word) for word in command.split(" "))
+        # The file of an option is not the cluster file.
+        if not re.search(r"--[a-z-]+ FILE", command):
+            command = " ".join(known.get(word, word) for word in command.split(" "))
         if not ONLY_READS.search(command) and not PLACEHOLDER.search(command):
             commands.append(command)
     return commands

@@ -29,8 +29,6 @@ class Bed(ABC):
     store_host = "127.0.0.1"
     # The events that cannot happen here. A bed needs no methods for them.
     lacks: frozenset[str] = frozenset()
-    # The earliest and the latest moment of a command at which an interruption may hit its work.
-    interruption_seconds = (0.03, 3.0)
 
     @staticmethod
     def launcher(directory: Path) -> list[str]:

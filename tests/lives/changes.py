@@ -129,9 +129,8 @@ def interrupt(life: Life, random: Random) -> None:
 
     def arm() -> None:
         life.is_disturbed = True
-        first, last = life.bed.interruption_seconds
-        seconds = first * (last / first) ** random.random()
-        life.operator.interruption = (seconds, random.choice([signal.SIGINT, signal.SIGKILL]))
+        lines = int(16 ** random.random())
+        life.operator.interruption = (lines, random.choice([signal.SIGINT, signal.SIGKILL]))
 
     arm()
     random.choice([scale, replace_node, edit_node_setting])(life, random)

@@ -29,7 +29,6 @@ class HostsBed(Bed):
     store_host = "10.0.0.254"
     # The hosts have the real time.
     lacks = frozenset({"months", "shut-down"})
-    interruption_seconds = (2.0, 40.0)
 
     @staticmethod
     def launcher(directory: Path) -> list[str]:
@@ -177,11 +176,7 @@ class HostsBed(Bed):
 
     def restore(self) -> str:
         fresh = " --fresh" if self.has_context else ""
-        known = self.operator.has_read
         said = self.operator.restore(f"{UP}{fresh} --restore {shlex.quote(self.archive)}").text
-        if "the backup is not restored again" in said:
-            # The data is that of the interrupted attempt.
-            said = self.operator.has_read.removeprefix(known).removesuffix(said)
         self.select_context()
         return said
 

@@ -126,7 +126,10 @@ def disaster(life: Life, survivors: list[Node], random: Random) -> None:
     lost_at = life.calendar.now()
     # Without the store, a recovery has only the survivors, and says so.
     promised = 0.0 if survivors and life.bed.store.is_down else life.ledger.promised
+    typed = len(life.terminal.story)
     said = life.bed.recover(survivors) if survivors else life.bed.restore()
+    if any("--prefer survivor" in line for line in life.terminal.story[typed:]):
+        promised = 0.0
     kept_until = max(promised, complete_until(life, said))
     if not kept_until:
         raise Fault(Rule.LOST_WRITE, f"the command does not say which writes it has kept:\n{said}")
@@ -166,10 +169,7 @@ def trial_restore(life: Life, random: Random) -> None:
     if source == "saved.snap":
         life.operator.insist(f"raftctl snapshot save {source} --force")
     raftctl, restore = restore_elsewhere(life, name, source, random)
-    # The archive has grown since an interrupted attempt, so the command asks whether to replace that.
-    life.operator.choices["E0219"] = lambda refusal: f"{refusal.line} --fresh"
     said = life.operator.restore(restore + option).text
-    del life.operator.choices["E0219"]
     life.ledger.judge(life.items(raftctl), max(life.ledger.promised, complete_until(life, said)))
     life.operator.insist(f"{raftctl} put data/of-a-trial wrong")
     life.operator.insist(f"{raftctl} cluster down{random.choice(['', ' --purge --yes'])}")
@@ -183,10 +183,11 @@ def mistaken_restore(life: Life, random: Random) -> None:
         raise Fault(Rule.TWO_PRODUCTIONS, f"production is healthy, but {output}")
     if not output.ok:
         return
+    life.operator.insist(f"{raftctl} put stray write")
     life.operator.repair()
     life.terminal.run("raftctl cluster start")
     await_one_production(life, raftctl)
-    life.operator.insist(f"{raftctl} cluster down --purge --yes")
+    life.operator.insist(f"{raftctl} cluster down{random.choice(['', ' --purge --yes'])}")
 
 
 def machines_return(life: Life, random: Random) -> None:

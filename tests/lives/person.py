@@ -3,6 +3,7 @@
 import signal
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from advice import Complaint, commands_in, complaint_in, option_in
@@ -11,6 +12,7 @@ from terminal import Output, Terminal, attempts
 
 CHECK = "raftctl status --check -o json"
 NOT_CONFIRMED = "E0214"
+EXISTS = "E0219"
 # For how many seconds a failure may last although nothing is broken any more.
 PATIENCE = 150
 # A problem must last for this many seconds before somebody acts on it.
@@ -30,8 +32,8 @@ class Operator:
         self.manual_steps: dict[str, Callable[[Complaint], object]] = {}
         # Choices that only the operator can make, by the code that asks. Each changes the refused command.
         self.choices: dict[str, Callable[[Output], str]] = {}
-        # When and how the next command is interrupted.
-        self.interruption: tuple[float, signal.Signals] | None = None
+        # After how many lines and how the next command is interrupted.
+        self.interruption: tuple[int, signal.Signals] | None = None
         # What commands have printed since the last audit.
         self.has_read = ""
         self.followed: Counter[str] = Counter()
@@ -50,12 +52,23 @@ class Operator:
             output = self.terminal.interrupt(line, *self.interruption)
             self.interruption = None
             self.has_read += output.text
-            if output.ok:
-                return output
+            return output if output.ok else self.resume(output)
         output = self.terminal.run(line)
         self.has_read += output.text
         if complaint_in(output.stderr).code == NOT_CONFIRMED and "--yes" not in line:
             return self.type(f"{line} --yes")
+        return output
+
+    def resume(self, interrupted: Output) -> Output:
+        """Repeats a command. If it had made its cluster already, only its first words describe the data."""
+        output = self.type(interrupted.line)
+        complaint = complaint_in(output.stderr)
+        starts = [command for command in commands_in(complaint.advice, {}) if "cluster start" in command]
+        if complaint.code == EXISTS and starts:
+            self.follow(complaint, on_machine_of(interrupted.line, starts[0]), 0)
+            return replace(interrupted, status=0)
+        if output.ok and "the backup is not restored again" in output.text:
+            return replace(interrupted, status=0)
         return output
 
     def insist(self, line: str, depth: int = 0) -> Output:
@@ -71,9 +84,8 @@ class Operator:
             complaint = complaint_in(output.stderr)
             option = option_in(complaint.advice)
             command = self.command_for(complaint)
-            if command and line.startswith("RAFTCTL_HOME="):
-                # Advice is typed on the machine that has printed it.
-                command = f"{line.split()[0]} {command}"
+            if command:
+                command = on_machine_of(line, command)
             if tried[complaint.code] == 2 or depth > MAX_DEPTH:
                 raise Fault(Rule.CIRCULAR_ADVICE, str(output))
             if complaint.code in self.choices:
@@ -157,6 +169,11 @@ class Operator:
             if elapsed > PATIENCE and not tried:
                 break
         raise Fault(Rule.FAILING_CHECK, "\n".join(map(str, problems)))
+
+
+def on_machine_of(line: str, advice: str) -> str:
+    """Advice is typed on the machine that has printed it."""
+    return f"{line.split()[0]} {advice}" if line.startswith("RAFTCTL_HOME=") else advice
 
 
 def problems_in(check: Output) -> list[Complaint]:

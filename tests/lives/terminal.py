@@ -1,10 +1,10 @@
 """The operator's terminal: it runs commands under a calendar that can be advanced, and keeps a transcript."""
 
-import contextlib
 import glob
 import json
 import os
 import re
+import select
 import shlex
 import signal
 import subprocess
@@ -140,20 +140,32 @@ class Terminal:
 
     def look(self, line: str) -> Output:
         """Runs a command that changes nothing, and so is no part of the story."""
-        output = self.execute(line, COMMAND_SECONDS, signal.SIGKILL)
+        output = finish(line, self.start(line))
         if output.status < 0 or "panicked at" in output.stderr:
             raise Fault(Rule.CRASH, str(output))
         return output
 
-    def interrupt(self, line: str, seconds: float, how: signal.Signals) -> Output:
-        self.tell(f"timeout --signal {how.name} {seconds:.2f} {line}")
-        output = self.execute(line, seconds, how)
+    def interrupt(self, line: str, lines: int, how: signal.Signals) -> Output:
+        """Lines of progress mark the steps of a command, on a fast machine as on a slow one."""
+        self.tell(f"{line}  # {how.name} after {lines} lines")
+        process = self.start(line)
+        assert process.stderr
+        printed = b""
+        while printed.count(b"\n") < lines and select.select([process.stderr], [], [], 60)[0]:
+            more = os.read(process.stderr.fileno(), 4096)
+            if not more:
+                break
+            printed += more
+        else:
+            os.killpg(process.pid, how)
+        output = finish(line, process)
+        output.stderr = printed.decode(errors="replace") + output.stderr
         self.log(f"exit {output.status}\n{output.text[-6000:]}")
         return output
 
-    def execute(self, line: str, seconds: float, how: signal.Signals) -> Output:
+    def start(self, line: str) -> subprocess.Popen[str]:
         # Advice is pasted into a shell, so every command goes through one.
-        process = subprocess.Popen(
+        return subprocess.Popen(
             ["bash", "-c", line],
             env=self.environment,
             stdin=subprocess.DEVNULL,
@@ -162,10 +174,12 @@ class Terminal:
             errors="replace",
             start_new_session=True,
         )
-        try:
-            stdout, stderr = process.communicate(timeout=seconds)
-        except subprocess.TimeoutExpired:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, how)
-            stdout, stderr = process.communicate(timeout=COMMAND_SECONDS)
-        return Output(line, process.returncode, stdout, stderr)
+
+
+def finish(line: str, process: subprocess.Popen[str]) -> Output:
+    try:
+        stdout, stderr = process.communicate(timeout=COMMAND_SECONDS)
+    except subprocess.TimeoutExpired:
+        os.killpg(process.pid, signal.SIGKILL)
+        stdout, stderr = process.communicate(timeout=COMMAND_SECONDS)
+    return Output(line, process.returncode, stdout, stderr)
