@@ -213,7 +213,7 @@ pub fn outdated_advice(node: &LocalNode) -> Advice {
         Some(command) => (set_aside(directory), command).into(),
         None => {
             let invite = raftctl("token create").with("--replace").with(name);
-            (set_aside(directory), invite, ", then ", raftctl("join")).into()
+            ("move its data aside, and run `", invite, "`, then `", raftctl("join"), "` with its former options").into()
         }
     };
     // If an older image was started by mistake, the refused directory is the one with the newest writes.

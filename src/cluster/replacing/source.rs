@@ -58,14 +58,7 @@ impl<'a> Situation<'a> {
         }
         let own_archive = newer.iter().find(|folder| folder.id == survivor.cluster_id);
         let extension = own_archive.filter(|folder| !self.has_more_than(survivor, folder));
-        // Any other folder is a rival and not a newer state, however late its last write was.
-        let only = match (&newer[..], family.choice()) {
-            (&[only], _) if only.id == survivor.cluster_id => Some(only),
-            (_, Choice::One(only)) if only.problem.is_none() && !self.precedes(only.id, survivor.cluster_id) => {
-                Some(only)
-            }
-            _ => None,
-        };
+        let only = self.newer_state(survivor.cluster_id, &newer, family);
         let chosen = match (&self.evidence.intent.caller, approved) {
             (Caller::Command, _) => prefers.and(only).map(|folder| Source::Archive(folder.id)),
             (_, Some(Source::Survivor(_))) => Some(extension.map_or(own, |folder| Source::Archive(folder.id))),
@@ -80,10 +73,17 @@ impl<'a> Situation<'a> {
         }
     }
 
-    /// Whether `new` has replaced `old`, and no operator has kept `old` against it since.
-    fn precedes(&self, old: ClusterId, new: ClusterId) -> bool {
+    /// The folder that continues the survivor's cluster. Any other one is a rival, however late its last write was.
+    fn newer_state(&self, own: ClusterId, newer: &[&'a FolderFacts], family: &Family<'a>) -> Option<&'a FolderFacts> {
         let marks = |one, other| self.succession_of(one).marks.iter().any(|mark| mark.cluster_id == other);
-        marks(new, old) && !marks(old, new)
+        let is_predecessor = |id| marks(own, id) && !marks(id, own);
+        if newer.iter().all(|folder| folder.id == own || is_predecessor(folder.id)) {
+            return newer.iter().find(|folder| folder.id == own).copied();
+        }
+        match family.choice() {
+            Choice::One(only) if only.problem.is_none() && marks(only.id, own) => Some(only),
+            _ => None,
+        }
     }
 
     /// The sources among which the operator of a pod can choose, each with the word that approves it.

@@ -146,7 +146,7 @@ impl Replacer {
             }
 (Danger::PreferredUnreadable, _) => ("see why: ", raftctl("snapshot list").with_cluster_file(), giving_up()).into(),
             (Danger::ArchiveNewer(_), _) => {
-                ("to continue from the archive, as --restore would: ", prefer("archive"), giving_up()).into()
+                ("to continue from the archive: ", prefer("archive"), giving_up()).into()
             }
             (Danger::SeveralCandidates(_), Start::Recovery { .. }) => {
                 ("only if such an archive is the right one, restore its address, as in docs/emergencies/restore-a-backup.md", giving_up()).into()

@@ -163,3 +163,10 @@ fn a_late_write_of_a_predecessor_does_not_make_its_archive_the_newer_one() {
         expect(&steps, Hosts.wants(Recover(1, prefers)), "refused: SeveralCandidates");
     }
 }
+
+#[test]
+fn a_recovery_can_take_its_own_archive_beside_a_late_write_of_a_predecessor() {
+    let successor = [Pause(0), Insist(RESTORE), Isolate(1, Follower), Commit(1, Write), Lose(1)];
+    let steps = [&successor[..], &[Resume(0), Commit(0, Write), Pause(0)]].concat();
+    expect(&steps, Hosts.wants(Recover(1, Some(Preference::Archive))), "successor from backup 1, GivesUpArchive 0");
+}
