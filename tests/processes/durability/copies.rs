@@ -122,10 +122,10 @@ fn cluster_start_reports_that_an_outdated_copy_ended_and_why() {
     let place = home.0.path().join("demo/nodes").join(&node);
     std::fs::rename(&place, home.0.path().join("original")).expect("it is on the same disk");
     std::fs::rename(&image, &place).expect("it is on the same disk");
+    std::fs::create_dir(place.with_extension("lost")).expect("the home is writable");
     let refused = home.run(&["cluster", "start", &node]);
     assert!(refused.exit == 1 && refused.stderr.contains("E0212") && refused.stderr.contains("E0611"), "{refused:?}");
 
-    std::fs::create_dir(place.with_extension("lost")).expect("the home is writable");
     let status = home.json(&["status"]).to_string();
     for advice in [refused.stderr, status] {
         assert!(advice.contains(&format!("{node}.lost-2; raftctl cluster up -d")), "{advice}");
@@ -204,7 +204,8 @@ fn image_of_stopped(home: &Home, node: &str) -> PathBuf {
 fn is_refused(home: &Home, dir: &Path) {
     let ran = Ran::from(node(home, dir).output().expect("the binary runs"));
     assert!(ran.exit == 2 && ran.stderr.contains("error[E0611]"), "{ran:?}");
-    assert!(ran.stderr.contains("raftctl join"), "{ran:?}");
+    let is_of_cluster = dir.starts_with(home.0.path().join("demo/nodes"));
+    assert!(ran.stderr.contains(if is_of_cluster { "raftctl cluster up" } else { "raftctl join" }), "{ran:?}");
     assert!(dir.join("outdated").is_file(), "it is noted");
 }
 
