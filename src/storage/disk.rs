@@ -381,5 +381,14 @@ mod tests {
         replace(&RealDisk, &path, &[7; 11]).unwrap();
         assert_eq!(read_whole(&RealDisk, &path, 11).unwrap().len(), 11);
         assert_eq!(read_whole(&RealDisk, &path, 10).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+        assert_eq!(read_whole(&RealDisk, Path::new("/dev/zero"), 10).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+    }
+
+    #[test]
+    fn a_short_file_takes_little_memory_whatever_the_limit() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
+        replace(&RealDisk, &path, &[7; 11]).unwrap();
+        assert!(read_whole(&RealDisk, &path, 1 << 20).unwrap().capacity() < 100);
     }
 }

@@ -104,8 +104,15 @@ pub trait DiskLock: Send + Sync + fmt::Debug {}
 /// Reads a whole file of at most `limit_bytes`. A longer file is an error of kind `FileTooLarge`.
 pub fn read_whole(disk: &dyn Disk, path: &Path, limit_bytes: usize) -> io::Result<Vec<u8>> {
     let file = disk.open(path)?;
-    let mut bytes = vec![0; limit_bytes + 1];
-    let length = file.read_at(&mut bytes, 0)?;
+    // The allocator would keep a buffer of the limit's size for each thread that has ever read a file.
+    let expected_bytes = file.length_bytes()?.min(limit_bytes as u64) as usize;
+    let mut bytes = vec![0; expected_bytes + 1];
+    let mut length = file.read_at(&mut bytes, 0)?;
+    if length > expected_bytes {
+        // The file has grown, or it does not state its length.
+        bytes.resize(limit_bytes + 1, 0);
+        length = file.read_at(&mut bytes, 0)?;
+    }
     if length > limit_bytes {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("longer than {limit_bytes} bytes")));
     }
