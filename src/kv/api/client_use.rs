@@ -84,7 +84,10 @@ impl KnownClient {
     }
 
     /// Whether the client of `old` will use this later certificate for its next connection.
-    fn takes_over_from(&self, old: &KnownClient, now_s: i64) -> bool {
+    pub(super) fn takes_over_from(&self, old: &KnownClient, now_s: i64) -> bool {
+        if !self.is_later_than(old) {
+            return false;
+        }
         let arrived_s = self.issued_s.saturating_add(if self.managed { SECRET_DELAY_S } else { 1 });
         if self.shares_files(old) && old.needed_s() <= Some(arrived_s) {
             return true;
@@ -98,7 +101,7 @@ impl KnownClients {
     /// The last use of a certificate; none if there was none, or if its client has moved to a later one.
     pub fn last_use_s(&self, client: &KnownClient, now_s: i64) -> Option<i64> {
         let client = &self.with_inherited_use(client);
-        let has_moved = self.all().any(|new| new.is_later_than(client) && new.takes_over_from(client, now_s));
+        let has_moved = self.all().any(|new| new.takes_over_from(client, now_s));
         i64::try_from(client.used_ms()? / 1_000).ok().filter(|_| !has_moved && !client.is_forgotten(now_s))
     }
 

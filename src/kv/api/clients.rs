@@ -190,7 +190,7 @@ impl KnownClient {
 
     /// Whether the client has moved from `old` to this certificate. One that was issued but never installed must not
     /// hide the expiry of the one in use.
-    fn replaces(&self, old: &KnownClient, signing: &str, now_s: i64) -> bool {
+    fn is_successor_of(&self, old: &KnownClient, signing: &str, now_s: i64) -> bool {
         let age = |client: &KnownClient| (client.issuer == signing, client.issued_s, client.expires_s);
         if self.name != old.name || (age(self), &self.serial) <= (age(old), &old.serial) {
             return false;
@@ -209,6 +209,12 @@ impl KnownClient {
         let renewed_ms = is_renewal.then(|| self.issued_s.unsigned_abs().saturating_add(1).saturating_mul(1_000));
         let has_moved = renewed_ms >= old.connected_ms || is_idle && self.connected_ms >= old.connected_ms;
         has_moved && (shares_secret || self.has_rights_of(old))
+    }
+
+    /// Whether `old` may leave the list. It stays while it alone shows that a still earlier one is no longer used.
+    fn replaces(&self, old: &KnownClient, list: &[KnownClient], signing: &str, now_s: i64) -> bool {
+        let needs_old = |earlier| old.takes_over_from(earlier, now_s) && !self.takes_over_from(earlier, now_s);
+        self.is_successor_of(old, signing, now_s) && (self.connected_ms.is_some() || !list.iter().any(needs_old))
     }
 }
 
@@ -237,11 +243,21 @@ impl KnownClients {
 
         let is_forgotten = |client: &KnownClient| client.is_forgotten(now_s);
         let count = list.len();
-        list.retain(|known| !is_forgotten(known) && !new.replaces(known, signing, now_s));
+        let mut at = 0;
+        while let Some(known) = list.get(at) {
+            if is_forgotten(known) || new.replaces(known, list, signing, now_s) {
+                list.remove(at);
+            } else {
+                at += 1;
+            }
+        }
         let has_removed = list.len() < count;
 
         let place = list.partition_point(|known| (known.expires_s, &known.serial) < (new.expires_s, &new.serial));
-        if place >= CLIENTS_MAX || is_forgotten(&new) || list.iter().any(|known| known.replaces(&new, signing, now_s)) {
+        if place >= CLIENTS_MAX
+            || is_forgotten(&new)
+            || list.iter().any(|known| known.replaces(&new, list, signing, now_s))
+        {
             return has_removed;
         }
         list.insert(place, new);
@@ -253,7 +269,7 @@ impl KnownClients {
     pub fn remove_replaced(&mut self, signing: &str, now_s: i64) {
         for list in [&mut self.certificates, &mut self.others] {
             let all = list.clone();
-            list.retain(|old| !all.iter().any(|new| new.replaces(old, signing, now_s)));
+            list.retain(|old| !all.iter().any(|new| new.replaces(old, &all, signing, now_s)));
         }
     }
 

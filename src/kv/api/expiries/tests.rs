@@ -160,3 +160,14 @@ fn a_past_job_depends_on_its_root_but_not_on_the_intermediate_of_its_day() {
     assert!(!is_problem(ExpiryKind::Intermediate, 28));
     assert!(is_problem(ExpiryKind::ClientCa, 28));
 }
+
+#[test]
+fn a_renewal_does_not_bring_back_the_certificate_that_the_renewed_one_has_replaced() {
+    let now_s = 85 * DAY_S + 60;
+    let first = connected(issued(0), now_s - 50);
+    let second = connected(renewable(85), now_s - 40);
+    let renewed = KnownClient { serial: "renewed".to_owned(), issued_s: now_s, ..renewable(85) };
+    assert!(has_problem(&[first.clone(), renewed.clone()], now_s));
+    assert!(!has_problem(&[first.clone(), renewed.clone(), second.clone()], now_s));
+    assert!(!has_problem(&[first, second, renewed], now_s));
+}
