@@ -1,7 +1,7 @@
 //! Builds the answers to long scans and to many watches on another thread.
 //!
 //! The caller gets the waiting requests with a copy of the map, answers some of them, and brings the rest back. Only one
-//! batch is away at a time. So only one copy exists, and a new request waits for at most one batch and for one answer to
+//! batch is away at a time. So only one copy exists, and a new request waits for at most one batch and for one turn of
 //! each other connection.
 
 use core::mem;
@@ -28,6 +28,9 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 
 /// The same while several identities use the node.
 const CONTENDED_BYTES_MAX: usize = 256 << 10;
+
+/// The watches of one connection get this part of a batch at a time, so that their answers share a write to the socket.
+const TURNS_PER_BATCH: usize = 8;
 
 /// Requests that may be answered now, and a copy of the map.
 #[derive(Clone, Debug)]
@@ -79,12 +82,14 @@ impl AnswerBatch {
             cost += give(scan.client, scan.request, (may_answer && has_room(scan.client)).then(build));
         }
         let mut cost = 0;
-        while cost < self.bytes_max
-            && let Some(due) = self.watches.pop()
-        {
-            let build = || due.answer(self.map.history(), self.applied, self.rules, &mut cost);
-            let answer = has_room(due.watch.client).then(build);
-            cost += give(due.watch.client, due.watch.request, answer);
+        while cost < self.bytes_max && !self.watches.is_empty() {
+            let end = self.bytes_max.min(cost + self.bytes_max / TURNS_PER_BATCH);
+            self.watches.pop_while(|due| {
+                let build = || due.answer(self.map.history(), self.applied, self.rules, &mut cost);
+                let answer = has_room(due.watch.client).then(build);
+                cost += give(due.watch.client, due.watch.request, answer);
+                cost < end
+            });
         }
         Input::AnswersBuilt(Box::new(BuiltAnswers { answers, scans: self.scans, watches: self.watches }))
     }

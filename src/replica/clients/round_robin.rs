@@ -1,4 +1,4 @@
-//! A queue in which connections take turns, so that one with thousands of items delays another by one of them.
+//! A queue in which connections take turns, so that one with thousands of items delays another by a few of them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -41,16 +41,29 @@ impl<T> RoundRobin<T> {
     }
 
     pub(super) fn pop(&mut self) -> Option<T> {
-        let client = self.turns.pop_front()?;
+        let mut first = None;
+        self.pop_while(|item| {
+            first = Some(item);
+            false
+        });
+        first
+    }
+
+    /// Gives items of the next connection to `take`, until that returns false or the connection has no more.
+    pub(super) fn pop_while(&mut self, mut take: impl FnMut(T) -> bool) {
+        let Some(client) = self.turns.pop_front() else { return };
         let queue = self.queues.get_mut(&client).expect("only a client with items has a turn");
-        let item = queue.pop_front();
+        while let Some(item) = queue.pop_front() {
+            self.len -= 1;
+            if !take(item) {
+                break;
+            }
+        }
         if queue.is_empty() {
             self.queues.remove(&client);
         } else {
             self.turns.push_back(client);
         }
-        self.len -= 1;
-        item
     }
 
     /// Puts `earlier` in front. The time for that does not depend on its length.
@@ -88,5 +101,16 @@ mod tests {
         queue.forget(ClientId(2));
         assert_eq!(queue.drain().collect::<Vec<_>>(), [10, 30, 11, 12]);
         assert!(queue.is_empty());
+    }
+
+    #[test]
+    fn a_client_that_gets_several_items_loses_its_turn() {
+        let mut queue = RoundRobin::default();
+        for item in [10, 20, 11, 12] {
+            queue.push(ClientId(item / 10), item);
+        }
+        queue.pop_while(|item| item < 11);
+        assert_eq!(queue.len(), 2);
+        assert_eq!(queue.drain().collect::<Vec<_>>(), [20, 12]);
     }
 }
