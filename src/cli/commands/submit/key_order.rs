@@ -1,38 +1,43 @@
 //! Decides which of many lines may be sent at the same time: lines with a common key are sent one after the other, in
 //! line order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeSet;
+
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Lines that wait or are in flight, by their keys.
 #[derive(Debug, Default)]
 pub(crate) struct KeyOrder {
-    queues: BTreeMap<Vec<u8>, VecDeque<u64>>,
+    /// The hash of a key, and a line with that key. Two keys with the same hash only cause a needless wait.
+    entries: BTreeSet<(u64, u64)>,
 }
 
 impl KeyOrder {
-    /// Adds the next line. Returns true when no earlier line has one of its keys. `keys` must not contain a key twice.
+    /// Adds the next line. Returns true when no earlier line has one of its keys.
     pub(crate) fn enter(&mut self, line: u64, keys: &[Vec<u8>]) -> bool {
         for key in keys {
-            self.queues.entry(key.clone()).or_default().push_back(line);
+            self.entries.insert((xxh3_64(key), line));
         }
         self.is_first(line, keys)
     }
 
     /// Whether this line is the next one for all of its keys.
     pub(crate) fn is_first(&self, line: u64, keys: &[Vec<u8>]) -> bool {
-        keys.iter().all(|key| self.queues.get(key).and_then(VecDeque::front) == Some(&line))
+        keys.iter().all(|key| self.first_line(xxh3_64(key)) == Some(line))
+    }
+
+    fn first_line(&self, hash: u64) -> Option<u64> {
+        let (found, line) = self.entries.range((hash, 0)..).next()?;
+        (*found == hash).then_some(*line)
     }
 
     /// Removes a line; returns the lines that are now the next for one of its keys.
     pub(crate) fn leave(&mut self, line: u64, keys: &[Vec<u8>]) -> Vec<u64> {
         let mut next = Vec::new();
         for key in keys {
-            let queue = self.queues.get_mut(key).expect("a line is in the queues of its keys");
-            queue.retain(|other| *other != line);
-            match queue.front() {
-                Some(first) => next.push(*first),
-                None => drop(self.queues.remove(key)),
-            }
+            let hash = xxh3_64(key);
+            self.entries.remove(&(hash, line));
+            next.extend(self.first_line(hash));
         }
         next.sort_unstable();
         next.dedup();
@@ -63,6 +68,6 @@ mod tests {
         assert_eq!(order.leave(3, &keys("a b")), [4]);
         assert!(order.is_first(4, &keys("b c")));
         assert!(order.leave(4, &keys("b c")).is_empty() && order.leave(5, &keys("d")).is_empty());
-        assert!(order.queues.is_empty());
+        assert!(order.entries.is_empty());
     }
 }
