@@ -12,6 +12,7 @@ use raftctl_transport::identity::{
     Authority, BACKUPS, ClientRules, Declarations, Identity, RENEWABLE, Revocations, Rights, SigningRequest, Subject,
 };
 
+use super::rotation::members_behind;
 use super::{Earlier, unusable};
 use crate::Admin;
 use crate::errors::unexpected_answer;
@@ -22,6 +23,9 @@ pub const REVOCATION: &str = "the revocation";
 
 /// Longest pause before a second certificate is requested, if the cluster would still refuse the first one.
 const WAIT_MAX: Duration = Duration::from_secs(3);
+
+/// Time in which a healthy member applies a revocation.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What a certificate says besides the name and role of its holder.
 #[derive(Clone, Copy)]
@@ -46,6 +50,8 @@ pub struct Revocation {
     pub is_declared: bool,
     /// Whether the client may have had a `certificate_name`, which the cluster no longer knows.
     pub may_miss_external: bool,
+    /// The members that have not confirmed the revocation, and may still accept the client.
+    pub unconfirmed: Vec<String>,
     /// From `revocation_warning`.
     pub warning: Option<String>,
 }
@@ -130,6 +136,8 @@ impl Admin<'_> {
         }
         let issued_until_s = jiff::Timestamp::now().as_second();
         let is_also_node = config.member_named(name).is_some();
+        let all_members = |_| config.members.iter().map(|member| member.name.clone()).collect();
+        let unconfirmed = members_behind(self, APPLY_TIMEOUT).await.unwrap_or_else(all_members);
         // Certificates have times in whole seconds. A certificate that is requested right after this call must be from a
         // later second than the revocation.
         while jiff::Timestamp::now().as_second() <= issued_until_s {
@@ -140,6 +148,7 @@ impl Admin<'_> {
             is_also_node,
             is_declared,
             may_miss_external,
+            unconfirmed,
             warning: revocation_warning(&config),
         })
     }

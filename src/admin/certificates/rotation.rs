@@ -225,18 +225,24 @@ pub async fn finish_with(
 
 /// Waits until every member has applied the present configuration. Until then, a node trusts and shows the old CA.
 pub async fn wait_until_applied(session: &mut Session<'_, impl Access>, timeout: Duration) -> Result<(), Failure> {
-    let deadline = Instant::now() + session.admin().timeout_or(timeout);
-    let entry = session.admin().configuration().await?.at.index;
+    let timeout = session.admin().timeout_or(timeout);
+    let late = members_behind(&mut session.admin(), timeout).await?;
+    let Some(name) = late.first() else { return Ok(()) };
+    let fix = (raftctl("status"), " shows why it is behind; restart or remove it, then repeat this command");
+    Err(Failure::new(Code::OldCaNeeded, format!("{name} may still trust the old CA")).fix(fix))
+}
+
+/// The names of the members that do not confirm within `timeout` that they have applied the present configuration.
+pub(super) async fn members_behind(admin: &mut Admin<'_>, timeout: Duration) -> Result<Vec<String>, Failure> {
+    let deadline = Instant::now() + timeout;
+    let view = admin.configuration().await?;
     loop {
-        let statuses = session.admin().client().status_of_all(&[], STATUS_TIMEOUT).await;
-        let late = statuses.iter().find(|(_, status)| !status.as_ref().is_ok_and(|status| status.applied >= entry));
-        let Some((node, _)) = late else { return Ok(()) };
-        if Instant::now() >= deadline {
-            let what = format!("{} may still trust the old CA", session.view.name(node.id));
-            let fix = (raftctl("status"), " shows why it is behind; restart or remove it, then repeat this command");
-            return Err(Failure::new(Code::OldCaNeeded, what).fix(fix));
+        let mut late = admin.client().status_of_all(&[], STATUS_TIMEOUT.min(timeout)).await;
+        late.retain(|(_, status)| !status.as_ref().is_ok_and(|status| status.applied >= view.at.index));
+        if late.is_empty() || Instant::now() >= deadline {
+            return Ok(late.iter().map(|(node, _)| view.name(node.id)).collect());
         }
-        session.admin().pause(POLL_INTERVAL).await;
+        admin.pause(POLL_INTERVAL).await;
     }
 }
 

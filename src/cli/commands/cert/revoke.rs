@@ -19,10 +19,10 @@ use crate::terminal::output::object;
 #[command(after_help = "\
 Examples:
   raftctl cert revoke app1
-  raftctl cert issue --role client --name app1 --out app1-new    use the name again; repeat any --prefix that it had
+  raftctl cert issue --name app1 --out app1-new    give the declared client a new certificate
 
-All running nodes close the client's connections immediately; the others do so when they catch up. To lock out a node,
-remove it from the cluster.
+Each node closes the client's connections when it applies the revocation. The command names the members that have not
+confirmed that. To lock out a node, remove it from the cluster.
 
 The command warns if NAME is not declared and this machine has issued no certificate for it, because it may be misspelled.")]
 pub struct Args {
@@ -33,7 +33,7 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let name = &arguments.name;
-    let Revocation { issued_until_s, is_also_node, .. } = remote::block_on_request(REVOCATION, async {
+    let Revocation { issued_until_s, is_also_node, unconfirmed, .. } = remote::block_on_request(REVOCATION, async {
         let options = remote::options(context, None).await?;
         refuse_own_revocation(&options.identity, name)?;
         let unknown = issued::unknown_name_warning(&context.environment, options.identity.cluster(), name);
@@ -57,6 +57,12 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         Ok(revocation)
     })?;
     context.printer.note(format_args!("{name}: all existing certificates are revoked; new ones can be issued"));
+    if !unconfirmed.is_empty() {
+        context.printer.alert(format_args!(
+            "no confirmation from {}: a node accepts {name} until it has caught up, so stop any node that stays behind",
+            unconfirmed.join(", ")
+        ));
+    }
     if is_also_node {
         context.printer.next_step((
             format!(
@@ -68,7 +74,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     }
     if !context.printer.is_table() {
         let issued_until = jiff::Timestamp::from_second(issued_until_s).expect("it was read from a clock").to_string();
-        context.printer.document("raftctl.revocation/v1", &object! { name, issued_until })?;
+        context.printer.document("raftctl.revocation/v1", &object! { name, issued_until, unconfirmed })?;
     }
     Ok(Exit::Done)
 }
