@@ -26,6 +26,9 @@ const DELETING: [&str; 2] = ["--fresh", "--purge"];
 /// Commands whose argument `file` is a cluster file. Their `--cluster` overrides the name in that file.
 const WITH_CLUSTER_FILE: [&str; 4] = ["cluster up", "cluster diff", "cluster upgrade", "recover"];
 
+/// Options that change what a cluster file says.
+const FILE_OVERRIDES: [&str; 4] = ["--set", "--etcd", "--program", "--witness"];
+
 /// What a command needs so that it acts on a certain cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Missing {
@@ -70,6 +73,11 @@ impl Lines {
     /// `arguments` returns those that apply the known cluster file to the cluster that advice is about.
     pub fn set_applied_file(&self, arguments: impl Fn() -> Option<String> + Send + 'static) {
         *self.applied_file.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(arguments));
+    }
+
+    /// Whether the running command has options that change its cluster file.
+    pub fn overrides_file(&self) -> bool {
+        FILE_OVERRIDES.iter().any(|option| self.invocation.has(option))
     }
 
     pub fn wording(&self) -> Wording {
@@ -159,7 +167,7 @@ impl Lines {
         let file = self.invocation.value("file").filter(|file| *file != "-");
         let file = if has_file { file.map(shell_word) } else { self.applied_file() };
         let mut line = with_first(line, file.as_deref().unwrap_or("FILE"));
-        for option in ["--set", "--etcd", "--program", "--witness", "--binary"] {
+        for option in FILE_OVERRIDES.into_iter().chain(["--binary"]) {
             // The binary of an upgrade is not the one that the cluster runs.
             if has_file && self.takes(&line, option) && self.invocation.command != "cluster upgrade" {
                 line = self.carry(line, option);
