@@ -33,6 +33,7 @@ const EXIT_UNKNOWN = 6;
 // Returns the exit code of a command, and what it prints.
 async function runCommand(line) {
   const { words, options } = readCommand(line);
+  if (words[0] == "submit") words.shift();
   const [group, name] = words;
   const run = COMMANDS[`${group} ${name}`] ?? COMMANDS[group];
   if (!run) return { exit: 2, prints: `${line} needs an installed raftctl.` };
@@ -40,8 +41,8 @@ async function runCommand(line) {
 }
 
 const COMMANDS = {
-  "submit put": ([key, value], options) => request({ do: "write", key, value }, options),
-  "submit incr": ([key], options) => request({ do: "write", key }, options),
+  put: ([key, value], options) => request({ do: "write", key, value }, options),
+  incr: ([key], options) => request({ do: "write", key }, options),
   get: ([key], options) => request({ do: "read", key, stale: options.consistency == "stale" }, options),
   leader: () => ({ exit: 0, prints: leaderOf(story.latest) ?? "" }),
   "member list": () => ({ exit: 0, prints: story.nodes.join("\n") }),

@@ -161,7 +161,7 @@ impl Action {
     }
 
     /// The command, and its arguments. `value` is what a write puts.
-    fn command<'a>(&'a self, value: &'a str) -> ([&'a str; 2], Vec<Cow<'a, str>>) {
+    fn command<'a>(&'a self, value: &'a str) -> (&'a [&'a str], Vec<Cow<'a, str>>) {
         let (command, arguments) = self.words(value);
         let mut arguments: Vec<Cow<'a, str>> = arguments.into_iter().map(Cow::Borrowed).collect();
         if let Action::Split { from, .. } = self {
@@ -170,28 +170,28 @@ impl Action {
         (command, arguments)
     }
 
-    fn words<'a>(&'a self, value: &'a str) -> ([&'a str; 2], Vec<&'a str>) {
+    fn words<'a>(&'a self, value: &'a str) -> (&'a [&'a str], Vec<&'a str>) {
         match self {
-            Action::Kill { node } => (["cluster", "kill"], vec![node]),
-            Action::Pause { node } => (["cluster", "pause"], vec![node]),
-            Action::Resume { node } => (["cluster", "resume"], vec![node]),
-            Action::Start { node } => (["cluster", "start"], vec![node]),
-            Action::Restart { node } => (["cluster", "restart"], vec![node]),
-            Action::Isolate { node } => (["cluster", "isolate"], vec![node]),
+            Action::Kill { node } => (&["cluster", "kill"], vec![node]),
+            Action::Pause { node } => (&["cluster", "pause"], vec![node]),
+            Action::Resume { node } => (&["cluster", "resume"], vec![node]),
+            Action::Start { node } => (&["cluster", "start"], vec![node]),
+            Action::Restart { node } => (&["cluster", "restart"], vec![node]),
+            Action::Isolate { node } => (&["cluster", "isolate"], vec![node]),
             Action::Fault { node, fault } => {
-                (["cluster", "fault"], [node.as_str()].iter().chain(fault.flag()).copied().collect())
+                (&["cluster", "fault"], [node.as_str()].iter().chain(fault.flag()).copied().collect())
             }
-            Action::Heal { node } => (["cluster", "heal"], node.iter().map(String::as_str).collect()),
-            Action::Split { nodes, .. } => (["cluster", "isolate"], nodes.iter().map(String::as_str).collect()),
+            Action::Heal { node } => (&["cluster", "heal"], node.iter().map(String::as_str).collect()),
+            Action::Split { nodes, .. } => (&["cluster", "isolate"], nodes.iter().map(String::as_str).collect()),
             Action::Cut { node, from, one_way } => {
                 let one_way = one_way.then_some("--one-way");
-                (["cluster", "isolate"], [node.as_str(), "--from", from].into_iter().chain(one_way).collect())
+                (&["cluster", "isolate"], [node.as_str(), "--from", from].into_iter().chain(one_way).collect())
             }
             Action::Write { node } => {
                 let at_node = node.iter().flat_map(|node| ["--node", node]);
-                (["submit", "put"], [KEY, value].into_iter().chain(at_node).collect())
+                (&["put"], [KEY, value].into_iter().chain(at_node).collect())
             }
-            Action::Read { node } => (["get", KEY], vec!["--node", node]),
+            Action::Read { node } => (&["get", KEY], vec!["--node", node]),
         }
     }
 }

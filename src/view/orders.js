@@ -22,7 +22,7 @@ function commandOf(order) {
   const isolate = `raftctl cluster isolate${setup.flags} ${node}`;
   switch (order.do) {
     case "write":
-      return `raftctl submit put${setup.flags} ${WRITTEN_KEY} …${node ? ` --node ${node}` : ""}`;
+      return `raftctl put${setup.flags} ${WRITTEN_KEY} …${node ? ` --node ${node}` : ""}`;
     case "read":
       return `raftctl get ${WRITTEN_KEY}${setup.flags} --node ${node}`;
     case "fault":

@@ -392,7 +392,7 @@ fn a_real_leader_is_killed_by_a_button_and_another_one_takes_over() {
     let before = browser.text(&format!("String({commit})"));
     press(&mut browser, "Write");
     browser.wait(&format!(
-        "{commit} > {before} && /submit put --cluster view-\\w+ city Lima --node n\\d$/.test($('#foot code').textContent)"
+        "{commit} > {before} && /put --cluster view-\\w+ city Lima --node n\\d$/.test($('#foot code').textContent)"
     ));
     browser.wait("/^“Lima” is written: [23] of 3 nodes have it\\.$/.test($('#caption').textContent)");
     browser.wait("[...document.querySelectorAll('.val')].every(value => value.textContent == 'Lima')");

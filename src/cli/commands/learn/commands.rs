@@ -79,10 +79,13 @@ impl LessonCommand {
         // The name of a command has two words, such as `cluster kill`, or one.
         let found = [2, 1].into_iter().find_map(|count| {
             let beginning = texts.get(..count)?.join(" ");
-            ALLOWED.iter().find(|(name, _)| *name == beginning).map(|(name, options)| (*name, *options, count))
+            ALLOWED
+                .iter()
+                .find(|(name, _)| *name == beginning || short_form(name) == beginning)
+                .map(|(name, options)| (*name, *options, count))
         });
         let Some((name, options, count)) = found else {
-            let names: Vec<&str> = ALLOWED.iter().map(|(name, _)| *name).collect();
+            let names: Vec<&str> = ALLOWED.iter().map(|(name, _)| short_form(name)).collect();
             return Err(format!("`{rest}` is not available in a lesson; the commands are: {}", names.join(", ")));
         };
         for text in &texts[count..] {
@@ -103,9 +106,15 @@ impl LessonCommand {
     /// machine. For other commands, this option means something else.
     pub(super) fn timeout(&self) -> Option<&'static str> {
         let first = self.arguments.first()?;
-        let waits = ["submit", "get", "scan", "leader", "status"].iter().any(|name| first == name);
+        let is_write = ALLOWED.iter().filter_map(|(name, _)| name.strip_prefix("submit ")).any(|name| first == name);
+        let waits = is_write || ["submit", "get", "scan", "leader", "status"].iter().any(|name| first == name);
         waits.then_some(if self.is_in_background { BACKGROUND_TIMEOUT } else { COMMAND_TIMEOUT })
     }
+}
+
+/// `put` for `submit put`.
+fn short_form(name: &str) -> &str {
+    name.strip_prefix("submit ").unwrap_or(name)
 }
 
 #[cfg(test)]
@@ -132,6 +141,7 @@ mod tests {
             "cluster run -- sh",
             "lock a -- sh",
             "submit put k -f /etc/passwd",
+            "put k -f /etc/passwd",
             "submit -f x",
             "get k --cluster other",
             "get k --endpoint=a:1",
@@ -150,7 +160,7 @@ mod tests {
     #[test]
     fn a_command_in_the_background_waits_for_the_learner() {
         let timeout = |line| LessonCommand::read(line).expect("it is allowed").timeout().map(parse_duration);
-        let waits = timeout("submit put colour violet &").expect("it waits for an answer").expect("a duration");
+        let waits = timeout("put colour violet &").expect("it waits for an answer").expect("a duration");
         assert!(waits >= Duration::from_secs(30 * 60), "{waits:?}");
         assert!(timeout("get colour").is_some_and(|time| time.is_ok_and(|time| time < waits)));
         assert!(timeout("cluster kill n1").is_none());

@@ -14,13 +14,13 @@ steps:
       A *client* is a program that reads and writes. It sends a write to the leader. The leader puts it at the end of its *log*,
       the list of all changes in their order, and sends this new *entry* to its followers. The Raft paper calls that message
       *AppendEntries*.
-    do: submit put city Oslo
+    do: put city Oslo
     expect: {get: city, is: Oslo}
   - say: >-
       The *revision* is the place of the entry in the log. It is not 1, because the cluster has already written a few entries about
       itself, such as the list of its nodes.
   - say: How does a client know the leader? It does not have to. Here it knows only n2.
-    do: submit put city Cairo --node n2
+    do: put city Cairo --node n2
     expect: {exit: 4}
   - say: >-
       n2 takes no write, and says who leads. A client then asks that node, and remembers it. raftctl does that by itself, unless you bind it to
@@ -35,7 +35,7 @@ steps:
           Careful: it may still succeed. The entry is in the log of n1, and n1 sends it on as soon as the others answer. A client that
           believes in a failure writes again, and then the write is there twice.
     right: 2
-  - do: [cluster pause n2 n3, submit put city Rome --timeout 2s]
+  - do: [cluster pause n2 n3, put city Rome --timeout 2s]
     expect: {exit: 6}
   - say: Exit code 6 means that nobody knows. So scripts can distinguish it from a failure. Now the others wake up.
     do: cluster resume n2 n3

@@ -13,7 +13,7 @@ steps:
   - say: n1 leads. From now on, the answers of the others to n1 are lost. They still get the messages of n1.
     do: cluster isolate n2 n3 --one-way --from n1
   - say: A client writes a city, and waits. n1 sends the entry on, and waits, too. This is the log on the disk of n2.
-    do: submit put city Lima &
+    do: put city Lima &
     expect: {run: log show n2 --tail 1, prints: Lima}
   - ask: n2 has the entry, and n1 does not know that. Now n1 dies. What does the client hear?
     answers:

@@ -28,14 +28,14 @@ steps:
       - Neither of them, until the network is repaired: >-
           Nothing has to wait: three of five are a majority, and do not need the others.
     right: 2
-  - do: submit put city Tokyo --node n1 --timeout 2s
+  - do: put city Tokyo --node n1 --timeout 2s
     expect: {exit: 6}
   # Before Cairo: a client that looks for the leader may try n1 first, which adds Cairo to these logs too.
   - say: Nobody knows what becomes of Tokyo. n1 has it in its log, and so has n2.
     do: log show n2 --tail 1
     expect: {prints: Tokyo}
   - say: Now the other client writes.
-    do: submit put city Cairo
+    do: put city Cairo
     expect: {get: city, is: Cairo}
   - ask: The network is repaired. What becomes of Tokyo?
     answers:

@@ -14,7 +14,7 @@ steps:
   - say: >-
       The city is Oslo. Then n1 is cut off from the other nodes, though not from us, and the city changes. In lesson 5, a leader without a
       majority went on leading. These nodes have one more rule, as real clusters do: such a leader steps down after an election timeout.
-    do: [submit put city Oslo, cluster isolate n1, submit put city Cairo]
+    do: [put city Oslo, cluster isolate n1, put city Cairo]
     expect: {get: city, is: Cairo}
   - ask: n2 and n3 have elected a leader without n1. We ask n1 for the city. What does it say?
     answers:

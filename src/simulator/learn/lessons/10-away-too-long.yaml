@@ -14,7 +14,7 @@ steps:
       A client adds one fifteen times. That makes fifteen entries, but only the result matters, which is 15. So a node drops the beginning of its log
       from time to time: here after every ten entries, so that you can see it. That is *log compaction*. n3 is down meanwhile.
     do: cluster kill n3
-  - do: submit incr visits
+  - do: incr visits
     times: 15
     expect: {get: visits, is: 15}
   - ask: n3 comes back. The first entries that it has missed are in nobody's log any more. How does it catch up?

@@ -16,7 +16,7 @@ steps:
   - say: >-
       Four clients add one to the same number. n1 writes that into its log, and sends it on. But it gets no confirmation, so it cannot answer any of
       them.
-    do: submit incr likes &
+    do: incr likes &
     times: 4
     expect: {run: log show n2 --tail 4, prints: likes}
   - ask: Now n1 is killed. The four writes are in the logs of n2 and n3, and each client sends its own again. What is the number in the end?

@@ -10,7 +10,7 @@ cluster:
 story: a_witness_lets_one_of_two_go_on_and_never_both
 steps:
   - say: n1 leads, and n2 has everything that n1 has.
-    do: submit put city Oslo
+    do: put city Oslo
     expect: {run: get city --node n2, prints: Oslo}
   - ask: n2 dies. n1 still has all data. What can a client do at n1 now?
     answers:

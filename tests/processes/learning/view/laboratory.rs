@@ -60,7 +60,7 @@ fn begin_a_lesson(browser: &mut Browser) {
     let link = browser.text("new URL('#lesson=3', location).href");
     browser.open("about:blank");
     browser.open(&link);
-    browser.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl submit put city Oslo'");
+    browser.wait("lesson.wants == 'run' && lesson.parts.at(-1).command == 'raftctl put city Oslo'");
     browser.run("sendReply('')");
     browser.wait("lesson.parts.some(part => part.output?.startsWith('written at revision'))");
 }
