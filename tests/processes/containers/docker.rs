@@ -35,7 +35,7 @@ fn endpoint(reader: &mut Reader, node: &str) -> String {
 fn containers_lose_no_write_while_they_are_upgraded_replaced_and_restarted() {
     let Some((bed, mut reader)) = generate() else { return };
     reader.ok(&format!("{} | docker load", released_image("raftctl:latest")));
-    reader.ok(&format!("cp '{PROJECT}/tests/released/containers/compose.yaml' ."));
+    reader.ok(r#"rm compose.yaml && "${RELEASED_RAFTCTL:-raftctl}" generate compose raftctl.yaml --out . --force"#);
     reader.follow(DEPLOY, &["## 2."]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     let mut writer = Writer::start(&bed, RAFTCTL);
@@ -44,6 +44,7 @@ fn containers_lose_no_write_while_they_are_upgraded_replaced_and_restarted() {
         wait_for_three_voters(&mut reader, RAFTCTL);
         writer.assert_nothing_is_lost(&mut reader, task);
     }
+    assert!(reader.ok(&format!("{RAFTCTL} --version")).contains(env!("CARGO_PKG_VERSION")));
     assert!(!reader.ok("docker compose logs").contains("other users"), "the generated secret needs no warning");
     bed.ok("restart", &[]);
     wait_for_three_voters(&mut reader, RAFTCTL);

@@ -62,12 +62,11 @@ fn pods_lose_no_write_while_they_are_upgraded_replaced_and_scaled() {
     }
     let Some((bed, mut reader)) = start_with_image() else { return };
     let load = format!("'{PROJECT}/tests/beds/kubernetes' load '{}'", bed.directory().display());
-    reader.ok(&format!("{} | {load}", released_image("raftctl:0.2.0")));
-    reader.ok(&format!("kubectl apply -f '{PROJECT}/tests/released/containers/kubernetes.yaml'"));
+    reader.ok(&format!("{} | {load}", released_image("raftctl:0.4.0")));
+    reader.follow(DEPLOY, &["## 1."]);
+    let generate = "generate kubernetes raftctl.yaml --image raftctl:0.4.0 --client-secret app";
+    reader.ok(&format!(r#""$RELEASED_RAFTCTL" {generate} | kubectl apply -f -"#));
     check_deployment(&bed, &mut reader);
-    // That release fills no Secret.
-    reader.ok(&format!("{RAFTCTL} cert issue --role client --name app --out - | kubectl apply -f -"));
-    reader.replacements.push(("demo-app-identity".into(), "raftctl-app".into()));
     reader.follow(DEPLOY, &["## 4."]);
     let mut writer = Writer::start(&bed, "kubectl exec app -- raftctl");
     upgrade_one_pod_and_roll_back(&mut reader, &mut writer);
@@ -203,15 +202,17 @@ fn a_release_of_the_former_chart_is_upgraded_in_place_and_gains_a_secret() {
     }
     let Some((bed, mut reader)) = start_with_image() else { return };
     let load = format!("'{PROJECT}/tests/beds/kubernetes' load '{}'", bed.directory().display());
-    reader.ok(&format!("{} | {load}", released_image("raftctl:0.3.0")));
+    reader.ok(&format!("{} | {load}", released_image("raftctl:0.4.0")));
     reader.ok("echo '{cluster: demo, nodes: 3, etcd: 0.0.0.0:2379}' >raftctl.yaml");
     let values = "--set-file clusterFile=raftctl.yaml --set memory=1Gi,image=raftctl";
-    reader.ok(&format!("helm install store '{PROJECT}/tests/released/containers/chart' {values}:0.3.0"));
+    reader.ok(&format!("helm install store '{PROJECT}/tests/released/containers/chart-0.4.0' {values}:0.4.0"));
     check_deployment(&bed, &mut reader);
     let mut writer = Writer::start(&bed, RAFTCTL);
+    let old_map = reader.ok("kubectl get pod demo-0 -o jsonpath='{.metadata.annotations.raftctl/config-map}'");
     let client = "config.clients.app.role=client,clientSecrets.app=true";
     reader.ok(&format!("helm upgrade store '{PROJECT}/packaging/helm/raftctl' {values}:0.5.0,{client}"));
-    assert!(!reader.ok("kubectl get configmap demo -o yaml").contains("clients"), "old pods cannot read that section");
+    let old_file = reader.ok(&format!("kubectl get configmap {old_map} -o yaml"));
+    assert!(!old_file.contains("clients"), "old pods keep their file: {old_file}");
     reader.ok("kubectl wait --for=jsonpath='{.status.updatedReplicas}'=2 statefulset/demo --timeout=3m");
     reader.ok("kubectl rollout status statefulset/demo");
     reader.ok("helm test store --logs");

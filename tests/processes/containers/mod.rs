@@ -8,7 +8,7 @@ use crate::hosts::machines::BINARY;
 
 mod docker;
 mod kubernetes;
-mod writer;
+pub mod writer;
 
 const PROJECT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -41,8 +41,7 @@ fn image() -> PathBuf {
     image
 }
 
-/// A command that prints the image from which an upgrade starts. Without `RELEASED_RAFTCTL`, it has today's binary, and
-/// only the generated files are old.
+/// A command that prints the image from which an upgrade starts. Without `RELEASED_RAFTCTL`, it has today's binary.
 fn released_image(tag: &str) -> String {
     format!(r#"'{PROJECT}/packaging/image.sh' "${{RELEASED_RAFTCTL:-small}}" {tag}"#)
 }

@@ -9,7 +9,7 @@ use crate::common::{Home, Ran, is_given};
 
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/helm/raftctl");
 
-const RELEASED_CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/containers/chart");
+const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/containers");
 
 const PLAIN: &str = "cluster: demo\nnodes: 3\netcd: off\n";
 
@@ -225,14 +225,22 @@ fn an_overlay_changes_single_settings() {
 
 #[test]
 #[ignore = "thorough"]
-fn a_release_of_the_last_chart_keeps_its_objects_ports_and_immutable_fields() {
+fn a_release_of_an_earlier_chart_keeps_its_values_objects_ports_and_immutable_fields() {
     if !has_helm() {
         return;
     }
+    for version in ["0.3.0", "0.4.0"] {
+        assert_can_be_upgraded(&format!("{RELEASED}/chart-{version}"));
+    }
+}
+
+fn assert_can_be_upgraded(old_chart: &str) {
     let file = "cluster: demo\nnodes: 3\netcd: 0.0.0.0:2400\n";
-    let line = format!("helm template release '{RELEASED_CHART}' --set-file clusterFile=raftctl.yaml --set image=x:1");
-    let (old, new) = (objects(&run(file, &line)), objects(&template(file, "commonLabels.team=a")));
-    for (name, object) in &old {
+    let values = format!("-f '{old_chart}/values.yaml' --set-file clusterFile=raftctl.yaml --set image=x:1");
+    let old = objects(&run(file, &format!("helm template release '{old_chart}' {values}")));
+    let new = objects(&run(file, &format!("helm template release '{CHART}' {values},commonLabels.team=a")));
+    // Each image has its own ConfigMap.
+    for (name, object) in old.iter().filter(|(name, _)| !name.starts_with("ConfigMap/demo-")) {
         let mut object = object.clone();
         // Kubernetes adds these two itself.
         if let Some(claim) = object.pointer_mut("/spec/volumeClaimTemplates/0") {
