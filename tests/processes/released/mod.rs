@@ -27,6 +27,9 @@ mod client;
 #[path = "../../released/library/count_keys.rs"]
 mod count_keys;
 #[expect(dead_code, reason = "it is a program")]
+#[path = "../../released/library/last_outcome.rs"]
+mod last_outcome;
+#[expect(dead_code, reason = "it is a program")]
 #[path = "../../released/library/lease.rs"]
 mod lease;
 #[allow(dead_code, deprecated, reason = "names of 0.1 keep working")]

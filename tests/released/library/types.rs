@@ -297,11 +297,19 @@ fields! {
 
 some_variants! {
     api::MemberHealth: KeepsUp Behind Silent Down Paused Recovering DiskFull Unknown;
+    api::expiries::ExpiryKind: Node Authority PreviousCa SpareCa PredecessorCa ClientCa Intermediate Client External
+        Unknown;
+    api::expiries::Renewal: Automatic OnUse Manual;
+    api::problems::Alert: Silent General Own { 0 } CoveredBy { 0 };
+    api::problems::Gate: Check HelmTest Healthy Plan Upgrade Permit Readiness Integrity;
     client::LockError: Expired Deleted NotRenewed { after } Store { 0 } Client { 0 } Bind { 0 };
     client::story::Closeness: Events States Details;
     client::story::News: Records { records has_more } Away { because } Refused { because } TooOld;
+    inspect::effects::Effect: Accepted ConditionFailed Nothing { 0 } Refused { 0 };
+    inspect::effects::Unknown: StateMissing StateTooLarge;
     inspect::node_logs::NodeLogsError: Io { path source } Archive { 0 } NoLogs;
     state_machine::CompareTo: Version { 0 } Created { 0 } Modified { 0 } Value { 0 } Lease { 0 };
+    state_machine::Damage: Key { revision } Keys KeyIndex History Leases Sessions Users;
     state_machine::LeaseTableError: Order { number } Unknown { id } Digest { stated found };
     state_machine::Order: Key Version Created Modified Value;
     state_machine::QueryResponse: Range { 0 } Leases { leases more };
@@ -323,11 +331,21 @@ some_variants! {
 }
 
 some_fields! {
+    api::CheckFacts { memory_passed_ms files_passed_ms compared_ms not_compared refuses_reads needs_replacement
+        repairs last_repair_ms }
     api::Judgement { takes_writes takes_reads can_lose because voters voter_sets }
-    api::NodeFacts { problems voter_sets standings apart_from disk_needed_bytes settings etcd }
+    api::NodeFacts { problems voter_sets standings apart_from disk_needed_bytes settings etcd reports_expiries
+        checks }
     api::SettingsChange { settings only_if }
     api::StoryRequest { after detailed wait }
+    api::clients::ChainLink { subject issuer key_id issuer_key_id issued_s expires_s }
+    api::clients::ClientReport { inherited_hosts expiries }
+    api::clients::KnownClient { uses_etcd first_connected_ms needed_ms chain }
+    api::clients::KnownClients { member_hosts others }
+    api::expiries::Expiry { kind name issued_s expires_s renewal used_s fix }
     api::judgement::Voter { id name standing }
+    api::problems::AlertRule { name duration severity summary description }
+    api::problems::Policy { code from blocks alert }
     client::Answered { revision term result node }
     client::Client { }
     client::Found { at result node }
@@ -340,15 +358,18 @@ some_fields! {
     client::restarts::NodeRestarts { node count ended ended_at reason next_start }
     client::story::Follower { }
     client::story::Told { node news }
-    client::view::ClusterReport { view judgement restarts etcd }
-    client::view::Evidence { facts voters_on_disks restarts }
+    client::view::ChecksView { memory_passed files_passed comparison_passed not_compared refuses_reads
+        needs_replacement repairs last_repair }
+    client::view::ClusterReport { view judgement restarts etcd checks }
+    client::view::Evidence { facts voters_on_disks restarts on_hosts ca_directory }
     codec::snapshot::Image { }
     inspect::bisect::Condition { }
     inspect::bundle::Bundle { }
     inspect::configs::ConfigChange { settings started moved invited invitations_over revoked has_other_authorities
-        entry_version }
+        entry_version succession }
     inspect::configs::ConfigChanges<'static> { }
     inspect::export::Importer { }
+    inspect::extent::Extent { source first last commit may_be_truncated }
     inspect::log::Entries { }
     inspect::log::Source { node path }
     inspect::node_logs::NodeLogs { cluster logged }
@@ -356,6 +377,7 @@ some_fields! {
     inspect::redact::LeftOut { }
     inspect::replay::Replay<'static> { }
     inspect::stat::Counter { }
+    inspect::survivor::Recoverable { outline }
     program::Call { request index time_ms seed }
     state_machine::Compare { keys relation operand }
     state_machine::DeleteRange { keys wants_previous }
