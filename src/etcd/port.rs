@@ -292,6 +292,11 @@ mod tests {
     use hyper::client::conn::http2::handshake;
     use hyper_util::rt::TokioExecutor;
     use raftctl_etcd_protocol::messages::{PutRequest, RangeRequest};
+    use raftctl_transport::identity::any_server_name;
+    use raftctl_transport::{Callers, tls_of_client, tls_of_server};
+    use rustls::pki_types::ServerName;
+    use tokio::io::DuplexStream;
+    use tokio_rustls::{TlsAcceptor, TlsConnector};
 
     use super::*;
     use crate::grpc::encode;
@@ -305,6 +310,20 @@ mod tests {
             Pin::new(&mut self.0).poll_write(cx, bytes)
         }
 
+        /// TLS passes several records in one call, which a socket sends with one `writev`.
+        fn poll_write_vectored(
+            mut self: Pin<&mut Self>,
+            cx: &mut Context<'_>,
+            parts: &[io::IoSlice<'_>],
+        ) -> Poll<io::Result<usize>> {
+            self.1.fetch_add(1, Ordering::Relaxed);
+            Pin::new(&mut self.0).poll_write_vectored(cx, parts)
+        }
+
+        fn is_write_vectored(&self) -> bool {
+            true
+        }
+
         fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
             Pin::new(&mut self.0).poll_flush(cx)
         }
@@ -314,15 +333,43 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn an_answer_leaves_in_one_write_with_its_headers_and_trailers() {
-        let (_node, setup, service) = testing::serve();
+    /// The client's end, the server's end, and the number of the server's writes.
+    fn counted_pipe() -> (DuplexStream, impl AsyncRead + AsyncWrite + Unpin + Send + 'static, Arc<AtomicUsize>) {
         let (client, server) = tokio::io::duplex(1 << 20);
         let (reader, writer) = tokio::io::split(server);
         let writes = Arc::new(AtomicUsize::new(0));
         let server = tokio::io::join(reader, CountedWrites(writer, Arc::clone(&writes)));
+        (client, server, writes)
+    }
+
+    #[tokio::test]
+    async fn an_answer_leaves_in_one_write_with_its_headers_and_trailers() {
+        let (_node, setup, service) = testing::serve();
+        let (client, server, writes) = counted_pipe();
         let caller = service.access.caller(Vec::new(), Ipv4Addr::LOCALHOST.into());
         tokio::spawn(serve_http(server, caller, service, setup.turn));
+        assert_one_write_per_answer(client, &writes).await;
+    }
+
+    #[tokio::test]
+    async fn an_answer_leaves_in_one_write_with_all_its_tls_records() {
+        let (_node, setup, service) = testing::serve();
+        let (client, server, writes) = counted_pipe();
+        let identity = service.access.identity();
+        let acceptor = TlsAcceptor::from(Arc::new(tls_of_server(&identity, &[], Callers::default()).unwrap()));
+        let connector = TlsConnector::from(Arc::new(tls_of_client(&identity).unwrap()));
+        let name = ServerName::try_from(any_server_name(identity.cluster())).unwrap();
+        let (client, server) =
+            tokio::try_join!(connector.connect(name, client), acceptor.accept(server)).expect("both trust the CA");
+        let caller = service.access.caller(Vec::new(), Ipv4Addr::LOCALHOST.into());
+        tokio::spawn(serve_http(server, caller, service, setup.turn));
+        assert_one_write_per_answer(client, &writes).await;
+    }
+
+    async fn assert_one_write_per_answer(
+        client: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        writes: &AtomicUsize,
+    ) {
         let (mut sender, connection) =
             handshake(TokioExecutor::new(), TokioIo::new(client)).await.expect("it is served");
         tokio::spawn(connection);
