@@ -50,7 +50,7 @@ fn a_role_bounds_what_a_client_may_do_and_its_revocation_ends_it_at_once() {
 
     let mut running = pipe(&home, &["--identity", &app]);
     assert_eq!(running.ask(&json!({"id": 1, "op": "put", "key": "k", "value": "1"}))["ok"], true);
-    home.ok(&["cert", "revoke", "app"]);
+    assert_eq!(home.json(&["cert", "revoke", "app"])["unconfirmed"], json!([]));
     let after = running.ask(&json!({"id": 2, "op": "put", "key": "k", "value": "2"}));
     assert_eq!((&after["ok"], &after["error"]), (&json!(false), &json!("denied")), "{after}");
     let refused = home.run(&["get", "k", "--identity", &app]);
@@ -72,6 +72,11 @@ fn a_role_bounds_what_a_client_may_do_and_its_revocation_ends_it_at_once() {
     home.ok(&[&check[..], &["--timeout", "30s"]].concat());
     let unknown = home.run(&[&check[..], &["--endpoint", &address, "--identity", &identity]].concat());
     assert!(unknown.exit == 5 && unknown.stderr.contains("n3 does not answer"), "{unknown:?}");
+
+    let revoked = home.ok(&["cert", "revoke", "eyes", "--timeout", "30s", "-o", "json"]);
+    assert!(revoked.stderr.contains("no confirmation from n3:"), "{revoked:?}");
+    let report: Value = serde_json::from_str(&revoked.stdout).expect("one JSON document");
+    assert_eq!(report["unconfirmed"], json!(["n3"]));
 }
 
 /// A process with a client's certificate, and everything else right, pretends to be n1.

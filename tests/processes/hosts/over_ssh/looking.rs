@@ -25,7 +25,7 @@ pub fn an_identity_that_cannot_be_used_is_renewed_over_ssh(machines: &Machines) 
     assert!(said.contains("raftctl cluster status FILE") && !said.contains("cluster up"), "{said}");
 }
 
-/// The file must set `limits.max_value_size`.
+/// The file must set `limits.max_value_size`, and `etcd: 0.0.0.0:2379`.
 pub fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand(machines: &Machines) {
     let before = machines.run("cluster diff prod.yaml");
     assert!(before.exit == 5 && before.stdout.contains("would create and start n1"), "{before:?}");
@@ -33,8 +33,12 @@ pub fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand(m
     assert_has(&fs::read_to_string(machines.path("ann/.contexts/prod/applied.yaml")).unwrap(), &["- /", "/prod.yaml"]);
     machines.ok("cluster diff prod.yaml");
     machines.ok("config set limits.max_value_size=1KiB --cluster prod");
-    let result: Value = serde_json::from_str(&machines.ok("cluster up prod.yaml -o json").stdout).unwrap();
+    machines.fails("cluster scale 3 --cluster prod", &["raftctl cluster up ", "/prod.yaml"]);
+    let applied = machines.ok("cluster up prod.yaml --set etcd=0.0.0.0:2379 -o json");
+    let result: Value = serde_json::from_str(&applied.stdout).unwrap();
     assert_has(&result["warnings"].to_string(), &["not-in-force", "limits.max_value_size: 1KiB in the cluster"]);
+    // Applying the file alone would undo a `--set`.
+    machines.fails("cluster scale 3 --cluster prod", &["raftctl cluster up ", " FILE"]);
 }
 
 pub fn a_node_follows_the_address_of_its_host_only_when_the_user_agrees(machines: &Machines) {
