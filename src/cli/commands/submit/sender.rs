@@ -116,7 +116,8 @@ struct Unfinished {
 /// The writes that wait or are in flight, by their tokens. One line of JSON may have many writes.
 struct Window {
     limits: Limits,
-    writes: BTreeMap<u64, Unfinished>,
+    /// Boxed, because the map moves its values at each change.
+    writes: BTreeMap<u64, Box<Unfinished>>,
     size_bytes: usize,
     /// The calls of the writes that were not sent yet.
     waiting: BTreeMap<u64, Call>,
@@ -177,7 +178,7 @@ impl Window {
         self.range_write = write.keys.is_empty().then_some(token);
         let is_ready = self.range_write.is_none() && self.order.enter(token, &write.keys);
         self.size_bytes += encoded.len();
-        self.writes.insert(token, Unfinished { line, write, size_bytes: encoded.len() });
+        self.writes.insert(token, Box::new(Unfinished { line, write, size_bytes: encoded.len() }));
         if is_ready {
             return Some(call);
         }
@@ -194,7 +195,7 @@ impl Window {
                 self.ready.push(next);
             }
         }
-        removed
+        *removed
     }
 
     fn complete(&mut self, completion: Completion, producer: &mut impl Producer) {

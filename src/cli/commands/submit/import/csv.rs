@@ -161,7 +161,8 @@ impl Layout {
 
     /// The reasons why a row of another program may not be read as it was meant.
     fn doubts(&self, row: &Row, delimiter: char, has_quotes: bool) -> impl Iterator<Item = &'static str> {
-        let is_escaped = |bytes: &[u8]| std::str::from_utf8(bytes).is_ok_and(looks_escaped);
+        let is_escaped =
+            |bytes: &[u8]| bytes.first() == Some(&b'\'') && std::str::from_utf8(bytes).is_ok_and(looks_escaped);
         let doubts = [
             // Databases write these delimiters without any quoting, and spreadsheets write them with it.
             (
@@ -213,12 +214,12 @@ impl Layout {
         if let Some((export, value)) = self.export.zip(self.value) {
             return export.row(line, &fields, self.key, value);
         }
-        let key = fields[self.key].clone();
         let value = match self.value {
-            Some(at) => fields.swap_remove(at),
+            Some(at) if at == self.key => fields[at].clone(),
+            Some(at) => std::mem::take(&mut fields[at]),
             None => as_json(&self.names, &fields),
         };
-        Ok(Row::new(line, key, value))
+        Ok(Row::new(line, fields.swap_remove(self.key), value))
     }
 }
 
