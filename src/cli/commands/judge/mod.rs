@@ -91,7 +91,7 @@ pub struct Args {
     #[arg(long)]
     pub keep_going: bool,
 
-    /// Time limit for all levels together, such as 5m [default: no limit]
+    /// Time limit for all levels together, such as 5m [default: no limit; 10m with --class]
     #[arg(long, value_name = "DURATION", value_parser = arguments::timeout)]
     pub time_limit: Option<Duration>,
 
