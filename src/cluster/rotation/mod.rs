@@ -8,6 +8,7 @@
 mod measures;
 mod survey;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use raftctl_admin::certificates::{Access, ExternalAuthority, Rotated, Session};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::clients::KnownClient;
 use raftctl_raft::{InvitationId, Member, TrustChange};
 use raftctl_transport::identity::Declarations;
 
@@ -35,6 +37,15 @@ pub enum TheftEvent<'a> {
     FinishingOpenRotation,
 }
 
+/// The result of a lock-out.
+pub struct LockedOut {
+    pub rotated: Rotated,
+    /// Clients that have renewed themselves while both CAs were trusted. They keep their access.
+    pub renewed_clients: BTreeSet<String>,
+    /// Reasons why there may be further ones.
+    pub gaps: Vec<String>,
+}
+
 /// Replaces the CA at once, and revokes what leads to the new one. `external` is the directory of a CA whose key the
 /// nodes do not have. `confirmed` has the members and the clients that the user knows to be their own.
 pub async fn lock_out(
@@ -42,7 +53,7 @@ pub async fn lock_out(
     external: Option<&Path>,
     confirmed: &Survey,
     on_event: &dyn Fn(TheftEvent<'_>),
-) -> Result<Rotated, Failure> {
+) -> Result<LockedOut, Failure> {
     let mut session = Session::open(access).await?;
     revoke_grants(&mut session, confirmed).await?;
     let is_rotating = session.authorities().is_rotating();
@@ -64,8 +75,17 @@ pub async fn lock_out(
     let mut session = Session::open(access).await?;
     revoke_grants(&mut session, confirmed).await?;
     rotation::wait_until_applied(&mut session, TIMEOUT).await?;
+    let known = session.known_clients().await;
+    let renewed_clients = renewed_clients(&known.clients, &session.authorities().names[0], &session.own.facts().serial);
     session.close().await;
-    Ok(Rotated { renewed, ..finished })
+    Ok(LockedOut { rotated: Rotated { renewed, ..finished }, renewed_clients, gaps: known.gaps })
+}
+
+/// The names with a certificate of the new CA that neither this rotation nor the cluster has asked for.
+fn renewed_clients(known: &[KnownClient], signing: &str, own_serial: &str) -> BTreeSet<String> {
+    let has_renewed =
+        |client: &&KnownClient| client.issuer == signing && client.serial != own_serial && !client.managed;
+    known.iter().filter(has_renewed).map(|client| client.name.clone()).collect()
 }
 
 /// Revokes everything that admits a node, and checks that the members and clients are still the confirmed ones.
@@ -102,4 +122,22 @@ fn refuse_newcomers(present: &[Member], confirmed: &[Member]) -> Result<(), Fail
 
 fn thief_may_renew(cause: String) -> Failure {
     Failure::new(Code::ThiefMayRenew, "a stolen machine could get the new CA").cause(cause)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_that_has_renewed_itself_during_the_lock_out_is_named() {
+        let known = [("admin", "new"), ("pod", "new"), ("idle", "old"), ("busy", "new")].map(|(name, issuer)| {
+            let mut client = KnownClient::default();
+            client.name = name.to_owned();
+            client.serial = name.to_owned();
+            client.issuer = issuer.to_owned();
+            client.managed = name == "pod";
+            client
+        });
+        assert_eq!(Vec::from_iter(renewed_clients(&known, "new", "admin")), ["busy"]);
+    }
 }

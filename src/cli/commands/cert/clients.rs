@@ -75,7 +75,7 @@ pub(super) fn warn_of_hosts(context: &Context, hosts: &[String]) -> Option<Findi
 }
 
 /// Prints a warning in any output format, because a confirmation follows. Returns it for the result.
-fn warn(context: &Context, kind: &'static str, message: impl Into<Advice>) -> Finding {
+pub(super) fn warn(context: &Context, kind: &'static str, message: impl Into<Advice>) -> Finding {
     let text = context.printer.worded(message.into());
     context.printer.alert(&text);
     Finding::warning(kind, text)

@@ -8,7 +8,7 @@ use std::path::Path;
 use raftctl_admin::certificates::rotation::BEGIN;
 use raftctl_admin::certificates::{ExternalAuthority, Rotated};
 use raftctl_cluster::declared;
-use raftctl_cluster::rotation::{StolenSecret, Survey, TheftEvent, lock_out, survey};
+use raftctl_cluster::rotation::{LockedOut, StolenSecret, Survey, TheftEvent, lock_out, survey};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::clients::KnownClient;
@@ -59,9 +59,10 @@ pub(super) fn run(
         yes,
         &format!("replacing the CA of {cluster} ({}), which locks out its other clients", target.how),
     )?;
-    let rotated = remote::block_on_request(BEGIN, lock_out(&access, external, &survey, &on_event))
+    let locked_out = remote::block_on_request(BEGIN, lock_out(&access, external, &survey, &on_event))
         .map_err(|failure| failure.also("the stolen keys may still work, so run this command again afterwards"))?;
     context.printer.note("every node refuses the old CA, and no join token is left");
+    warnings.extend(warn_of_renewals(context, &locked_out));
     context.printer.next_step((
         "give each of your clients a new identity, with the role and prefixes that it had: ",
         raftctl("cert issue").with("OPTIONS --out DIR"),
@@ -85,10 +86,30 @@ pub(super) fn run(
     }
     if !context.printer.is_table() {
         let secrets_to_replace = survey.stolen_secrets.iter().map(StolenSecret::kind).collect();
-        let document = RotatedAfterTheft { rotated, secrets_to_replace, issue_options, warnings };
+        let document = RotatedAfterTheft { rotated: locked_out.rotated, secrets_to_replace, issue_options, warnings };
         context.printer.document("raftctl.rotation/v1", &document)?;
     }
     Ok(Exit::Done)
+}
+
+fn warn_of_renewals(context: &Context, locked_out: &LockedOut) -> Vec<Finding> {
+    const KIND: &str = "client-renewed";
+    let mut warnings = Vec::new();
+    for name in &locked_out.renewed_clients {
+        let text = format!(
+            "client {name} has renewed its certificate during the rotation, so it is not locked out\n\
+             if the thief may have reached the nodes, close the network, and run this command again"
+        );
+        warnings.push(clients::warn(context, KIND, text));
+    }
+    for gap in &locked_out.gaps {
+        warnings.push(clients::warn(
+            context,
+            KIND,
+            format!("clients may have renewed their certificates unseen: {gap}"),
+        ));
+    }
+    warnings
 }
 
 fn read_fingerprint(file: &Path) -> Result<String, Failure> {
