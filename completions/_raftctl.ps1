@@ -1948,7 +1948,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--seed', '--seed', [CompletionResultType]::ParameterName, 'Run only this seed of each level')
             [CompletionResult]::new('--seeds', '--seeds', [CompletionResultType]::ParameterName, 'Number of seeds of each level')
             [CompletionResult]::new('--seed-from', '--seed-from', [CompletionResultType]::ParameterName, 'Run the same number of additional seeds, derived from this secret, so that no program can be tuned to them')
-            [CompletionResult]::new('--time-limit', '--time-limit', [CompletionResultType]::ParameterName, 'Time limit for all levels together, such as 5m [default: no limit]')
+            [CompletionResult]::new('--time-limit', '--time-limit', [CompletionResultType]::ParameterName, 'Time limit for all levels together, such as 5m [default: no limit; 10m with --class]')
             [CompletionResult]::new('--class', '--class', [CompletionResultType]::ParameterName, 'Run CMD in each directory below this one, and print how far each program gets')
             [CompletionResult]::new('--jobs', '--jobs', [CompletionResultType]::ParameterName, 'With --class: programs to judge at the same time [default: the number of cores]')
             [CompletionResult]::new('--hint', '--hint', [CompletionResultType]::ParameterName, 'Give hints for a failure, up to this stage: 1 the rule, 2 the usual causes, 3 the place in your trace')

@@ -1856,7 +1856,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --seed 'Run only this seed of each level'
             cand --seeds 'Number of seeds of each level'
             cand --seed-from 'Run the same number of additional seeds, derived from this secret, so that no program can be tuned to them'
-            cand --time-limit 'Time limit for all levels together, such as 5m [default: no limit]'
+            cand --time-limit 'Time limit for all levels together, such as 5m [default: no limit; 10m with --class]'
             cand --class 'Run CMD in each directory below this one, and print how far each program gets'
             cand --jobs 'With --class: programs to judge at the same time [default: the number of cores]'
             cand --hint 'Give hints for a failure, up to this stage: 1 the rule, 2 the usual causes, 3 the place in your trace'

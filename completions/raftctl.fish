@@ -1777,7 +1777,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l up-to -d 'Run 
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l seed -d 'Run only this seed of each level' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l seeds -d 'Number of seeds of each level' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l seed-from -d 'Run the same number of additional seeds, derived from this secret, so that no program can be tuned to them' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l time-limit -d 'Time limit for all levels together, such as 5m [default: no limit]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l time-limit -d 'Time limit for all levels together, such as 5m [default: no limit; 10m with --class]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l class -d 'Run CMD in each directory below this one, and print how far each program gets' -r -f -a "(__fish_complete_directories)"
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l jobs -d 'With --class: programs to judge at the same time [default: the number of cores]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand judge" -l hint -d 'Give hints for a failure, up to this stage: 1 the rule, 2 the usual causes, 3 the place in your trace' -r
