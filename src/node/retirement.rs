@@ -30,12 +30,8 @@ impl EventLoop {
             // Such a node moves its data there, and joins the successor.
             directory += &format!(".removed.{:.8}", replaced.cluster_id.to_string());
         }
-        let writes = match first_missing(replaced.kept(), core.last(), |index| core.term_at(index)) {
-            Some(first) => format!(
-                "{name} may have writes that it lacks; to list them: raftctl log show {directory} --index {first}.."
-            ),
-            None => format!("it has all writes of {name}"),
-        };
+        let first = first_missing(replaced.kept(), core.last(), |index| core.term_at(index));
+        let writes = missing_writes(&name, &directory, first, core.is_recovering());
         let last = replaced.last;
         self.retirement.own = Some(format!("the cluster {by} at {address} continues after entry {last}; {writes}"));
     }
@@ -55,6 +51,21 @@ impl EventLoop {
             Problem::new(RETIRED_NODES, Severity::Info, name, retired(*address, reason), fix)
         };
         self.retirement.others.iter().map(problem).collect()
+    }
+}
+
+/// A recovering node has cut its log at the damage, so its log does not show all that it has stored.
+fn missing_writes(name: &str, directory: &str, first: Option<Index>, is_recovering: bool) -> String {
+    match first {
+        _ if is_recovering => {
+            format!("{name} has a damaged log, which may have writes that it lacks; see: raftctl inspect {directory}")
+        }
+        Some(first) => {
+            format!(
+                "{name} may have writes that it lacks; to list them: raftctl log show {directory} --index {first}.."
+            )
+        }
+        None => format!("it has all writes of {name}"),
     }
 }
 
@@ -80,6 +91,12 @@ fn first_missing(kept: LogId, last: LogId, term_at: impl Fn(Index) -> Option<Ter
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_damaged_log_never_counts_as_contained_in_the_successor() {
+        assert_eq!(missing_writes("n1", "/data", None, false), "it has all writes of n1");
+        assert!(missing_writes("n1", "/data", None, true).contains("may have writes"));
+    }
 
     #[test]
     fn the_list_begins_no_later_than_the_first_entry_that_the_successor_lacks() {
