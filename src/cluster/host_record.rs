@@ -164,7 +164,29 @@ impl AppliedFiles {
     /// The nodes in any of the files, each with its destination.
     pub fn hosts(&self) -> impl Iterator<Item = (&str, &str)> {
         let facts = self.unfinished.iter().rev().chain([&self.applied]).flatten();
-        facts.filter_map(|(key, value)| Some((key.strip_prefix("nodes.")?.strip_suffix(".host")?, value.as_str())))
+        facts.filter_map(|(key, value)| Some((node_of_host_key(key)?, value.as_str())))
+    }
+
+    /// Orders the copies on the hosts. The agent of version 0.3.0 drops `kept` from its copy.
+    pub fn recency(&self) -> (u64, usize) {
+        (self.serial, self.kept.len())
+    }
+
+    /// The files without any host but those of these nodes.
+    #[must_use]
+    pub fn with_hosts_of(&self, nodes: &[&str]) -> AppliedFiles {
+        let mut next = self.clone();
+        for file in next.unfinished.iter_mut().chain([&mut next.applied]) {
+            file.retain(|key, _| node_of_host_key(key).is_none_or(|node| nodes.contains(&node)));
+        }
+        let kept: Vec<String> = next.hosts().map(|(_, host)| host.to_owned()).collect();
+        for old in &mut next.old_nodes {
+            old.host = old.host.take().filter(|host| kept.contains(host));
+        }
+        if next != *self {
+            next.serial += 1;
+        }
+        next
     }
 
     /// The files of a cluster that replaces the one with the id `old`. `source`: the entries with which it begins, and
@@ -228,9 +250,30 @@ impl AppliedFiles {
     }
 }
 
+/// `n1` for `nodes.n1.host`.
+fn node_of_host_key(key: &str) -> Option<&str> {
+    key.strip_prefix("nodes.")?.strip_suffix(".host")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nothing_leads_to_a_forgotten_host() {
+        let host = |node: &str| (format!("nodes.{node}.host"), format!("ops@{node}"));
+        let files = AppliedFiles {
+            applied: FlatSettings::from(["n1", "n2"].map(host)),
+            unfinished: vec![FlatSettings::from([host("n3")])],
+            old_nodes: vec![OldNode::new(ClusterId(1), "n1", "10.0.0.4:7101", Some("ops@n4"), 0)],
+            ..AppliedFiles::default()
+        };
+        let after = files.with_hosts_of(&["n1"]);
+        assert_eq!(after.hosts().collect::<Vec<_>>(), [("n1", "ops@n1")]);
+        assert_eq!(after.old_nodes[0].host, None);
+        assert!(after.recency() > files.recency());
+        assert_eq!(after.with_hosts_of(&["n1"]), after);
+    }
 
     #[test]
     fn a_witness_that_no_file_names_is_remembered_for_the_services() {

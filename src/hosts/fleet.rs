@@ -240,7 +240,7 @@ impl Fleet {
         self.failures.clear();
     }
 
-    fn visit(&mut self, routes: &[Route], notify: Notify<'_>) -> Result<(), Failure> {
+    pub(crate) fn visit(&mut self, routes: &[Route], notify: Notify<'_>) -> Result<(), Failure> {
         let has_failed = |route: &Route| self.failures.iter().any(|(destination, _)| *destination == route.destination);
         let new: Vec<&Route> = routes.iter().filter(|route| self.at(route).is_err() && !has_failed(route)).collect();
         let open = |route: &&Route| self.transport.open(route, &self.binaries, self.agent);

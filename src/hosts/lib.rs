@@ -15,6 +15,7 @@ pub mod backup;
 pub mod binaries;
 pub mod error;
 pub mod fleet;
+pub mod former_hosts;
 pub mod new_witness;
 pub mod old_witness;
 pub mod parallel;

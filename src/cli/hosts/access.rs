@@ -102,7 +102,7 @@ impl Access {
         let access = Access { context: own, cluster, saved, id, is_kept: keeps, gateways, _scratch: scratch };
         if keeps && is_outdated {
             let sites = fleet.hosts.sites.iter().filter(|site| site.route.is_listed || site.node().is_some());
-            access.save_hosts(&sites.map(saved_host).collect::<Vec<_>>())?;
+            access.saved.set_hosts(&sites.map(saved_host).collect::<Vec<_>>())?;
         }
         access.learn(addresses)?;
         selection::advise_about(context, About::Hosts(name.clone()));
@@ -128,12 +128,8 @@ impl Access {
         let known = self.saved.hosts()?;
         let kept =
             |site: &Site| known.iter().find(|host| !site.answers() && host.destination == site.route.destination);
-        self.save_hosts(&sites.map(|site| kept(site).cloned().unwrap_or_else(|| saved_host(site))).collect::<Vec<_>>())
-    }
-
-    fn save_hosts(&self, hosts: &[SavedHost]) -> Result<(), Failure> {
-        saved_contexts::set_endpoints(&self.saved, hosts.iter().filter_map(|host| host.address.clone()).collect())?;
-        self.saved.set_hosts(hosts)
+        let hosts: Vec<_> = sites.map(|site| kept(site).cloned().unwrap_or_else(|| saved_host(site))).collect();
+        self.saved.set_hosts(&hosts)
     }
 
     /// Adds these addresses of nodes to the context. If all nodes have moved, none can tell it about the others.

@@ -4,6 +4,7 @@
 //! `machines` offers both to `raftctl_backends`, and `wording` has the words for plans and findings.
 
 pub(crate) mod access;
+pub(crate) mod former_hosts;
 pub(crate) mod forward;
 pub(crate) mod machines;
 pub(crate) mod visit;

@@ -53,7 +53,9 @@ impl SavedContext {
         self.read(HOSTS_FILE)
     }
 
+    /// Their addresses become the endpoints.
     pub(crate) fn set_hosts(&self, hosts: &[SavedHost]) -> Result<(), Failure> {
+        saved_contexts::set_endpoints(self, hosts.iter().filter_map(|host| host.address.clone()).collect())?;
         self.write(HOSTS_FILE, hosts)
     }
 

@@ -229,11 +229,7 @@ impl Observed {
         let records = self.sites.iter().filter_map(|site| site.record.as_ref());
         let own =
             records.filter(|record| record.cluster_id.is_some() && (present.is_none() || record.cluster_id == present));
-        // The agent of version 0.3.0 drops `kept` from the copy on its host.
-        own.map(|record| &record.files)
-            .max_by_key(|files| (files.serial, files.kept.len()))
-            .cloned()
-            .unwrap_or_default()
+        own.map(|record| &record.files).max_by_key(|files| files.recency()).cloned().unwrap_or_default()
     }
 
     /// The id of the cluster on the hosts, or else that of the context.

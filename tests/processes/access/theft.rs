@@ -83,6 +83,8 @@ fn a_stolen_host_is_locked_out() {
         assert_copy_is_refused(&mut reader, endpoint);
     }
     assert_eq!(reader.ok("raftctl get colour --cluster prod"), "green");
+    let record = reader.ok("ssh n1 cat /etc/raftctl/prod.json");
+    assert!(record.contains("ops@n2") && !record.contains("ops@n3"), "{record}");
 
     // The file still lists the stolen host.
     bed.ok("on", &["n3"]);

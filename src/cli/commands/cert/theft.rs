@@ -20,6 +20,7 @@ use super::clients;
 use crate::Context;
 use crate::base::files::unreadable;
 use crate::connection::remote;
+use crate::hosts::former_hosts;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
 use crate::terminal::plan::Finding;
@@ -63,6 +64,7 @@ pub(super) fn run(
         .map_err(|failure| failure.also("the stolen keys may still work, so run this command again afterwards"))?;
     context.printer.note("every node refuses the old CA, and no join token is left");
     warnings.extend(warn_of_renewals(context, &locked_out));
+    warnings.extend(forget_former_hosts(context, &survey));
     context.printer.next_step((
         "give each of your clients a new identity, with the role and prefixes that it had: ",
         raftctl("cert issue").with("OPTIONS --out DIR"),
@@ -92,13 +94,27 @@ pub(super) fn run(
     Ok(Exit::Done)
 }
 
+/// A failure is only a warning, because the user still needs the list of stolen secrets.
+fn forget_former_hosts(context: &Context, survey: &Survey) -> Option<Finding> {
+    let (saved, _) = selection::with_hosts(context)?;
+    let Err(failure) = former_hosts::forget(context, &saved, &survey.members) else {
+        context.printer.note("the hosts of former members are forgotten; take them out of your cluster file too");
+        return None;
+    };
+    let text = format!(
+        "later commands may still log in to the stolen host: {failure}\n\
+         fix that, and run this command again before you issue new identities"
+    );
+    Some(clients::warn(context, "host-not-forgotten", text))
+}
+
 fn warn_of_renewals(context: &Context, locked_out: &LockedOut) -> Vec<Finding> {
     const KIND: &str = "client-renewed";
     let mut warnings = Vec::new();
     for name in &locked_out.renewed_clients {
         let text = format!(
             "client {name} has renewed its certificate during the rotation, so it is not locked out\n\
-             if the thief may have reached the nodes, close the network, and run this command again"
+             stop that client, close the network to the thief, and run this command again"
         );
         warnings.push(clients::warn(context, KIND, text));
     }

@@ -11,7 +11,7 @@ use raftctl_hosts::fleet::Fleet;
 
 pub use self::actions::step;
 pub use self::halts::names_binaries;
-pub use self::progress::{lock_holder, notice, notice_for};
+pub use self::progress::{lock_holder, notice, notice_for, running_here};
 pub use raftctl_backends::hosts::listed;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::observed::Observed;

@@ -19,6 +19,11 @@ pub fn lock_holder(goal: &Goal) -> String {
         Goal::Upgraded | Goal::RolledBack { .. } | Goal::Finished => "cluster upgrade",
         Goal::Recovered(_) => "recover",
     };
+    running_here(command)
+}
+
+/// A command, with its user, its machine and its process.
+pub fn running_here(command: &str) -> String {
     let user = std::env::var("USER").unwrap_or_else(|_| user_name(rustix::process::getuid().as_raw()));
     let system = rustix::system::uname();
     format!("`{command}` of {user} on {} (process {})", system.nodename().to_string_lossy(), std::process::id())

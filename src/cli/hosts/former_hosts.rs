@@ -1,0 +1,30 @@
+//! Keeps later commands from logging in to a stolen host.
+
+use raftctl_cluster::plan::site::Route;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_hosts::binaries::Binaries;
+use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT, Locking};
+use raftctl_hosts::session::Agent;
+use raftctl_hosts::transport::OverSsh;
+use raftctl_raft::Member;
+
+use super::wording;
+use crate::Context;
+use crate::targets::saved_contexts::SavedContext;
+
+/// Keeps only the hosts of these members, in the context and in the records on those hosts.
+pub fn forget(context: &Context, saved: &SavedContext, members: &[Member]) -> Result<(), Failure> {
+    let mut hosts = saved.hosts()?;
+    hosts.retain(|host| {
+        members.iter().any(|member| member.name == host.node && host.address.as_ref() == Some(&member.address))
+    });
+    if hosts.is_empty() {
+        return Err(Failure::new(Code::HostConflict, format!("the context {} has no host of a member", saved.name)));
+    }
+    saved.set_hosts(&hosts)?;
+    let routes: Vec<Route> = hosts.iter().map(|host| Route::new(&host.node, &host.destination, true)).collect();
+    let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
+    let locking = Locking { timeout: context.timeout_or(LOCK_TIMEOUT), holder: wording::running_here("cert rotate") };
+    let mut fleet = Fleet::new(&saved.name, Box::new(OverSsh), Binaries::new(&[])?, Agent::Installed, Some(locking));
+    raftctl_hosts::former_hosts::forget(&mut fleet, &routes, &names, &|notice| wording::notice(context, notice))
+}
