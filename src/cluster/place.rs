@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use crate::lock::Lock;
 pub use raftctl_storage::layout::NODE_FILE;
-use raftctl_storage::layout::{BACKUP_SEEN_FILE, OLD_NODES_FILE};
+use raftctl_storage::layout::files::{self, Folder};
 
 /// Directory to which all files are written first.
 pub const STAGING_DIRECTORY: &str = ".raftctl-new";
@@ -205,10 +205,8 @@ pub fn is_scratch(name: &str) -> bool {
 
 /// The names in the directory of a node that raftctl has not created, such as a backup.
 pub fn files_of_others(directory: &Path) -> Vec<String> {
-    const FILES: [&str; 7] =
-        ["node.yaml", "run.json", "node.log", "events.jsonl", "keep-logs", BACKUP_SEEN_FILE, OLD_NODES_FILE];
-    const REST: [&str; 6] = ["program", "behind-archive", "superseded", REMOVED_FILE, "outdated", LOST_AND_FOUND];
-    let is_own = |name: &str| [&FILES[..], &REST, PARTS].iter().any(|names| names.contains(&name));
+    let is_of_node = |name: &str| files::ALL.iter().any(|file| file.folder == Folder::Node && file.name == name);
+    let is_own = |name: &str| is_of_node(name) || PARTS.contains(&name) || name == LOST_AND_FOUND;
     let names = names_in(directory).unwrap_or_default().into_iter();
     names.filter(|name| !is_scratch(name) && !is_own(name.strip_suffix(".1").unwrap_or(name))).collect()
 }
@@ -320,6 +318,15 @@ mod tests {
         fs::create_dir(place.staging_dir().join("data")).unwrap();
         fs::write(place.staging_dir().join("program.yaml"), "x").unwrap();
         fs::write(place.staging_dir().join(NODE_FILE), "x").unwrap();
+    }
+
+    #[test]
+    fn the_note_of_a_crash_is_no_file_of_the_user() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in [files::LAST_FAILURE.name, "node.log.1", "mine.snap"] {
+            fs::write(folder.path().join(name), "x").unwrap();
+        }
+        assert_eq!(files_of_others(folder.path()), ["mine.snap"]);
     }
 
     /// Reported for Sail: https://github.com/kovshenin/sail/issues/41

@@ -19,7 +19,7 @@ const CONFLICT_PREFIX: &str = ".conflict-";
 
 /// The remedy for peers in different clusters.
 pub const CONFLICT_FIX: &str = "compare the keys of both with `raftctl scan --consistency stale`, and delete the data of the peers in the cluster that you do not want; \
-    `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
+    on Kubernetes, `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
 
 /// The remedy for a container whose data is damaged.
 pub const DAMAGE_FIX: &str = "run `raftctl status` in another container; if the cluster is writable, delete this one and its volume\n\
@@ -112,11 +112,34 @@ impl Waiting {
 
     pub fn failure(&self) -> Failure {
         if self.is_damaged {
-            let what = format!("{} has damaged data, so the state of {} is unknown here", self.name, self.cluster);
-            return Failure::new(Code::WaitsForPeers, what).cause(self.reason.clone()).fix(DAMAGE_FIX);
+            let what =
+                format!("{} cannot start with its data, so the state of {} is unknown here", self.name, self.cluster);
+            let fix = self.fix.clone().unwrap_or_else(|| DAMAGE_FIX.to_owned());
+            return Failure::new(Code::WaitsForPeers, what).cause(self.reason.clone()).fix(fix);
         }
         Failure::new(Code::WaitsForPeers, format!("{} of {} has no data, and waits", self.name, self.cluster))
             .cause(self.reason.clone())
             .fix(self.fix.clone().map_or_else(|| raftctl("explain").with(Code::WaitsForPeers).into(), Advice::from))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_cannot_start_gives_the_advice_for_its_own_failure() {
+        let waiting = Waiting {
+            cluster: "demo".to_owned(),
+            name: "n1".to_owned(),
+            directory: PathBuf::new(),
+            reason: "n1 has crashed while applying entry 7".to_owned(),
+            has_other_cluster: false,
+            asked_ms: 0,
+            is_damaged: true,
+            handovers: Vec::new(),
+            fix: Some("keep all data directories".to_owned()),
+        };
+        assert_eq!(waiting.failure().fix_text(), "keep all data directories");
     }
 }

@@ -199,8 +199,8 @@ impl<'a> WaitingNote<'a> {
 
     /// The note of a node that cannot start with its data.
     pub fn of_damage(pod: &'a Pod, failure: &Failure) -> WaitingNote<'a> {
-        let mut note =
-            WaitingNote { pod, file: None, has_warned: false, is_damaged: true, handovers: Vec::new(), fix: None };
+        let fix = failure.fix.is_some().then(|| failure.fix_text());
+        let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: true, handovers: Vec::new(), fix };
         note.write(failure.cause.as_deref().unwrap_or(&failure.what), false, 0);
         note
     }

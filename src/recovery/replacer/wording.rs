@@ -164,7 +164,7 @@ impl Replacer {
         let is_recovery = matches!(self.intent.start, Start::Recovery { .. });
         let fix = match danger {
             Danger::StillRuns(_) if is_recovery => {
-                "withdraw the approval of the recovery, and repair the network between the pods"
+                "withdraw any approval of the recovery; check the logs of the other pods, and the network between them"
             }
             Danger::StillRuns(_) => {
                 "stop the nodes of that cluster, or give this one another name or another `backup.to`"

@@ -159,7 +159,8 @@ pub fn run(context: &Context, arguments: &Args, name: &str) -> Result<Exit, Fail
 
 pub(super) fn save(context: &Context, name: &str, identity: &Identity, place: &Path) -> Result<(), Failure> {
     let written = identity.save(place).and_then(|()| Identity::load(place));
-    written.map_err(|error| unusable(&format!("the identity in {}", place.display()), &error))?;
+    let fix = "give --out a directory that you can write, such as one below /data in a container";
+    written.map_err(|error| unusable(&format!("the identity in {}", place.display()), &error).fix(fix))?;
     remember(context, name, identity);
     Ok(())
 }

@@ -31,7 +31,7 @@ Examples:
   raftctl config apply --revision 12 --dry-run
 
 A revision is the index of the log entry that made the change. The last 32 changes are kept.
-The log also has changes of the witness: see `raftctl log show n1 --kind config`.")]
+The log has changes of clients and of the witness: see `raftctl log show n1 --kind config`.")]
 #[group(id = "ConfigHistoryArgs")]
 pub struct Args {}
 

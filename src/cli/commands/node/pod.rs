@@ -77,7 +77,8 @@ fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit
         let mut signals = Signals::of(&[Signal::INT, Signal::TERM])?;
         Ok(async move || signals.end().await)
     })?;
-    let damaged = |failure| if group.is_in_container() { stay_damaged(context, pod, failure) } else { failure };
+    let damaged =
+        |failure| if group.is_in_container() { stay_damaged(context, pod, failure, DAMAGE_FIX) } else { failure };
     if !has_joined(directory) {
         // Files of a damaged node must not count as emptiness.
         place::blocking_files(directory, place::NODE_FILE).map_err(|error| inaccessible(directory, &error))?;
@@ -96,7 +97,7 @@ fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit
     }
     if let Some(entry) = FatalEntry::read(directory).filter(|entry| group.is_in_container() && crashes_again(entry)) {
         let failure = Failure::new(Code::FatalEntry, "the node is not started again with this binary");
-        stay_damaged(context, pod, failure.cause(format!("{}; {}", entry.message(&group.name), FatalEntry::FIX)));
+        stay_damaged(context, pod, failure.cause(entry.message(&group.name)), FatalEntry::FIX);
     }
     let fingerprint = duties.begin()?;
     let mut options = node_process::options(context, directory.clone(), Supervision::None, speaks)?;
@@ -119,9 +120,10 @@ fn inaccessible(directory: &Path, error: &std::io::Error) -> Failure {
 }
 
 /// Keeps a container with damaged data running: `exec` is the way to its files.
-fn stay_damaged(context: &Context, pod: &Pod, failure: Failure) -> ! {
+fn stay_damaged(context: &Context, pod: &Pod, failure: Failure, fix: &'static str) -> ! {
+    let failure = failure.fix(fix);
     let _note = WaitingNote::of_damage(pod, &failure);
-    let failure = failure.also("the container waits, so that you can inspect its data, and save it").fix(DAMAGE_FIX);
+    let failure = failure.also("the container waits, so that you can inspect its data, and save it");
     loop {
         context.printer.failure(&failure);
         std::thread::sleep(REMINDER_INTERVAL);

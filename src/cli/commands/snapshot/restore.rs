@@ -138,19 +138,20 @@ pub(super) fn run(context: &Context, arguments: &RestoreArgs) -> Result<Exit, Fa
     }
     let made = make_single_node(context, &alone)?;
     report(context, arguments, &made.cluster, &made.node, &backup, unverified)?;
-    if let Some(Waiting { reason, .. }) = waiting {
+    if waiting.is_some() {
         // Until it has started, the next command would call the cluster stopped.
         let deadline = Instant::now() + START_TIMEOUT;
         while process::running(directory).is_none() && Instant::now() < deadline {
             std::thread::sleep(POLL_INTERVAL);
         }
-        context.printer.note(format_args!("{name} was waiting, and starts by itself. {reason}"));
+        context.printer.note(format_args!("{name} was waiting, and starts by itself"));
         if backup.takeover.is_successor() {
             context.printer.note("members of the old cluster set their data aside when they meet it, and join it");
+            context.printer.note("a container whose node cannot start needs an empty volume, and holds up the others");
         } else {
             context.printer.alert(
                 "members of the old cluster stay in it, also stopped ones, and a majority of them accepts writes; \
-            `raftctl status` names those that run. All other peers join, so keep their data",
+            `raftctl status` names those that run. Empty peers join once none of those runs",
             );
         }
     } else if context.printer.is_table() {

@@ -328,6 +328,9 @@ raftctl("cluster status").with("FILE"),
                 let restore = same_command().with_flag("--fresh").with("--restore", store);
                 ("to give it up and restore its archive: ", restore).into()
             }
+            None if has_backup => {
+                ("to give it up and restore the backup: ", same_command().with_flag("--fresh")).into()
+            }
             None => "to give it up and create a new one, add --fresh, and --restore BACKUP if you have one".into(),
         };
         let fix = (format!("check the hosts in the file, {check}\n"), replace);
