@@ -159,7 +159,8 @@ fn the_stolen_backup_key_reads_no_write_after_the_response() {
     reader.ok("raftctl cluster up -d prod.yaml && export RAFTCTL_TIMEOUT=60s");
     reader.ok("raftctl cert issue --role client --name shop --prefix shop/ --out shop");
     let said = reader.ok("raftctl cert rotate --ca --after-theft --yes");
-    for part in [&format!("{store}-1"), "backup.key_file", "not locked out", "--name shop --prefix=shop/"] {
+    for part in [&format!("{store}-1"), "noclobber", "backup.key_file", "not locked out", "--name shop --prefix=shop/"]
+    {
         assert!(said.contains(part), "{part}: {said}");
     }
 

@@ -200,7 +200,8 @@ fn warning(secret: &StolenSecret) -> String {
             "every node has the key and the credentials of the continuous backup in {address}, so the thief can read \
              new writes there\n\
              1. revoke the store's credentials and create new ones, or take away the machine's access to the share\n\
-             2. create a new key, and keep the old one: (umask 077; openssl rand -hex 32 > backup-2.key)\n\
+             2. keep the old key, and create one under an unused name: \
+             (umask 077; set -o noclobber; openssl rand -hex 32 > backup-2.key)\n\
              3. in the cluster file, set backup.key_file to it, and backup.to to a new folder\n\
              4. apply the file to every node: with `raftctl cluster up FILE`, or as step 5 of the guide shows for \
              containers and nodes set up by hand"
