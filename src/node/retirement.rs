@@ -46,7 +46,7 @@ impl EventLoop {
 
     /// They do no harm any more, so `status --check` passes.
     pub(crate) fn retired_nodes(&self, name: Option<&str>) -> Vec<Problem> {
-        let fix = "its data is kept; run such commands as root on its machine. `raftctl explain E0615` shows how to copy writes";
+        let fix = "its data is kept on its machine, where reading it may need root; `raftctl explain E0615` shows how to copy writes";
         let problem = |(address, reason): (&SocketAddr, &String)| {
             Problem::new(RETIRED_NODES, Severity::Info, name, retired(*address, reason), fix)
         };

@@ -114,7 +114,8 @@ fn warn_of_renewals(context: &Context, locked_out: &LockedOut) -> Vec<Finding> {
     for name in &locked_out.renewed_clients {
         let text = format!(
             "client {name} has renewed its certificate during the rotation, so it is not locked out\n\
-             stop that client, close the network to the thief, and run this command again"
+             stop that client, close the network to the thief, and run this command again\n\
+             it needs a new identity in any case, because its ca.pem may still trust the stolen CA"
         );
         warnings.push(clients::warn(context, KIND, text));
     }
