@@ -18,7 +18,8 @@ const PREFIX: &str = ".waiting-";
 const CONFLICT_PREFIX: &str = ".conflict-";
 
 /// The remedy for peers in different clusters.
-pub const CONFLICT_FIX: &str = "compare the keys of both with `raftctl scan --consistency stale`, and delete the data of the peers in the cluster that you do not want; \
+pub const CONFLICT_FIX: &str = "after a recovery or a restore, first give the peers a minute to join; \
+    if this lasts, compare the keys of both with `raftctl scan --consistency stale`, and delete the data of the peers in the cluster that you do not want; \
     on Kubernetes, `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
 
 /// The remedy for a container whose data is damaged.
