@@ -172,12 +172,17 @@ impl AppliedFiles {
         (self.serial, self.kept.len())
     }
 
-    /// The files without any host but those of these nodes.
+    /// The files without any host but those of these nodes. A node that has moved keeps only its host in `present`.
     #[must_use]
-    pub fn with_hosts_of(&self, nodes: &[&str]) -> AppliedFiles {
+    pub fn with_hosts_of(&self, nodes: &[&str], present: &[&str]) -> AppliedFiles {
+        let has_left = |node: &str, host: &str| {
+            !present.contains(&host) && self.hosts().any(|(name, other)| name == node && present.contains(&other))
+        };
         let mut next = self.clone();
         for file in next.unfinished.iter_mut().chain([&mut next.applied]) {
-            file.retain(|key, _| node_of_host_key(key).is_none_or(|node| nodes.contains(&node)));
+            file.retain(|key, host| {
+                node_of_host_key(key).is_none_or(|node| nodes.contains(&node) && !has_left(node, host))
+            });
         }
         let kept: Vec<String> = next.hosts().map(|(_, host)| host.to_owned()).collect();
         for old in &mut next.old_nodes {
@@ -264,15 +269,15 @@ mod tests {
         let host = |node: &str| (format!("nodes.{node}.host"), format!("ops@{node}"));
         let files = AppliedFiles {
             applied: FlatSettings::from(["n1", "n2"].map(host)),
-            unfinished: vec![FlatSettings::from([host("n3")])],
+            unfinished: vec![FlatSettings::from([host("n3"), ("nodes.n1.host".to_owned(), "ops@n4".to_owned())])],
             old_nodes: vec![OldNode::new(ClusterId(1), "n1", "10.0.0.4:7101", Some("ops@n4"), 0)],
             ..AppliedFiles::default()
         };
-        let after = files.with_hosts_of(&["n1"]);
+        let after = files.with_hosts_of(&["n1"], &["ops@n1"]);
         assert_eq!(after.hosts().collect::<Vec<_>>(), [("n1", "ops@n1")]);
         assert_eq!(after.old_nodes[0].host, None);
         assert!(after.recency() > files.recency());
-        assert_eq!(after.with_hosts_of(&["n1"]), after);
+        assert_eq!(after.with_hosts_of(&["n1"], &["ops@n1"]), after);
     }
 
     #[test]

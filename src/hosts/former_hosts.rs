@@ -19,7 +19,8 @@ pub fn forget(fleet: &mut Fleet, routes: &[Route], members: &[&str], notify: Not
     let fleet = &*fleet;
     let records = fleet.visited.iter().filter_map(|machine| machine.record().ok());
     let newest = records.map(|record| &record.files).max_by_key(|files| files.recency());
-    let files = newest.cloned().unwrap_or_default().with_hosts_of(members);
+    let present: Vec<&str> = routes.iter().map(|route| route.destination.as_str()).collect();
+    let files = newest.cloned().unwrap_or_default().with_hosts_of(members, &present);
     let save = |route: &Route| -> Result<(), Failure> {
         let machine: &Machine = fleet.at(route)?;
         let record = machine.record()?;

@@ -18,13 +18,19 @@ pub fn forget(context: &Context, saved: &SavedContext, members: &[Member]) -> Re
     hosts.retain(|host| {
         members.iter().any(|member| member.name == host.node && host.address.as_ref() == Some(&member.address))
     });
+    let unknown = members.iter().find(|member| hosts.iter().all(|host| host.node != member.name));
+    let outcome = unknown.map_or(Ok(()), |member| {
+        let what = format!("the context {} does not know the host of {}", saved.name, member.name);
+        Err(Failure::new(Code::HostConflict, what))
+    });
     if hosts.is_empty() {
-        return Err(Failure::new(Code::HostConflict, format!("the context {} has no host of a member", saved.name)));
+        return outcome;
     }
     saved.set_hosts(&hosts)?;
     let routes: Vec<Route> = hosts.iter().map(|host| Route::new(&host.node, &host.destination, true)).collect();
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let locking = Locking { timeout: context.timeout_or(LOCK_TIMEOUT), holder: wording::running_here("cert rotate") };
     let mut fleet = Fleet::new(&saved.name, Box::new(OverSsh), Binaries::new(&[])?, Agent::Installed, Some(locking));
-    raftctl_hosts::former_hosts::forget(&mut fleet, &routes, &names, &|notice| wording::notice(context, notice))
+    raftctl_hosts::former_hosts::forget(&mut fleet, &routes, &names, &|notice| wording::notice(context, notice))?;
+    outcome
 }

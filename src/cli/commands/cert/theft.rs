@@ -103,7 +103,7 @@ fn forget_former_hosts(context: &Context, survey: &Survey) -> Option<Finding> {
     };
     let text = format!(
         "later commands may still log in to the stolen host: {failure}\n\
-         fix that, and run this command again before you issue new identities"
+         keep SSH to it blocked, take it out of your cluster file, and apply that file"
     );
     Some(clients::warn(context, "host-not-forgotten", text))
 }
