@@ -2,6 +2,7 @@
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
@@ -198,7 +199,14 @@ fn submit_file(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure
             import::run(
                 context,
                 arguments,
-                DataFile { name, file, format, is_format_named, arguments: arguments.data.clone() },
+                DataFile {
+                    name,
+                    file,
+                    format,
+                    is_format_named,
+                    arguments: arguments.data.clone(),
+                    json_shape: OnceLock::new(),
+                },
             )
         }
         Input::Commands(commands) if arguments.data != DataArgs::default() && !commands.is_empty => {

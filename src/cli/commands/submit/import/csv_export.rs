@@ -77,7 +77,7 @@ mod tests {
                 writeln!(file, "{}", csv_row(key, Some(value), "", wants_base64)).unwrap();
             }
             let arguments = DataArgs::default();
-            let data = DataFile { name: String::new(), file, format: InputFormat::Csv, is_format_named: false, arguments };
+            let data = DataFile { name: String::new(), file, format: InputFormat::Csv, is_format_named: false, arguments, json_shape: std::sync::OnceLock::new() };
             let mut imported = Vec::new();
             let reading = data.read(&|_| {}, &mut |row| {
                 imported.push((row.key, row.value));

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{self, BufReader, Read};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -31,6 +32,7 @@ pub struct DataFile {
     /// Whether the user has chosen the format.
     pub is_format_named: bool,
     pub arguments: DataArgs,
+    pub json_shape: OnceLock<json::Shape>,
 }
 
 /// Reads a file from its beginning, whatever other readers of it do.
@@ -78,7 +80,8 @@ impl DataFile {
         };
         let columns = NamedColumns { key: arguments.key_column.as_deref(), value: arguments.value_column.as_deref() };
         let options = csv::Options { columns, delimiter: arguments.delimiter, has_no_header: arguments.no_header };
-        let json_options = |single| json::Options { columns, single, is_base64: arguments.base64 };
+        let json_options =
+            |single| json::Options { columns, single, shape: &self.json_shape, is_base64: arguments.base64 };
         let reading = match self.format {
             InputFormat::Csv => csv::read(&open, options, sink),
             InputFormat::Json if self.is_format_named => json::read(&open, json_options(Single::Map), sink),

@@ -16,8 +16,15 @@ const BUFFER_ROWS: usize = 128;
 
 const HASH_BYTES: usize = 16;
 
-/// The hash of a key, and then its line, so that sorting the bytes orders by both.
+/// The hash of a key, and then its line.
 type Entry = [u8; HASH_BYTES + 8];
+
+/// Numbers compare faster than bytes.
+fn numbers_of(entry: &Entry) -> (u128, u64) {
+    let hash = u128::from_be_bytes(*entry.first_chunk().expect("an entry begins with a hash"));
+    let line = u64::from_be_bytes(*entry.last_chunk().expect("an entry ends with a line"));
+    (hash, line)
+}
 
 /// Two rows with the same key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +71,7 @@ impl SeenKeys {
         if self.unsorted.len() < self.run_rows {
             return Ok(());
         }
-        self.unsorted.sort_unstable();
+        self.unsorted.sort_unstable_by_key(numbers_of);
         let file = match &mut self.file {
             Some(file) => file,
             None => self.file.insert(unnamed_temporary_file()?),
@@ -77,20 +84,19 @@ impl SeenKeys {
 
     /// Merges the runs, which puts equal hashes next to each other.
     pub fn into_duplicates(mut self) -> io::Result<Duplicates> {
-        self.unsorted.sort_unstable_by(|one, other| other.cmp(one));
+        self.unsorted.sort_unstable_by_key(|entry| Reverse(numbers_of(entry)));
         let on_disk = |run: usize| Run { buffer: Vec::new(), unread: run * self.run_rows..(run + 1) * self.run_rows };
         let mut runs: Vec<Run> = (0..self.run_count).map(on_disk).collect();
         runs.push(Run { buffer: self.unsorted, unread: 0..0 });
         let mut heads = BinaryHeap::new();
         for (number, run) in runs.iter_mut().enumerate() {
-            heads.extend(run.next(self.file.as_ref())?.map(|entry| Reverse((entry, number))));
+            heads.extend(run.next(self.file.as_ref())?.map(|entry| Reverse((numbers_of(&entry), number))));
         }
         let mut found = Duplicates::default();
         let mut previous = None;
-        while let Some(Reverse((entry, number))) = heads.pop() {
-            heads.extend(runs[number].next(self.file.as_ref())?.map(|entry| Reverse((entry, number))));
-            let hash = u128::from_be_bytes(*entry.first_chunk().expect("an entry begins with a hash"));
-            let line = u64::from_be_bytes(*entry.last_chunk().expect("an entry ends with a line"));
+        while let Some(Reverse(((hash, line), number))) = heads.pop() {
+            heads.extend(runs[number].next(self.file.as_ref())?.map(|entry| Reverse((numbers_of(&entry), number))));
+
             if let Some((previous_hash, first_line)) = previous.replace((hash, line))
                 && previous_hash == hash
             {

@@ -6,6 +6,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, BufRead, Read};
+use std::sync::OnceLock;
 
 use raftctl_cluster::quoting::quoted;
 use raftctl_kv::codec::text::plain_words;
@@ -26,7 +27,7 @@ type Fields<'a> = BTreeMap<String, &'a RawValue>;
 
 /// How the rows are arranged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Shape {
+pub enum Shape {
     /// One object, whose names are the keys.
     Map,
     /// One list of records.
@@ -49,6 +50,8 @@ pub enum Single {
 pub struct Options<'a> {
     pub columns: NamedColumns<'a>,
     pub single: Single,
+    /// The result of an earlier reading of the same text. Finding it takes a whole pass over a single object.
+    pub shape: &'a OnceLock<Shape>,
     /// Whether the user has said that keys and values are base64.
     pub is_base64: bool,
 }
@@ -65,7 +68,9 @@ pub fn read<R: BufRead>(
     options: Options<'_>,
     sink: &mut Sink<'_>,
 ) -> Result<Reading, ReadError> {
-    let shape = shape_of(open()?, if options.has_named_columns() { Single::Record } else { options.single })?;
+    let single = if options.has_named_columns() { Single::Record } else { options.single };
+    let found = options.shape.get().copied().map_or_else(|| shape_of(open()?, single), Ok)?;
+    let shape = *options.shape.get_or_init(|| found);
     let format = match shape {
         Shape::Map => "a JSON object of keys and values",
         Shape::List => "a JSON list",
@@ -330,7 +335,7 @@ impl Rows<'_, '_> {
             return Ok(());
         };
         let is_new = |name: &&String| *name != "base64" && first_names.binary_search(name).is_err();
-        if !fields.keys().any(|name| is_new(&name)) {
+        if fields.keys().eq(first_names) || !fields.keys().any(|name| is_new(&name)) {
             return Ok(());
         }
         let names: Vec<&str> = first_names.iter().chain(fields.keys().filter(is_new)).map(String::as_str).collect();
@@ -447,6 +452,9 @@ fn text_of(line: u64, value: &RawValue) -> Result<String, ReadError> {
     if !value.get().starts_with('"') {
         return Ok(compact(value.get()));
     }
+    if !value.get().contains('\\') {
+        return Ok(value.get()[1..value.get().len() - 1].to_owned());
+    }
     serde_json::from_str(value.get()).map_err(|_| ReadError::invalid(line, "a string has half of a surrogate pair"))
 }
 
@@ -468,7 +476,12 @@ mod tests {
     use super::*;
 
     fn rows(text: &str) -> String {
-        let options = Options { columns: NamedColumns::default(), single: Single::Unknown, is_base64: false };
+        let options = Options {
+            columns: NamedColumns::default(),
+            single: Single::Unknown,
+            shape: &OnceLock::new(),
+            is_base64: false,
+        };
         found_by(|sink| read(&|| Ok(text.as_bytes()), options, sink))
     }
 
