@@ -8,7 +8,7 @@ use raftctl_cluster::{process, supervisor};
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::Wording;
 use raftctl_storage::layout::{self, NodeFile};
-use raftctl_transport::identity::AUTHORITY_KEY_FILE;
+use raftctl_transport::identity::Authority;
 
 use crate::Context;
 use crate::connection::{admin_events, remote};
@@ -81,7 +81,7 @@ pub fn local_facts(cluster: Option<&LocalCluster>, wording: Wording) -> LocalFac
         }
         let identity = layout::identity_dir(&node.directory);
         // A stopped node may have missed a rotation.
-        if identity.join(AUTHORITY_KEY_FILE).exists() && selection::is_node_running(&node) {
+        if Authority::has_key_in(&identity) && selection::is_node_running(&node) {
             facts.evidence.ca_directory = Some(quoted_path(&identity));
         }
         if process::is_hidden(&node.directory) {

@@ -18,7 +18,7 @@ use raftctl_cluster::{damage, place, process};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile, RunFile};
-use raftctl_transport::identity::{AUTHORITY_KEY_FILE, CertificateFacts, read_certificates};
+use raftctl_transport::identity::{AUTHORITY_KEY_FILE, Authority, CertificateFacts, read_certificates};
 
 use super::owner::{self, SERVICE_HOME, SERVICE_USER, User};
 use super::store::{self, Store};
@@ -377,9 +377,13 @@ pub fn unit_of_node(directory: &Path) -> Option<String> {
 }
 
 fn ca_made_s(directory: &Path) -> Option<i64> {
-    let identity =
-        Some(layout::identity_dir(directory)).filter(|identity| identity.join(AUTHORITY_KEY_FILE).exists())?;
-    trust::refuse_special(&identity.join("ca.pem")).ok()?;
+    let identity = layout::identity_dir(directory);
+    for name in ["ca.pem", AUTHORITY_KEY_FILE] {
+        trust::refuse_special(&identity.join(name)).ok()?;
+    }
+    if !Authority::has_key_in(&identity) {
+        return None;
+    }
     let certificates = read_certificates(&identity.join("ca.pem")).ok()?;
     Some(CertificateFacts::of(certificates.first()?).ok()?.not_before.as_second())
 }

@@ -17,7 +17,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::facts::{CertificateFacts, authority_hash};
 use super::files::{
-    PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, malformed, pem, pem_certificates, read_certificates, read_key,
+    PRIVATE_FILE_MODE, PUBLIC_FILE_MODE, is_key_of, malformed, pem, pem_certificates, read_certificates, read_key,
     read_private_file, write_files,
 };
 use super::names::{ClientRole, Subject, URI_START, any_server_name, is_client_name, is_server_name, node_server_name};
@@ -178,6 +178,14 @@ impl Authority {
         let spare = json.map(|json| serde_json::from_slice(&json)).transpose();
         let spare = spare.map_err(|error| malformed(&path, &error.to_string()))?;
         Ok(Authority { cluster: facts.name.cluster, certificates, issuer, spare: None }.with_spare(spare))
+    }
+
+    /// Whether a directory has the key of its signing CA. A demoted voter keeps a key that a rotation may have outdated.
+    /// It takes no lock, which a paused node may hold.
+    pub fn has_key_in(directory: &Path) -> bool {
+        let certificates = read_certificates(&directory.join(AUTHORITIES_FILE)).ok();
+        let facts = certificates.and_then(|all| CertificateFacts::of(all.first()?).ok());
+        facts.is_some_and(|facts| is_key_of(&directory.join(AUTHORITY_KEY_FILE), &facts.public_key))
     }
 
     pub fn cluster(&self) -> ClusterId {
@@ -405,5 +413,22 @@ fn dns(name: &str) -> Result<SanType, IdentityError> {
     match name.try_into() {
         Ok(text) if plain => Ok(SanType::DnsName(text)),
         _ => Err(IdentityError::Name { what: name.to_owned() }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_key_of_an_earlier_ca_does_not_count() {
+        let folder = tempfile::tempdir().unwrap();
+        let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
+        for directory in [&old, &new] {
+            Authority::create("demo", ClusterId(1)).unwrap().save(directory).unwrap();
+        }
+        assert!(Authority::has_key_in(&old));
+        std::fs::copy(new.join(AUTHORITIES_FILE), old.join(AUTHORITIES_FILE)).unwrap();
+        assert!(!Authority::has_key_in(&old));
     }
 }

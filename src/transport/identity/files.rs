@@ -89,6 +89,12 @@ pub(super) fn read_key(place: &Path, public_key: &[u8]) -> Result<PrivatePkcs8Ke
     Err(IdentityError::KeyMismatch { path: place.to_owned() })
 }
 
+/// Whether this file has the private key for `public_key`. Unlike `read_key`, it changes nothing, and accepts any owner.
+pub(super) fn is_key_of(path: &Path, public_key: &[u8]) -> bool {
+    let key = read_small_file(path).ok().and_then(|text| PrivatePkcs8KeyDer::from_pem_slice(&text).ok());
+    key.and_then(|key| KeyPair::try_from(&key).ok()).is_some_and(|key| key.der_bytes() == public_key)
+}
+
 /// The private key for a certificate of the company's CA. Other tools write RSA and ECDSA keys in older forms, too.
 pub(super) fn read_external_key(
     path: &Path,
