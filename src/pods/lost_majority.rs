@@ -98,6 +98,11 @@ impl MajorityWatch {
             }
             Err(NoPlan::SeveralClusters) => Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery")
                 .cause("the pods have the data of different clusters; see docs/emergencies/lost-quorum.md")),
+            Err(NoPlan::NoSurvivor) if has_joined(directory) => {
+                let volumes = describe_all(&pods).join("\n");
+                Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery")
+                    .cause(format!("no pod has usable data; see docs/emergencies/restore-a-backup.md\n{volumes}")))
+            }
             _ => Ok(()),
         }
     }
@@ -278,7 +283,7 @@ fn retire(pod: &Pod, plan: &str, note: &str) -> Result<(), Failure> {
 fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, group: &Group, approved: &[String]) -> Failure {
     let id = plan.id();
     let mut lines = vec!["if you can, bring back the missing pods or volumes".to_owned()];
-    lines.extend(pods.iter().map(|(name, volume)| format!("  {name}: {}", describe(volume.as_ref()))));
+    lines.extend(describe_all(pods));
     if layout::behind_archive_file(&group.directory).exists() {
         lines.push(format!("{} cannot lead, because it lacks writes that its archive has", group.name));
     }
@@ -286,6 +291,10 @@ fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, group: &Group, a
     let has_archive = file.is_some_and(|file| file.common.backup.to.is_some());
     let archive = if has_archive { ", or from the continuous backup if that is newer" } else { "" };
     lines.push(format!("a recovery continues from {}{archive}; all later writes are lost", plan.pod));
+    let damaged = pods.iter().filter(|(_, volume)| matches!(volume, Some(Volume::Survivor(log)) if log.is_damaged));
+    if damaged.count() > 1 {
+        lines.push("together, the damaged logs may have more writes; see docs/emergencies/lost-quorum.md".to_owned());
+    }
     let fork = |other| format!("{other} has forked from {}; its own writes stay only on its volume", plan.pod);
     lines.extend(plan.forked.iter().map(fork));
     if file.is_some_and(|file| file.witness.is_some()) {
@@ -302,6 +311,10 @@ fn proposal(plan: &Plan, pods: &[PodVolume], set: &StatefulSet, group: &Group, a
         set.namespace, set.name
     ));
     Failure::new(Code::WaitsForPeers, "this pod finds no majority").cause(lines.join("\n"))
+}
+
+fn describe_all(pods: &[PodVolume]) -> Vec<String> {
+    pods.iter().map(|(name, volume)| format!("  {name}: {}", describe(volume.as_ref()))).collect()
 }
 
 fn describe(volume: Option<&Volume>) -> String {
