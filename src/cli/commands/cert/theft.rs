@@ -63,7 +63,6 @@ pub(super) fn run(
     let locked_out = remote::block_on_request(BEGIN, lock_out(&access, external, &survey, &on_event))
         .map_err(|failure| failure.also("the stolen keys may still work, so run this command again afterwards"))?;
     context.printer.note("every node refuses the old CA, and no join token is left");
-    warnings.extend(warn_of_renewals(context, &locked_out));
     warnings.extend(forget_former_hosts(context, &survey));
     context.printer.next_step((
         "give each of your clients a new identity, with the role and prefixes that it had: ",
@@ -86,6 +85,8 @@ pub(super) fn run(
              docs/emergencies/stolen-machine.md",
         );
     }
+    // These come last, because the user must act on them first.
+    warnings.extend(warn_of_renewals(context, &locked_out));
     if !context.printer.is_table() {
         let secrets_to_replace = survey.stolen_secrets.iter().map(StolenSecret::kind).collect();
         let document = RotatedAfterTheft { rotated: locked_out.rotated, secrets_to_replace, issue_options, warnings };

@@ -33,7 +33,7 @@ Examples:
   raftctl cluster restart --rolling         after upgrading raftctl
 
 Restarted local nodes run the raftctl binary that you use for this command; nodes on hosts keep theirs. A rolling restart
-needs at least three voters, all of them up.")]
+needs all voters up: at least three, or two with a working witness.")]
 #[command(mut_arg("nodes", |it| it.help("Nodes to restart, or `leader` [default: all]")))]
 pub struct Args {
     #[command(flatten)]
