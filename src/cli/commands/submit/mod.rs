@@ -129,7 +129,7 @@ pub struct LinesArgs {
 impl LinesArgs {
     fn limits(&self, context: &Context) -> sender::Limits {
         let in_flight = self.in_flight.unwrap_or(IN_FLIGHT) as usize;
-        sender::Limits { in_flight, timeout: context.timeout_or(WRITE_TIMEOUT) }
+        sender::Limits { in_flight, timeout: context.timeout_or(WRITE_TIMEOUT), has_unique_keys: false }
     }
 }
 

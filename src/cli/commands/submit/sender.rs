@@ -28,6 +28,8 @@ const INTERRUPT_GRACE: Duration = Duration::from_secs(2);
 pub struct Limits {
     pub in_flight: usize,
     pub timeout: Duration,
+    /// Whether a check has shown that no two writes have the same key, so that none has to wait.
+    pub has_unique_keys: bool,
 }
 
 /// Makes writes of a file, and records their results.
@@ -176,7 +178,8 @@ impl Window {
             unreachable!("a write is no other request");
         };
         self.range_write = write.keys.is_empty().then_some(token);
-        let is_ready = self.range_write.is_none() && self.order.enter(token, &write.keys);
+        let is_ready =
+            self.range_write.is_none() && (self.limits.has_unique_keys || self.order.enter(token, &write.keys));
         self.size_bytes += encoded.len();
         self.writes.insert(token, Box::new(Unfinished { line, write, size_bytes: encoded.len() }));
         if is_ready {
@@ -261,7 +264,7 @@ mod tests {
 
     fn begin(lines: &[&str]) -> (Window, Script) {
         let writes = (0..).zip(lines.iter().map(|line| parse(line.as_bytes()).unwrap().unwrap())).collect();
-        let window = Window::new(Limits { in_flight: 100, timeout: Duration::from_secs(1) });
+        let window = Window::new(Limits { in_flight: 100, timeout: Duration::from_secs(1), has_unique_keys: false });
         (window, Script { writes, state: State::Ended, not_sent: Vec::new() })
     }
 

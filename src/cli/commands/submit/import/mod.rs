@@ -105,7 +105,8 @@ pub(super) fn run(context: &Context, arguments: &LinesArgs, data: DataFile) -> R
         let progress = Progress::of_items(context, "importing", "rows", Some(checked.row_count));
         let mut puts = Puts::new(&data);
         let rows = puts::read_in_background(data.clone())?;
-        sender::send(client, &mut puts, rows, arguments.limits(context), interrupt.clone().wait(), &progress).await;
+        let limits = sender::Limits { has_unique_keys: checked.repeated_count == 0, ..arguments.limits(context) };
+        sender::send(client, &mut puts, rows, limits, interrupt.clone().wait(), &progress).await;
         Ok((puts.outcome, Ticket::of_all_writes(client).expect("the session was opened above")))
     }))?;
     if context.printer.is_table() {
