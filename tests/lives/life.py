@@ -48,6 +48,7 @@ class Life:
         self.status: Any = None
         # Until this monotonic time, a passing check need not know of another cluster's writes.
         self.may_overlook_rival_until = 0.0
+        self.must_remove_endpoints = False
         self.operator.choices["E0446"] = self.choose_production
 
     def own_archive(self) -> str:

@@ -134,6 +134,7 @@ def disaster(life: Life, survivors: list[Node], random: Random) -> None:
     if not kept_until:
         raise Fault(Rule.LOST_WRITE, f"the command does not say which writes it has kept:\n{said}")
     life.ledger.give_up(kept_until, lost_at)
+    life.must_remove_endpoints |= "remove the lost machines from the endpoints" in life.operator.has_read
     if warning := re.search(r".*\bis a copy\b.*", life.operator.has_read):
         if not may_be_copy:
             raise Fault(Rule.BROKEN_PROMISE, warning[0])
@@ -191,6 +192,11 @@ def mistaken_restore(life: Life, random: Random) -> None:
 
 
 def machines_return(life: Life, random: Random) -> None:
+    # This advice is followed late, so that applications first have to reconnect by themselves.
+    endpoints = life.bed.endpoints(uses_etcd=True)
+    for application in life.applications:
+        if life.must_remove_endpoints and application.uses_etcd and set(application.endpoints) - set(endpoints):
+            application.deploy(endpoints)
     raftctl = life.bed.bring_back()
     if random.random() < 0.6:
         life.terminal.run(f"{raftctl} put stray write --timeout 5s")

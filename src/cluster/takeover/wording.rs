@@ -90,7 +90,8 @@ fn of_copied_ca(name: &str, handover: &Handover, need: &str) -> Option<String> {
 
 fn of_settings(inheritance: &Inheritance) -> String {
     let depth = format!(
-        "on the etcd port, nginx needs `proxy_ssl_verify_depth {}` or `grpc_ssl_verify_depth` if its ca.pem lacks {}",
+        "remove the lost machines from the endpoints of etcd clients, which would write to the old cluster if it returned\n\
+         on the etcd port, nginx needs `proxy_ssl_verify_depth {}` or `grpc_ssl_verify_depth` if its ca.pem lacks {}",
         inheritance.depth(),
         authorities(inheritance.served.get(..1).unwrap_or_default())
     );
