@@ -68,12 +68,12 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
 
         return Err(match wanted.backup {
             Some(backup) => exists(wanted.cluster, &directory, backup).fix((
-                format!(
-                    "to replace that cluster, stop its nodes, and move {} to another folder\n",
-                    directory.display()
-                ),
                 "for a copy, which refuses the old clients, choose another name: ",
                 same_command().with("--new-cluster", &free),
+                format!(
+                    "\nto replace that cluster, stop its nodes, and move {} to another folder",
+                    directory.display()
+                ),
             )),
             None => Failure::new(Code::NameTaken, format!("the name `{}` is already in use", wanted.cluster))
                 .cause(format!("{} contains a cluster with this name", home.display()))
