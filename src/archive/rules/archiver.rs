@@ -9,6 +9,7 @@
 
 use std::collections::VecDeque;
 
+use super::ageing::next_aged_ms;
 use super::audit::{Audit, Finding, OwnObjects};
 use super::catalog::{Catalog, Span};
 use super::chain::{Chain, Point, records};
@@ -675,9 +676,9 @@ impl Archiver {
     }
 
     fn aged_ms(&self, now_ms: u64) -> u64 {
-        // The clock that began the archive may have been far behind.
-        let second = self.catalog.snapshots().nth(1).map_or(0, |snapshot| snapshot.since_ms);
-        self.head.aged_ms.saturating_add(self.policy.ageing_ms).max(second).min(now_ms)
+                let snapshot_times = self.catalog.snapshots().map(|snapshot| snapshot.since_ms).collect();
+        next_aged_ms(self.head.aged_ms, snapshot_times, &self.policy).min(now_ms)
+
     }
 
     /// The states that the archive must have.

@@ -1,5 +1,6 @@
 //! The rules of an archive. The store, the node and the time are arguments, so the tests run them with any fault.
 
+mod ageing;
 pub mod archiver;
 mod audit;
 pub mod catalog;

@@ -44,6 +44,8 @@ const DEFAULTS: Policy = Policy {
     merge_count: 32,
 };
 
+const DAY_MS: u64 = 86_400_000;
+
 /// The content of a snapshot that differs from the state.
 const WRONG_PART: u8 = 9;
 
@@ -510,6 +512,34 @@ fn a_wrong_clock_neither_hides_a_state_nor_expires_it() {
             assert!((base.last..=last).contains(&steady.cluster.last_at(time_ms)), "{ahead_ms} {seconds} {time_ms}");
         }
     }
+}
+
+#[test]
+fn objects_expire_in_a_cluster_that_runs_only_now_and_then() {
+    for pause_days in [1, 7, 20] {
+        let mut steady = Steady::after(0, 0);
+        for start in 0..60 {
+            steady.cluster.now_ms += pause_days * DAY_MS;
+            steady.archiver = Archiver::new(DEFAULTS, start > 0, steady.cluster.now_ms);
+            steady.run(5).unwrap();
+        }
+        let kept_days = (steady.cluster.now_ms - steady.archiver.spans()[0].from_ms) / DAY_MS;
+        assert!((7..=7 + pause_days).contains(&kept_days), "{kept_days} days with pauses of {pause_days}");
+    }
+}
+
+#[test]
+fn a_clock_that_is_a_year_ahead_expires_less_than_a_day_in_one_verification() {
+    let mut steady = Steady::after(0, 0);
+    steady.archiver = Archiver::new(DEFAULTS, false, steady.cluster.now_ms);
+    for _ in 0..40 {
+        steady.cluster.now_ms += DEFAULTS.verify_every_ms;
+        steady.run(3).unwrap();
+    }
+    let from_ms = steady.archiver.spans()[0].from_ms;
+    steady.cluster.now_ms += 365 * DAY_MS;
+    steady.run(60).unwrap();
+    assert!((1..DAY_MS).contains(&(steady.archiver.spans()[0].from_ms - from_ms)));
 }
 
 #[test]
