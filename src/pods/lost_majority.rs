@@ -100,8 +100,11 @@ impl MajorityWatch {
                 .cause("the pods have the data of different clusters; see docs/emergencies/lost-quorum.md")),
             Err(NoPlan::NoSurvivor) if has_joined(directory) => {
                 let volumes = describe_all(&pods).join("\n");
-                Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery")
-                    .cause(format!("no pod has usable data; see docs/emergencies/restore-a-backup.md\n{volumes}")))
+                let cause = format!(
+                    "no pod that answers has usable data\n{volumes}\n\
+                    if you cannot bring back another pod or volume, see docs/emergencies/restore-a-backup.md"
+                );
+                Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery").cause(cause))
             }
             _ => Ok(()),
         }

@@ -52,6 +52,8 @@ pub struct Revocation {
     pub may_miss_external: bool,
     /// The members that have not confirmed the revocation, and may still accept the client.
     pub unconfirmed: Vec<String>,
+    /// Why no member could be asked for its confirmation.
+    pub check_failure: Option<Failure>,
     /// From `revocation_warning`.
     pub warning: Option<String>,
 }
@@ -136,8 +138,11 @@ impl Admin<'_> {
         }
         let issued_until_s = jiff::Timestamp::now().as_second();
         let is_also_node = config.member_named(name).is_some();
-        let all_members = |_| config.members.iter().map(|member| member.name.clone()).collect();
-        let unconfirmed = members_behind(self, APPLY_TIMEOUT).await.unwrap_or_else(all_members);
+        let (unconfirmed, check_failure) = match members_behind(self, APPLY_TIMEOUT).await {
+            Ok(names) => (names, None),
+            Err(failure) => (config.members.iter().map(|member| member.name.clone()).collect(), Some(failure)),
+        };
+
         // Certificates have times in whole seconds. A certificate that is requested right after this call must be from a
         // later second than the revocation.
         while jiff::Timestamp::now().as_second() <= issued_until_s {
@@ -149,6 +154,7 @@ impl Admin<'_> {
             is_declared,
             may_miss_external,
             unconfirmed,
+            check_failure,
             warning: revocation_warning(&config),
         })
     }

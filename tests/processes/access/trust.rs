@@ -77,6 +77,10 @@ fn a_role_bounds_what_a_client_may_do_and_its_revocation_ends_it_at_once() {
     assert!(revoked.stderr.contains("no confirmation from n3:"), "{revoked:?}");
     let report: Value = serde_json::from_str(&revoked.stdout).expect("one JSON document");
     assert_eq!(report["unconfirmed"], json!(["n3"]));
+
+    let revoked = home.ok(&["cert", "revoke", "eyes", "--timeout", "30s"]);
+    assert!(revoked.stderr.contains("raftctl member allow-stop --dry-run n3"), "{revoked:?}");
+    home.ok(&["member", "allow-stop", "--dry-run", "n3", "--timeout", "30s"]);
 }
 
 /// A process with a client's certificate, and everything else right, pretends to be n1.

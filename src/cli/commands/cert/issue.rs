@@ -13,7 +13,8 @@ use raftctl_kv::api::RequestBody;
 use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::{ClusterId, Config};
 use raftctl_transport::identity::{
-    BACKUPS, ClientRole, DECLARED, Declarations, Identity, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE, Rights, Subject,
+    BACKUPS, ClientRole, DECLARED, Declarations, Identity, IdentityError, LEAF_VALID_DAYS, LOCAL_ADMIN, RENEWABLE,
+    Rights, Subject,
 };
 use serde_json::{Value, json};
 
@@ -159,8 +160,13 @@ pub fn run(context: &Context, arguments: &Args, name: &str) -> Result<Exit, Fail
 
 pub(super) fn save(context: &Context, name: &str, identity: &Identity, place: &Path) -> Result<(), Failure> {
     let written = identity.save(place).and_then(|()| Identity::load(place));
-    let fix = "give --out a directory that you can write, such as one below /data in a container";
-    written.map_err(|error| unusable(&format!("the identity in {}", place.display()), &error).fix(fix))?;
+    written.map_err(|error| {
+        let failure = unusable(&format!("the identity in {}", place.display()), &error);
+        if matches!(error, IdentityError::Write { .. }) {
+            return failure.fix("give --out a directory that you can write, such as one below /data in a container");
+        }
+        failure
+    })?;
     remember(context, name, identity);
     Ok(())
 }

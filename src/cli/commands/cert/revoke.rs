@@ -53,14 +53,21 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         if let Some(warning) = &revocation.warning {
             context.printer.alert(warning);
         }
+        if let Some(failure) = &revocation.check_failure {
+            context.printer.alert(format_args!("cannot ask the members for their confirmations: {failure}"));
+        }
         client.close().await;
         Ok(revocation)
     })?;
     context.printer.note(format_args!("{name}: all existing certificates are revoked; new ones can be issued"));
-    if !unconfirmed.is_empty() {
+    if let Some(first) = unconfirmed.first() {
         context.printer.alert(format_args!(
-            "no confirmation from {}: a node accepts {name} until it has caught up, so stop any node that stays behind",
+            "no confirmation from {}: a node accepts {name} until it has caught up",
             unconfirmed.join(", ")
+        ));
+        context.printer.next_step((
+            "stop a node that stays behind, but first check that the majority can spare it: ",
+            raftctl("member allow-stop --dry-run").with(first),
         ));
     }
     if is_also_node {
