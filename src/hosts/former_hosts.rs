@@ -5,10 +5,22 @@
 use raftctl_cluster::host_record::HostRecord;
 use raftctl_cluster::plan::site::Route;
 use raftctl_diagnostic::Failure;
+use raftctl_raft::Member;
 
 use crate::fleet::{Fleet, Machine, Notify};
 use crate::parallel::on_all;
 use crate::protocol::Request;
+use crate::tunnel::SavedHost;
+
+/// The saved hosts that still have a member, and the first member whose host is not among them.
+pub fn hosts_of(members: &[Member], mut saved: Vec<SavedHost>) -> (Vec<SavedHost>, Option<&Member>) {
+    // A replacement on another host may have the name of the stolen node.
+    saved.retain(|host| {
+        members.iter().any(|member| member.name == host.node && host.address.as_ref() == Some(&member.address))
+    });
+    let unknown = members.iter().find(|member| saved.iter().all(|host| host.node != member.name));
+    (saved, unknown)
+}
 
 /// Visits only `routes`, which lead to members, and keeps only the hosts of `members` in their records.
 ///
@@ -31,4 +43,29 @@ pub fn forget(fleet: &mut Fleet, routes: &[Route], members: &[&str], notify: Not
         machine.session.ask::<()>(&Request::Save(HostRecord { files: files.clone(), ..record.clone() }))
     };
     on_all(routes, save).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use raftctl_raft::{NodeId, StorageId};
+
+    use super::*;
+
+    #[test]
+    fn an_outdated_context_keeps_neither_a_removed_nor_a_replaced_host() {
+        let host = |number: u64| SavedHost {
+            node: format!("n{number}"),
+            destination: format!("10.0.0.{number}"),
+            address: Some(format!("10.0.0.{number}:7101")),
+            local: None,
+        };
+        let member = |name: &str, number: u64| Member {
+            id: NodeId(number),
+            name: name.to_owned(),
+            address: format!("10.0.0.{number}:7101"),
+            storage: StorageId(1),
+        };
+        let members = [member("n1", 1), member("n3", 4)];
+        assert_eq!(hosts_of(&members, vec![host(1), host(2), host(3)]), (vec![host(1)], Some(&members[1])));
+    }
 }

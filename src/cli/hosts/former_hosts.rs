@@ -4,6 +4,7 @@ use raftctl_cluster::plan::site::Route;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::binaries::Binaries;
 use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT, Locking};
+use raftctl_hosts::former_hosts::hosts_of;
 use raftctl_hosts::session::Agent;
 use raftctl_hosts::transport::OverSsh;
 use raftctl_raft::Member;
@@ -14,11 +15,7 @@ use crate::targets::saved_contexts::SavedContext;
 
 /// Keeps only the hosts of these members, in the context and in the records on those hosts.
 pub fn forget(context: &Context, saved: &SavedContext, members: &[Member]) -> Result<(), Failure> {
-    let mut hosts = saved.hosts()?;
-    hosts.retain(|host| {
-        members.iter().any(|member| member.name == host.node && host.address.as_ref() == Some(&member.address))
-    });
-    let unknown = members.iter().find(|member| hosts.iter().all(|host| host.node != member.name));
+        let (hosts, unknown) = hosts_of(members, saved.hosts()?);
     let outcome = unknown.map_or(Ok(()), |member| {
         let what = format!("the context {} does not know the host of {}", saved.name, member.name);
         Err(Failure::new(Code::HostConflict, what))
