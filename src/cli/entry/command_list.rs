@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use clap::CommandFactory as _;
+use clap::{Args as _, CommandFactory as _, Subcommand as _};
 use raftctl_diagnostic::{Exit, Failure};
 use submit::Operation;
 
@@ -46,7 +46,7 @@ pub struct Cli {
     pub command: Command,
 }
 
-/// Defines `Command`, and `dispatch`, which runs a command. Each line is `Name(ARGUMENTS) => EXPRESSION THAT RUNS IT`.
+/// Defines `Command`, `parser_of` and `dispatch`. Each line is `Name(ARGUMENTS) => EXPRESSION THAT RUNS IT`.
 macro_rules! commands {
     (
         ($context:ident, $arguments:ident)
@@ -56,6 +56,19 @@ macro_rules! commands {
         #[command(disable_help_subcommand = true)]
         pub enum Command {
             $($(#[$attribute])* $name($($type)::+),)+
+        }
+
+        /// A parser for only this command. Defining all commands takes time, and memory that a node would keep.
+        pub(crate) fn parser_of(name: &std::ffi::OsStr) -> Option<clap::Command> {
+            $(if name.eq_ignore_ascii_case(stringify!($name)) {
+                #[derive(clap::Subcommand)]
+                #[command(disable_help_subcommand = true)]
+                enum Only {
+                    $(#[$attribute])* $name($($type)::+),
+                }
+                return Some(Only::augment_subcommands(GlobalArguments::augment_args(clap::Command::new("raftctl"))));
+            })+
+            None
         }
 
         pub(crate) fn dispatch($context: &Context, command: Command) -> Result<Exit, Failure> {

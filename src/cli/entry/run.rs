@@ -10,7 +10,7 @@ use raftctl_node::rust_program::{LinkedProgram, Program};
 use crate::base::arguments::{ColorWhen, Environment, GlobalArguments, OutputFormat};
 use crate::connection::outage;
 use crate::entry::command_list::{
-    Cli, Command, dispatch, logs_read_by, may_need_much_memory, prints_csv, reports_history,
+    Cli, Command, dispatch, logs_read_by, may_need_much_memory, parser_of, prints_csv, reports_history,
 };
 use crate::entry::names::Line;
 use crate::entry::{completions, habits, help, surroundings, usage};
@@ -137,7 +137,9 @@ fn parse(typed: &[OsString], environment: &Environment) -> Result<Parsed, Failur
 }
 
 fn parse_words(words: &[OsString]) -> Result<(Cli, Line), clap::Error> {
-    let matches = help::command().try_get_matches_from(words)?;
+    // Help and errors may name other commands, so they come from the whole definition.
+    let accepted = words.get(1).and_then(|name| parser_of(name)?.try_get_matches_from(words).ok());
+    let matches = accepted.map_or_else(|| help::command().try_get_matches_from(words), Ok)?;
     Ok((Cli::from_arg_matches(&matches)?, Line { words: words.to_vec(), matches }))
 }
 
