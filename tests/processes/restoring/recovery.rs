@@ -206,6 +206,10 @@ fn recover_from_damaged_logs(is_started: bool) {
         home.ok(&["cluster", "down"]);
         let shown = home.run(&["log", "show", text(&node("n1").join("data/damaged/1"))]);
         assert!(shown.stdout.contains("THIRD") && !shown.stderr.contains("hard_state"), "{shown:?}");
+        let mut shell = home.reader();
+        shell.ok("raftctl bundle n1.tar n1 --with-log && raftctl bundle n2.tar n2 --with-log");
+        let saved = shell.ok("raftctl snapshot save combined.snap --from n1.tar n2.tar");
+        assert!(saved.contains("3 keys"), "{saved}");
         dropped = "may be intact after the damage on n1 n2".to_owned();
     }
     let planned = home.ok(&["recover", "plan", "n1", "n2", "--out", text(&plan), "-o", "json"]);

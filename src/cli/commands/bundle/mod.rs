@@ -455,7 +455,12 @@ fn data_of(node: &LocalNode, may_open: &mut usize) -> Vec<Part> {
         }
     }
     let snapshots = files_in(&layout::snapshot_dir(&data), |name| layout::parse_snapshot_name(name).is_some());
-    parts.extend(snapshots.into_iter().filter_map(open));
+    parts.extend(snapshots.into_iter().filter_map(&mut open));
+    // Until a leader has repaired the log, the parts that were set aside may have the only copies of writes.
+    if layout::recovering_file(&data).exists() {
+        let repairs = files_in(&layout::damaged_dir(&data), |_| true);
+        parts.extend(repairs.iter().flat_map(|repair| files_in(repair, |_| true)).filter_map(open));
+    }
     parts
 }
 
