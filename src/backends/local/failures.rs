@@ -254,7 +254,12 @@ fn replacement_by_hand(node: &LostNode) -> Advice {
     let etcd = etcd_address(node).map_or_else(String::new, |address| format!(" --etcd {address}"));
     let invite = raftctl("token create").with(format_args!("--replace {name}"));
     let join = raftctl("join").with(format_args!("- --prepare --name {name}{listen}{etcd}{place}"));
-    (rename, (invite, " | ", join), "; ", raftctl("cluster start").with(name)).into()
+    let start: Advice = match raftctl_hosts::agent::unit_of_node(directory) {
+        Some(unit) => format!("systemctl restart {}", quoted(&unit)).into(),
+        None => raftctl("cluster start").with(name).into(),
+    };
+    // The token comes first, because the old directory may be all that knows the addresses of the other members.
+    (("token=$(", invite, ") && { "), rename, ("echo \"$token\" | ", join, " && ", start, "; }")).into()
 }
 
 /// Where the node served the etcd API. If its own file is lost, the logs of the other nodes know.

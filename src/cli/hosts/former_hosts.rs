@@ -15,7 +15,7 @@ use crate::targets::saved_contexts::SavedContext;
 
 /// Keeps only the hosts of these members, in the context and in the records on those hosts.
 pub fn forget(context: &Context, saved: &SavedContext, members: &[Member]) -> Result<(), Failure> {
-        let (hosts, unknown) = hosts_of(members, saved.hosts()?);
+    let (hosts, unknown) = hosts_of(members, saved.hosts()?);
     let outcome = unknown.map_or(Ok(()), |member| {
         let what = format!("the context {} does not know the host of {}", saved.name, member.name);
         Err(Failure::new(Code::HostConflict, what))

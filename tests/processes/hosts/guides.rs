@@ -103,6 +103,7 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
 #[ignore = "thorough"]
 fn nodes_that_were_set_up_by_hand_leave_with_their_own_certificates() {
     let Some((machines, _reader)) = set_up_by_hand() else { return };
+    the_advice_for_a_node_ends_with_its_service_running(&machines);
     let asked = machines.ssh(3, "raftctl cluster down prod --purge").stderr;
     assert_has(&asked, &["n3 is still a member (raftctl leave n3 removes it)"]);
     machines.on(3, "raftctl leave --yes");
@@ -112,6 +113,19 @@ fn nodes_that_were_set_up_by_hand_leave_with_their_own_certificates() {
     machines.on(1, "raftctl leave --yes");
     let members = || machines.ssh(1, "raftctl member list --cluster prod").stdout;
     wait_until("an admin without a node reaches the others", || members().contains("n2") && !members().contains("n1"));
+}
+
+/// First the node is only stopped, then also damaged.
+fn the_advice_for_a_node_ends_with_its_service_running(machines: &Machines) {
+    for (fault, introduction) in [("true", "run it: "), ("echo damage > /srv/raft/n1/data/hard_state", "replace n1: ")]
+    {
+        machines.on(1, &format!("systemctl stop raftctl-prod-n1; {fault}"));
+        let printed = machines.ssh(1, "raftctl cluster start n1 --timeout 120s").stderr;
+        let (_, advice) = printed.lines().find_map(|line| line.split_once(introduction)).expect(&printed);
+        machines.on(1, &format!("export RAFTCTL_TIMEOUT=120s; {advice}"));
+        machines.on(1, "systemctl is-active raftctl-prod-n1");
+        assert_they_serve(machines);
+    }
 }
 
 /// A shell on the laptop, with the same contexts as `Machines::run`.

@@ -141,10 +141,12 @@ pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
     if !lost.is_empty() {
         return Ok(lost_failure(cluster, &lost, false));
     }
-    Ok(Failure::new(Code::DataLost, format!("all data of {} is lost", cluster.name))
+    Ok(Failure::new(Code::DataLost, format!("this machine has no data of {}", cluster.name))
         .cause(format!("{} contains no nodes", cluster.directory.join("nodes").display()))
         .fix((
-            "put the directories back if they were moved, or create the cluster again from a backup: ",
+            "put the directories back if they were moved\nif members run on other machines, see `",
+            raftctl("join").with("--help"),
+            "`\nonly if no node has data left, create the cluster again from a backup: ",
             recreation(cluster),
         )))
 }
