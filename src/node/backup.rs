@@ -165,7 +165,8 @@ impl ArchiverReport {
                 (format!("the leader has not seen the archive for {} s", age.as_secs()), STORE_FIX.to_owned())
             });
         let stalled = self.error.clone().or(late).or(unseen).map(|(cause, fix)| {
-            Problem::new(BACKUP_STALLED, Severity::Warning, node, format!("the backup is stalled: {cause}"), fix)
+            let place = node.map_or_else(String::new, |node| format!(" on {node}"));
+            Problem::new(BACKUP_STALLED, Severity::Warning, node, format!("the backup is stalled{place}: {cause}"), fix)
         });
         let damaged = self.damage.as_ref().map(|cause| {
             let step = if self.is_damage_of_node {

@@ -102,7 +102,8 @@ impl MajorityWatch {
                 let volumes = describe_all(&pods).join("\n");
                 let cause = format!(
                     "no pod that answers has usable data\n{volumes}\n\
-                    if you cannot bring back another pod or volume, see docs/emergencies/restore-a-backup.md"
+                    if a pod reports E0766, see docs/emergencies/crashing-entry.md\n\
+                    otherwise, if you cannot bring back another pod or volume, see docs/emergencies/restore-a-backup.md"
                 );
                 Err(Failure::new(Code::WaitsForPeers, "there is no plan for a recovery").cause(cause))
             }

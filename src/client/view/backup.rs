@@ -48,7 +48,8 @@ impl BackupView {
         let address = |id| Some(&facts.get(&id)?.backup.as_ref()?.address);
         let problem = |status: &NodeStatus| {
             let message = format!("the backup stops while {} leads: it lacks these backup settings", status.name);
-            let fix = "start it with raftctl 0.3.0 or newer, and the same `backup:` section as the others";
+            let fix = "give it the same `backup:` section as the others, which needs raftctl 0.3.0 or newer; \
+                       see docs/operate/settings.md";
             Problem::new(BACKUP_STALLED, Severity::Warning, Some(&status.name), message, fix)
         };
         let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
