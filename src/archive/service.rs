@@ -376,7 +376,8 @@ impl Expiry {
         if self.task.is_none() && head.verified_ms > self.after_verification_ms {
             self.after_verification_ms = head.verified_ms;
             let (access, id) = (access.clone(), setup.file.cluster_id);
-            let expiry_ms = head.aged_ms.saturating_sub(millis(setup.config.keep));
+            // A clock that was ahead may have left a time in the future.
+            let expiry_ms = head.aged_ms.min(wall_ms()).saturating_sub(millis(setup.config.keep));
             match Task::start(move || access.expire_predecessors(id, expiry_ms)) {
                 Ok(task) => self.task = Some(task),
                 Err(error) => self.failure = Some(error),

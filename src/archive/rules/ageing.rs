@@ -2,22 +2,23 @@
 
 use super::archiver::Policy;
 
-/// The highest value that `Head::aged_ms` may take next.
-///
-/// Pauses between snapshots do not count against the limit. Otherwise a cluster that is often stopped would add
-/// objects faster than they expire.
-pub(super) fn next_aged_ms(aged_ms: u64, mut snapshot_times: Vec<u64>, policy: &Policy) -> u64 {
-    // The clock that began the archive may have been far behind.
-    let aged_ms = aged_ms.max(snapshot_times.first().copied().unwrap_or(0));
-    let mut next_ms = aged_ms.saturating_add(policy.ageing_ms);
-    snapshot_times.sort_unstable();
-    for pair in snapshot_times.windows(2) {
-        // A pause matters when it expires, which is `keep_ms` after it happened.
-        let begin_ms = pair[0].saturating_add(policy.verify_every_ms).saturating_add(policy.keep_ms).max(aged_ms);
-        let end_ms = pair[1].saturating_add(policy.keep_ms);
-        if begin_ms <= next_ms {
-            next_ms = next_ms.saturating_add(end_ms.saturating_sub(begin_ms));
+/// The highest value that `Head::aged_ms` may take next. `snapshot_times` is in the order of the log.
+pub(super) fn next_aged_ms(aged_ms: u64, snapshot_times: &[u64], policy: &Policy) -> u64 {
+    let stepped_ms = aged_ms.saturating_add(policy.ageing_ms);
+    // With steps alone, a cluster that is often stopped would add objects faster than they expire.
+    stepped_ms.max(confirmed_ms(snapshot_times, policy).unwrap_or(0))
+}
+
+/// The time of the newest snapshot after which the cluster has run for `keep_ms`. Even if that time is wrong, all
+/// earlier states have expired.
+fn confirmed_ms(snapshot_times: &[u64], policy: &Policy) -> Option<u64> {
+    let mut running_ms: u64 = 0;
+    for pair in snapshot_times.windows(2).rev() {
+        // A longer interval may be a pause, or a jump of the clock.
+        running_ms = running_ms.saturating_add(pair[1].saturating_sub(pair[0]).min(policy.verify_every_ms));
+        if running_ms >= policy.keep_ms {
+            return Some(pair[0]);
         }
     }
-    next_ms
+    None
 }

@@ -676,8 +676,8 @@ impl Archiver {
     }
 
     fn aged_ms(&self, now_ms: u64) -> u64 {
-        let snapshot_times = self.catalog.snapshots().map(|snapshot| snapshot.since_ms).collect();
-        next_aged_ms(self.head.aged_ms, snapshot_times, &self.policy).min(now_ms)
+        let snapshot_times: Vec<u64> = self.catalog.snapshots().map(|snapshot| snapshot.since_ms).collect();
+        next_aged_ms(self.head.aged_ms, &snapshot_times, &self.policy).min(now_ms)
     }
 
     /// The states that the archive must have.

@@ -514,32 +514,37 @@ fn a_wrong_clock_neither_hides_a_state_nor_expires_it() {
     }
 }
 
+/// A cluster with default settings that has run for a few seconds after each of 100 pauses.
+fn run_now_and_then(pause_ms: u64) -> Steady {
+    let mut steady = Steady::after(0, 0);
+    for start in 0..100 {
+        steady.cluster.now_ms += pause_ms;
+        steady.archiver = Archiver::new(DEFAULTS, start > 0, steady.cluster.now_ms);
+        steady.run(3).unwrap();
+    }
+    steady
+}
+
 #[test]
 fn objects_expire_in_a_cluster_that_runs_only_now_and_then() {
-    for pause_days in [1, 7, 20] {
-        let mut steady = Steady::after(0, 0);
-        for start in 0..60 {
-            steady.cluster.now_ms += pause_days * DAY_MS;
-            steady.archiver = Archiver::new(DEFAULTS, start > 0, steady.cluster.now_ms);
-            steady.run(5).unwrap();
-        }
-        let kept_days = (steady.cluster.now_ms - steady.archiver.spans()[0].from_ms) / DAY_MS;
-        assert!((7..=7 + pause_days).contains(&kept_days), "{kept_days} days with pauses of {pause_days}");
+    for pause_ms in [DAY_MS, 7 * DAY_MS, 20 * DAY_MS] {
+        let steady = run_now_and_then(pause_ms);
+        let kept_ms = steady.cluster.now_ms - steady.archiver.spans()[0].from_ms;
+        // Each start counts as six hours of the seven days that are kept.
+        assert!((7 * DAY_MS..7 * DAY_MS + 30 * pause_ms).contains(&kept_ms), "{} starts", kept_ms / pause_ms);
     }
 }
 
 #[test]
-fn a_clock_that_is_a_year_ahead_expires_less_than_a_day_in_one_verification() {
-    let mut steady = Steady::after(0, 0);
-    steady.archiver = Archiver::new(DEFAULTS, false, steady.cluster.now_ms);
-    for _ in 0..40 {
-        steady.cluster.now_ms += DEFAULTS.verify_every_ms;
-        steady.run(3).unwrap();
+fn a_clock_that_is_a_year_ahead_expires_few_snapshots_in_one_verification() {
+    for pause_ms in [DEFAULTS.verify_every_ms, DAY_MS, 7 * DAY_MS] {
+        let mut steady = run_now_and_then(pause_ms);
+        let from_ms = steady.archiver.spans()[0].from_ms;
+        steady.cluster.now_ms += 365 * DAY_MS;
+        steady.run(60).unwrap();
+        assert!(steady.archiver.spans()[0].from_ms - from_ms < 4 * pause_ms);
+        assert!(steady.archiver.head().aged_ms < steady.cluster.now_ms - 364 * DAY_MS);
     }
-    let from_ms = steady.archiver.spans()[0].from_ms;
-    steady.cluster.now_ms += 365 * DAY_MS;
-    steady.run(60).unwrap();
-    assert!((1..DAY_MS).contains(&(steady.archiver.spans()[0].from_ms - from_ms)));
 }
 
 #[test]
