@@ -203,7 +203,7 @@ fn set_aside(directory: &Path) -> String {
         number += 1;
         aside = directory.with_added_extension(format!("lost-{number}"));
     }
-    format!("mv {} {}; ", quoted_path(directory), quoted_path(&aside))
+    format!("mv {} {} && ", quoted_path(directory), quoted_path(&aside))
 }
 
 /// Advice for a node's directory that another copy has replaced.
@@ -259,7 +259,7 @@ fn replacement_by_hand(node: &LostNode) -> Advice {
         None => raftctl("cluster start").with(name).into(),
     };
     // The token comes first, because the old directory may be all that knows the addresses of the other members.
-    (("token=$(", invite, ") && { "), rename, ("echo \"$token\" | ", join, " && ", start, "; }")).into()
+    (("token=$(", invite, ") && "), rename, ("echo \"$token\" | ", join, " && ", start)).into()
 }
 
 /// Where the node served the etcd API. If its own file is lost, the logs of the other nodes know.

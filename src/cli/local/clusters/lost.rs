@@ -24,7 +24,7 @@ pub fn lost_failure(cluster: &LocalCluster, lost: &[LostNode], others_have_quoru
     let names: Vec<&str> = lost.iter().map(|node| node.name.as_str()).collect();
     let causes: Vec<String> = lost.iter().map(|node| format!("{}: {}", node.name, node.cause())).collect();
     let failure = Failure::new(Code::DataLost, format!("{} cannot run", names.join(" "))).cause(causes.join("\n"));
-    let next = if lost.len() > 1 { "; then the next one" } else { "" };
+    let next = if lost.len() > 1 { "\nthen the next one" } else { "" };
     match &lost[0].loss {
         Loss::Unreadable { path, .. } => failure.fix(format!("{}{next}", access_advice(&lost[0].directory, path))),
         Loss::Hindered(_) => failure.fix((hindered_advice(&lost[0]), next)),
@@ -70,7 +70,7 @@ fn advice_without_quorum(cluster: &LocalCluster, lost: &[LostNode]) -> Advice {
         [lost] if config.is_some_and(|config| config.is_pair_with_witness()) => {
             let replace = format!("` says that the other node works alone, replace {}: ", lost.name);
             let works = ("if `", raftctl("status"), replace);
-            (works, replacement_advice(lost), "; if that node waits, see `", recover, "`").into()
+            (works, replacement_advice(lost), "\nif that node waits, see `", recover, "`").into()
         }
         _ => {
             let save = format!("raftctl snapshot save rest.snap --from {}", quoted_path(&cluster.directory));
