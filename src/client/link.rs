@@ -83,6 +83,20 @@ impl Environment for Connector {
     fn follow(&mut self, cluster: ClusterId) {
         self.routes.follow(cluster);
     }
+
+    fn search(&mut self, known: &[Endpoint], timeout: Duration) {
+        for address in self.routes.addresses_with(known) {
+            let routes = Arc::clone(&self.routes);
+            let events = self.events.clone();
+            tokio::spawn(async move {
+                // Requests already report why the known members do not answer.
+                if let Ok(node) = routes.node_at(&address, timeout).await {
+                    // Sending fails only if the client has stopped meanwhile.
+                    let _ = events.send(LinkEvent { node, generation: 0, change: LinkChange::Found(address) });
+                }
+            });
+        }
+    }
 }
 
 async fn carry_in_memory(

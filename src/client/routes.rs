@@ -149,6 +149,15 @@ impl Routes {
         }
     }
 
+    /// The addresses with which the client was started, and those of these members.
+    pub(crate) fn addresses_with(&self, members: &[Endpoint]) -> BTreeSet<String> {
+        members.iter().map(|member| &member.address).chain(&self.given).cloned().collect()
+    }
+
+    pub(crate) async fn node_at(&self, address: &str, time: Duration) -> Result<NodeId, DialError> {
+        Ok(self.dialer.dial(address, None, self.cluster, time).await?.node())
+    }
+
     pub(crate) fn dialer(&self) -> &Dialer {
         &self.dialer
     }

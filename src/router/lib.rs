@@ -22,6 +22,7 @@ mod error;
 mod hopeless;
 mod members;
 mod pending;
+mod search;
 mod session;
 mod spare_links;
 mod statuses;
@@ -109,6 +110,10 @@ pub trait Environment {
 
     /// The ids of all further endpoints are those of this successor.
     fn follow(&mut self, _cluster: ClusterId) {}
+
+    /// Starts to look for any node at these addresses, and at those with which the client was started. Each node that
+    /// answers comes later as `LinkChange::Found`.
+    fn search(&mut self, _known: &[Endpoint], _timeout: Duration) {}
 }
 
 /// A report of a link. `generation` is the number of the attempt to connect; the client ignores reports of older
@@ -130,6 +135,8 @@ pub enum LinkChange {
     Unused,
     /// This node of a successor has answered in place of the member.
     Replaced(ClusterId, Endpoint),
+    /// A search has found the node at this address. The event belongs to no link.
+    Found(String),
 }
 
 pub struct Router<E: Environment> {
@@ -159,6 +166,8 @@ pub struct Router<E: Environment> {
     deadline_check: Option<Time>,
     /// When the client last requested the status of all members.
     statuses_requested: Option<Time>,
+    /// When the client last searched for unknown members.
+    searched: Option<Time>,
 }
 
 impl<E: Environment> Router<E> {
@@ -182,6 +191,7 @@ impl<E: Environment> Router<E> {
             generation: 0,
             deadline_check: None,
             statuses_requested: None,
+            searched: None,
         }
     }
 
@@ -289,6 +299,9 @@ impl<E: Environment> Router<E> {
 
     pub fn on_event(&mut self, event: LinkEvent, now: Time) {
         let LinkEvent { node, generation, change } = event;
+        if let LinkChange::Found(address) = change {
+            return self.on_found(node, address, now);
+        }
         let current = self.members.get(node).and_then(|member| member.link.as_ref());
         if current.is_none_or(|link| link.generation != generation) {
             return;
@@ -314,6 +327,8 @@ impl<E: Environment> Router<E> {
             LinkChange::DialFailed(error) => {
                 member.dial_failed(now);
                 member.last_error = Some(error);
+                let timeout = member.dial_time;
+                self.search_if_all_are_gone(timeout, now);
                 self.forget_leader(node);
                 self.fail_hopeless(node);
             }
@@ -323,6 +338,7 @@ impl<E: Environment> Router<E> {
                 self.give_up_link(node, now, &Cause::ConnectionLost { node: name, because });
             }
             LinkChange::Replaced(cluster, endpoint) => self.follow_successor(cluster, endpoint, now),
+            LinkChange::Found(_) => unreachable!("it was handled above"),
             LinkChange::Unused => {
                 member.note_disconnected(now);
                 member.redial_at = None;
@@ -763,6 +779,7 @@ mod tests {
         opened: Vec<(NodeId, u64)>,
         sent: Vec<(NodeId, WireRequest)>,
         random: u128,
+        searches: usize,
     }
 
     impl Environment for Scripted {
@@ -780,6 +797,10 @@ mod tests {
         fn random(&mut self) -> u128 {
             self.random += 1;
             self.random
+        }
+
+        fn search(&mut self, _known: &[Endpoint], _timeout: Duration) {
+            self.searches += 1;
         }
     }
 
@@ -1063,6 +1084,26 @@ mod tests {
         assert!(node == 2 && world.sent.is_empty() && matches!(request.ask, WireAsk::Plain(RequestBody::Read { .. })));
         world.respond(2, request.id, Answer::Value { item: None, at: Index(9) });
         assert!(matches!(&world.done()[..], [(token, Ok(_))] if *token == read));
+    }
+
+    #[test]
+    fn a_client_searches_once_a_second_and_only_while_it_reaches_no_member() {
+        for (unreachable, searches) in [(vec![1, 2], 0), (vec![1, 2, 3], 3)] {
+            let mut world = World { unreachable, ..World::new(None) };
+            world.write();
+            world.pass(2_900);
+            assert_eq!(world.router.environment.searches, searches);
+        }
+    }
+
+    #[test]
+    fn a_waiting_write_goes_to_a_newer_member_that_a_search_has_found() {
+        let mut world = World { unreachable: vec![1, 2, 3], ..World::new(None) };
+        world.write();
+        world.notify(4, 0, LinkChange::Found("127.0.0.1:7104".to_owned()));
+        world.pass(10);
+        world.report_leader(4, 2);
+        assert_eq!(world.sent[0].0, 4);
     }
 
     #[test]

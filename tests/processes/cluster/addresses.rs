@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use raftctl::storage::layout::NodeFile;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::common::{Home, free_address, raftctl, wait_for, wait_until};
+use crate::common::{Home, Pipe, free_address, raftctl, wait_for, wait_until};
 
 fn directory(home: &Home, node: &str) -> PathBuf {
     home.0.path().join("demo/nodes").join(node)
@@ -201,4 +202,26 @@ fn nobody_joins_at_an_address_for_nobody_or_in_the_place_of_another_node() {
     let listen = format!("0.0.0.0:{port}");
     there.ok(&["join", token.trim(), "--prepare", "--data-dir", place, "--listen", &listen, "--advertise", &address]);
     assert_eq!(home.json(&["member", "list"])["members"][1]["address"], json!(address));
+}
+
+#[test]
+#[ignore = "thorough"]
+fn a_client_returns_to_its_endpoints_when_all_members_that_it_knows_are_gone() {
+    let home = Home::alone(&[]);
+    let later = free_address().to_string();
+    let endpoints = format!("{},{later}", NodeFile::read(&directory(&home, "n1")).unwrap().advertise);
+    let identity = home.0.path().join("demo/client").display().to_string();
+    let words = ["pipe", "--endpoint", &endpoints, "--identity", &identity, "--timeout", "30s"];
+    let mut pipe = Pipe::of(raftctl(home.0.path(), &words));
+    let write = json!({"id": 1, "op": "incr", "key": "counter"});
+    assert_eq!(pipe.ask(&write)["ok"], true);
+
+    pipe.signal(Signal::STOP);
+    let mut shell = home.reader();
+    shell.ok(&format!("raftctl token create --replace n1 | raftctl join - --prepare --name n2 --listen {later}"));
+    shell.ok("raftctl cluster start n2");
+    wait_until("n1 has left", || !raftctl::storage::layout::is_locked(&directory(&home, "n1")).unwrap());
+    pipe.signal(Signal::CONT);
+    assert_eq!(pipe.ask(&write)["ok"], true);
+    assert_eq!(shell.ok("raftctl get counter"), "2");
 }

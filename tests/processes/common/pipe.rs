@@ -33,6 +33,10 @@ impl Pipe {
         Pipe { child, input, output, events: Vec::new() }
     }
 
+    pub fn signal(&self, signal: rustix::process::Signal) {
+        rustix::process::kill_process(rustix::process::Pid::from_child(&self.child), signal).expect("pipe runs");
+    }
+
     pub fn send(&mut self, request: &Value) {
         writeln!(self.input, "{request}").expect("pipe takes requests");
     }
